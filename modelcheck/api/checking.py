@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Literal, TypeAlias, cast
+from collections.abc import Iterable, Mapping
+from numbers import Real
+from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
 
 from modelcheck.api.asking import asked
 from modelcheck.api.errors import CheckError
 from modelcheck.api.question import Question
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-
     from modelcheck.api.result import CheckResult
     from modelcheck.lang import Spec
 
@@ -48,14 +48,31 @@ def check(
     `ValueError` for an argument that is never right, and for a class whose source cannot be had.
     """
     __tracebackhide__ = True  # pytest then shows what is wrong with the spec alone
-    for name, least in (("workers", 1), ("max_states", 1), ("max_depth", 0), ("memory", 1)):
-        _check_least(name, locals()[name], least)
-    if time is not None and not time > 0:
-        message = f"`time` is {time!r}, and must be more than 0"
-        raise ValueError(message)
-    if engine not in {"auto", "native", "python"}:
-        message = f"`engine` is {engine!r}, and must be 'auto', 'native' or 'python'"
-        raise ValueError(message)
+    _require("spec", spec, _is_a(spec, type, str, os.PathLike), "a spec class or a path")
+    for name, flag in (
+        ("keep_going", keep_going),
+        ("regardless", regardless),
+        ("needs_fairness", needs_fairness),
+        ("symmetry", symmetry),
+    ):
+        _require(name, flag, flag in (True, False), "True or False")  # "off" would be true
+    for name, limit, least in (
+        ("workers", workers, 1),
+        ("max_states", max_states, 1),
+        ("max_depth", max_depth, 0),
+        ("memory", memory, 1),
+    ):
+        is_valid = limit is None or (_is_a(limit, int) and limit >= least)
+        _require(name, limit, is_valid, f"a whole number from {least}")
+    _require("time", time, time is None or _is_a(time, Real), "a number of seconds")
+    _require("time", time, time is None or time > 0, "more than 0")
+    _require("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
+    _require("model", model, model is None or _is_a(model, str), "a name")
+    _require("variant", variant, variant is None or _is_a(variant, str), "a name")
+    overrides = parameters or {}
+    is_valid = _is_a(overrides, Mapping) and all(_is_a(each, str) for each in overrides)
+    _require("parameters", parameters, is_valid, "a mapping from names to values")
+    claims, within = _names("claims", claims), _names("within", within)
     text = None
     if isinstance(spec, type):
         from modelcheck.api.origin import origin  # a path needs none
@@ -65,12 +82,12 @@ def check(
         Question(
             spec=os.fspath(spec),
             text=text,
-            parameters=tuple((name, _plain(each)) for name, each in (parameters or {}).items()),
+            parameters=tuple((name, _plain(each)) for name, each in overrides.items()),
             model=model,
-            claims=_names(claims),
+            claims=claims,
             variant=variant,
             keep_going=keep_going,
-            within=_names(within),
+            within=within,
             regardless=regardless,
             needs_fairness=needs_fairness,
             engine=engine,
@@ -87,18 +104,24 @@ def check(
     return answer
 
 
-def _check_least(name: str, value: object, least: int) -> None:
-    """Make sure that a limit is a number that can be reached.  Raises: `ValueError`."""
-    if value is None:
-        return
-    if not isinstance(value, int) or isinstance(value, bool) or value < least:
-        message = f"`{name}` is {value!r}, and must be a whole number from {least}"
+def _require(name: str, value: object, is_valid: bool, expected: str) -> None:
+    if not is_valid:
+        message = f"`{name}` is {value!r}, and must be {expected}"
         raise ValueError(message)
 
 
-def _names(given: Iterable[str]) -> tuple[str, ...]:
+def _is_a(value: object, *types: type) -> bool:
+    """Check the type of an argument; a bool does not count as a number."""
+    return isinstance(value, types) and not isinstance(value, bool)
+
+
+def _names(argument: str, given: Iterable[str]) -> tuple[str, ...]:
     """Give the names; one alone may be given as it is."""
-    return (given,) if isinstance(given, str) else tuple(given)
+    expected = "a name or a list of names"
+    _require(argument, given, _is_a(given, Iterable), expected)
+    names = (given,) if isinstance(given, str) else tuple(given)
+    _require(argument, given, all(_is_a(each, str) for each in names), expected)
+    return names
 
 
 def _plain(value: object) -> object:

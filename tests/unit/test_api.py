@@ -174,11 +174,25 @@ def test_what_is_wrong_with_a_spec_is_one_exception_with_its_place(tmp_path: Pat
         ({"max_states": 0}, "`max_states` is 0, and must be a whole number from 1"),
         ({"time": float("nan")}, "`time` is nan, and must be more than 0"),
         ({"engine": "fast"}, "`engine` is 'fast'"),
+        ({"engine": ["native"]}, "`engine` is \\['native'\\]"),
+        ({"symmetry": "off"}, "`symmetry` is 'off', and must be True or False"),
+        ({"keep_going": "no"}, "`keep_going` is 'no', and must be True or False"),
+        ({"regardless": "false"}, "`regardless` is 'false'"),
+        ({"needs_fairness": 2}, "`needs_fairness` is 2"),
+        ({"time": "10s"}, "`time` is '10s', and must be a number of seconds"),
+        ({"time": True}, "`time` is True"),
+        ({"model": 3}, "`model` is 3, and must be a name"),
+        ({"variant": ["Bright"]}, "`variant` is \\['Bright'\\], and must be a name"),
+        ({"claims": [len]}, "`claims` is .*, and must be a name or a list of names"),
+        ({"within": True}, "`within` is True"),
+        ({"parameters": "N=3"}, "`parameters` is 'N=3', and must be a mapping from names"),
+        ({"parameters": {int: 3}}, "`parameters` is"),
+        ({"spec": 3}, "`spec` is 3, and must be a spec class or a path"),
     ],
 )
 def test_an_argument_that_is_never_right_is_refused_at_once(arguments: dict, says: str) -> None:
     with pytest.raises(ValueError, match=says):
-        modelcheck.check("no_such_file.py", **arguments)
+        modelcheck.check(**{"spec": "no_such_file.py", **arguments})
 
 
 def test_the_cells_of_a_notebook_are_a_module_without_what_the_class_does_not_need(
