@@ -6,6 +6,9 @@ A file of specs is read as a text: only the process that checks it executes it.
 from __future__ import annotations
 
 import ast
+import os
+from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -16,14 +19,14 @@ from modelcheck.frontend.outline import outlines
 from modelcheck.frontend.text import parse, read_source
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.testing.marks import marks_of
-from modelcheck.testing.models import configured, marked
+from modelcheck.testing.models import check_patterns, configured, marked
 from modelcheck.testing.tests import Search, SpecTest
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
 _CHECKER = pytest.StashKey[Checker]()
+_PATTERNS_CHECKED = pytest.StashKey[bool]()
 
 
 def is_spec(path: Path) -> bool:
@@ -35,6 +38,17 @@ def is_spec(path: Path) -> bool:
         return Ancestry().of_file(path) is Told.SPEC
     except (SpecError, ConfigError):
         return True
+
+
+def _python_files(root: Path) -> Iterator[Path]:
+    """Yield the Python files at or under `root`, skipping hidden folders and environments."""
+    if root.is_file():
+        yield root
+    for folder, subfolders, names in os.walk(root, followlinks=True):  # as pytest does
+        if "pyvenv.cfg" in names:
+            subfolders.clear()
+        subfolders[:] = sorted(each for each in subfolders if not each.startswith("."))
+        yield from (Path(folder, each) for each in sorted(names) if each.endswith(".py"))
 
 
 class SpecFile(pytest.File):
@@ -51,7 +65,11 @@ class SpecFile(pytest.File):
             tree = ast.Module([], [])
         try:
             marks = marks_of(tree)
-            models = [*marked(marks), *configured(self.config.getini("spec_parameters"), self.path)]
+            lines: list[str] = self.config.getini("spec_parameters")
+            models = [*marked(marks), *configured(lines, self.path)]
+            if _PATTERNS_CHECKED not in self.config.stash:
+                self.config.stash[_PATTERNS_CHECKED] = True  # One error fails the whole run.
+                check_patterns(lines, self._project_specs())
         except ValueError as error:
             raise self.CollectError(str(error)) from None
         for parameters in models or [{}]:
@@ -64,6 +82,19 @@ class SpecFile(pytest.File):
                     group = each.spec or each.name  # for `--dist loadgroup`
                     each.add_marker(pytest.mark.xdist_group(group))
                 yield each
+
+    def _project_specs(self) -> Iterator[Path]:
+        """Yield the spec files of this run, then the others under pytest's root directory."""
+        yield self.path
+        start = self.config.invocation_params.dir
+        arguments = [
+            Path(os.path.normpath(start / each.partition("::")[0])) for each in self.config.args
+        ]
+        for root in (*arguments, self.config.rootpath):
+            for path in _python_files(root):
+                with suppress(OSError):
+                    if b"modelcheck" in path.read_bytes() and is_spec(path):
+                        yield path
 
     def _checker(self) -> Checker:
         """Give the process that checks all specs of this run; it ends with that."""

@@ -17,27 +17,75 @@ _MARKS = "pytestmark"
 
 
 def marks_of(tree: ast.Module) -> list[pytest.MarkDecorator]:
-    """Give the marks in `pytestmark`.
+    """Return the marks that top-level `=` and `+=` statements assign to `pytestmark`.
 
-    Raises: `ValueError` for one that the text alone does not tell.
+    Raises: `ValueError` for a mark that is not a literal, and for any other use of `pytestmark`
+    or of the mark `parameters`: ignoring it would check a different model.
     """
-    return [
-        mark
-        for statement in tree.body
-        if isinstance(statement, ast.Assign)
-        and any(isinstance(each, ast.Name) and each.id == _MARKS for each in statement.targets)
-        for mark in _marks(statement.value)
-    ]
+    generators = {"mark"} | {
+        each.asname
+        for each in ast.walk(tree)
+        if isinstance(each, ast.alias) and each.name == "mark" and each.asname
+    }
+    marks: list[pytest.MarkDecorator] = []
+    for statement in tree.body:
+        match statement:
+            case ast.Assign(targets=targets, value=value) if any(map(_is_pytestmark, targets)):
+                marks += _marks(value, generators)
+            case (
+                ast.AnnAssign(target=target, value=value)
+                | ast.AugAssign(target=target, op=ast.Add(), value=value)
+            ) if _is_pytestmark(target):
+                marks += _marks(value, generators) if value else ()
+            case _:
+                _reject_marks(statement, generators)
+    return marks
 
 
-def _marks(value: ast.expr) -> Iterator[pytest.MarkDecorator]:
+def _is_pytestmark(node: ast.AST) -> bool:
+    match node:
+        case ast.Name(id=name):
+            return name == _MARKS
+        case ast.alias(name=name, asname=asname):
+            return (asname or name) == _MARKS
+        case _:
+            return False
+
+
+def _mark_name(node: ast.AST, generators: set[str]) -> str | None:
+    """Return `NAME` if the node is `pytest.mark.NAME`; `generators` are the aliases of `mark`."""
+    match node:
+        case ast.Attribute(value=ast.Attribute(attr=owner) | ast.Name(id=owner), attr=name):
+            return name if owner in generators else None
+        case _:
+            return None
+
+
+def _reject_marks(statement: ast.stmt, generators: set[str]) -> None:
+    for node in ast.walk(statement):
+        if isinstance(node, ast.expr | ast.alias) and (
+            _is_pytestmark(node) or _mark_name(node, generators) == "parameters"
+        ):
+            message = (
+                f"line {node.lineno}: `{ast.unparse(node)}` cannot be read here, because pytest "
+                f"does not execute a spec file: write `{_MARKS} = [...]` at the top level"
+            )
+            raise ValueError(message)
+
+
+def _marks(value: ast.expr, generators: set[str]) -> Iterator[pytest.MarkDecorator]:
     match value:
         case ast.List(elts=parts) | ast.Tuple(elts=parts):
             for each in parts:
-                yield from _marks(each)
-        case ast.Attribute(attr=name):
+                yield from _marks(each, generators)
+        case ast.BinOp(left=left, op=ast.Add(), right=right):
+            yield from _marks(left, generators)
+            yield from _marks(right, generators)
+        case ast.Attribute() if name := _mark_name(value, generators):
             yield getattr(pytest.mark, name)
-        case ast.Call(func=ast.Attribute(attr=name), args=args, keywords=keywords):
+        case ast.Call(func=func, args=args, keywords=keywords) if (
+            name := _mark_name(func, generators)
+        ) and all(each.arg for each in keywords):
             given = [_literal(each) for each in args]
             named = {str(each.arg): _literal(each.value) for each in keywords}
             yield getattr(pytest.mark, name).with_args(*given, **named)

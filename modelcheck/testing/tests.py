@@ -100,8 +100,10 @@ class SpecTest(pytest.Item):
             message = f"{error.code}: `{self.spec}` cannot be checked, and its own test says why"
             raise NotWell(message) from error
         if self.claim is None:
-            for each in result.untested:
-                self.warn(UntestedWarning(f"no state puts this to the test: {each}"))
+            # A variant is broken on purpose, so a vacuous clause says nothing about the spec.
+            if self.twin is None and result.breaks is None:
+                for each in result.untested:
+                    self.warn(UntestedWarning(f"no state puts this to the test: {each}"))
             if not result:
                 apart = (
                     set[str]()

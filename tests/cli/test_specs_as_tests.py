@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import warnings
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,6 +13,7 @@ from modelcheck.api.answering import answer
 from modelcheck.api.asking import Checker
 from modelcheck.api.question import Question
 from modelcheck.testing import plugin
+from modelcheck.testing.marks import marks_of
 
 SPEC = '''
 """Lamps."""
@@ -165,6 +167,8 @@ def test_a_test_that_runs_alone_tells_all(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace("Lamp=3", ""))
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other" / "x.py").write_text(SPEC)
     (tmp_path / "pytest.ini").write_text(
         "[pytest]\nmarkers = quick: soon done\nspec_parameters =\n  r*.py: Lamp=1\n  x.py: N=1\n"
     )
@@ -214,6 +218,13 @@ def test_a_claim_that_says_nothing_is_a_warning(
         ("parameters(Lamp=SIZE)", "", "line 7: `SIZE` in `pytestmark` is not a literal"),
         ("parameters('Lamp')", "", "'Lamp' is not of the form NAME=VALUE, as in `Node=3`"),
         ("quick", "Lamp=3", "'Lamp=3' names no file, as in `raft*.py: Node=3 Term=2`"),
+        ("quick", "rom.py: Lamp=3", "`rom.py` matches no spec file; did you mean `room.py`?"),
+        ("quick", "room: Lamp=3", "`room` matches no spec file"),
+        ("quick", "./room.py: Lamp=3", "`./room.py` matches no spec file"),
+        ("quick", "pytest.ini: Lamp=3", "`pytest.ini` matches no spec file"),
+        ("quick", "room.py: Lamp=3 Lamp=2", "`Lamp` is given twice"),
+        ("parameters('Lamp=3', Lamp=2)", "", "`Lamp` is given twice"),
+        ("parametrize('Lamp', [3])", "", "write `pytest.mark.parameters(NAME=VALUE)`"),
     ],
 )
 def test_parameters_of_another_form_are_refused(
@@ -225,3 +236,58 @@ def test_parameters_of_another_form_are_refused(
     monkeypatch.chdir(tmp_path)
     (found,) = run(tmp_path, "room.py").refused
     assert says in found
+
+
+MARKS = "pytestmark = [pytest.mark.quick, pytest.mark.parameters(Lamp=3)]"
+THREE = "pytest.mark.parameters(Lamp=3)"
+
+
+@pytest.mark.parametrize(
+    "marks",
+    [
+        f"pytestmark: list[pytest.MarkDecorator] = [{THREE}]",
+        f"pytestmark: list[pytest.MarkDecorator]\npytestmark = [{THREE}]",
+        f"pytestmark = [pytest.mark.quick]\npytestmark += [{THREE}]",
+        f"pytestmark = [pytest.mark.quick] + [{THREE}]",
+        "from pytest import mark as m\npytestmark = m.parameters(Lamp=3)",
+    ],
+)
+@pytest.mark.usefixtures("asked")
+def test_parameters_are_read_from_every_kind_of_assignment(
+    marks: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "room.py").write_text(SPEC.replace(MARKS, marks))
+    monkeypatch.chdir(tmp_path)
+    assert run(tmp_path, "room.py", "-k", "few").passed == ["room.py::Room.few[Lamp=3]"]
+
+
+@pytest.mark.parametrize(
+    ("marks", "line"),
+    [
+        (f"pytestmark = []\npytestmark.append({THREE})", 8),
+        (f"if True:\n    pytestmark = {THREE}", 8),
+        (f"pytestmark, other = {THREE}, 1", 7),
+        (f"pytestmark = [{THREE}]\npytestmark *= 2", 8),
+        (f"pytestmark = [{THREE}]\ndel pytestmark", 8),
+        ("from shared import pytestmark", 7),
+        ("from shared import MARKS as pytestmark", 7),
+        ("import shared\npytestmark = shared.MARKS", 8),
+        ("import shared\npytestmark = shared.marks(Lamp=3)", 8),
+        ("pytestmark = pytest.mark.parameters(**{'Lamp': 3})", 7),
+        (f"pytestmarks = [{THREE}]", 7),
+        (f"@{THREE}\nclass Other(Spec): ...", 7),
+        ("class Other(Spec):\n    pytestmark = pytest.mark.quick", 8),
+    ],
+)
+def test_marks_that_cannot_be_read_are_an_error(marks: str, line: int) -> None:
+    with pytest.raises(ValueError, match=f"^line {line}: .*pytestmark"):
+        marks_of(ast.parse(SPEC.replace(MARKS, marks)))
+
+
+@pytest.mark.usefixtures("asked")
+def test_a_variant_gets_no_vacuity_warning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
+    (tmp_path / "room.py").write_text(spec.replace('("few", "never")', '"few"'))
+    monkeypatch.chdir(tmp_path)
+    heard = run(tmp_path, "room.py::Bright", "-W", "error")
+    assert heard.passed == ["room.py::Bright[Lamp=3]"]
