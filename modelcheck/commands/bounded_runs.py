@@ -14,7 +14,7 @@ from modelcheck.explicit.reference.formulas import ConditionRaises
 from modelcheck.explicit.reference.given import judged_run
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import (
-    Holds,
+    Completeness,
     Inconclusive,
     Method,
     PropertyResult,
@@ -109,5 +109,6 @@ def _judged(
             if isinstance(goes_on, Unknown):
                 return Inconclusive(goes_on.reason)
             if not goes_on:
-                return Inconclusive(Reason.CONSTRAINT) if lassos.is_cut else Holds(Method.BOUNDED)
+                cutoff = Reason.CONSTRAINT if lassos.is_cut else None
+                return Completeness(Method.BOUNDED, cutoff).verdict()
     return Inconclusive(Reason.DEPTH)

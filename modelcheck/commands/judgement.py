@@ -73,12 +73,13 @@ def judge_twin(result: Result, declared: Declared) -> Judgement:
     is to break nothing: it is then held to them as a spec is.
     """
     verdict, reason, _ = judge(result)
-    if not declared.found and not result.is_answered:
+    is_complete = result.is_answered and result.cutoff is None
+    if not declared.found and not is_complete:
         return Judgement(verdict, reason, Exit.INCONCLUSIVE)
     if not set(declared.found) <= set(declared.breaks):
-        why = _difference(declared.undeclared, declared.missing if result.is_answered else ())
+        why = _difference(declared.undeclared, declared.missing if is_complete else ())
         return Judgement(verdict, why, Exit.UNREACHED)
-    if not result.is_answered:
+    if not is_complete:
         return Judgement(verdict, reason, Exit.INCONCLUSIVE)
     if not declared.as_declared:
         return Judgement(verdict, _difference((), declared.missing), Exit.UNREACHED)
@@ -115,8 +116,8 @@ def _unreached(result: Result) -> str | None:
 
 
 def _open_reason(result: Result) -> Reason | None:
-    if result.stopped is not None and not result.within:
-        return result.stopped
+    if result.cutoff is not None:
+        return result.cutoff
     reasons = (
         each.verdict.reason for each in result.properties if isinstance(each.verdict, Inconclusive)
     )

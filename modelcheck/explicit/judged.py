@@ -26,6 +26,8 @@ class Judged:
     states: int | None = None
     note: str | None = None
     """What a person should know of how they were judged."""
+    cutoff: Reason | None = None
+    """The limit that ended the liveness check early."""
 
 
 def joined(result: Result, runs: Judged) -> Result:
@@ -45,6 +47,7 @@ def joined(result: Result, runs: Judged) -> Result:
         untested=(*result.untested, *runs.untested),
         states_for_runs=runs.states,
         note=result.note or runs.note,
+        liveness_cutoff=runs.cutoff,
     )
 
 

@@ -59,8 +59,9 @@ class Explored:
     @property
     def stopped(self) -> Reason | None:
         """Why one of the two did not come to its end."""
-        both = (self.every_state, self.orbits)
-        return next((each.stopped for each in both if each and not each.complete), None)
+        results = [each for each in (self.every_state, self.orbits) if each is not None]
+        reasons = [reason for each in results if (reason := each.cutoff or each.stopped)]
+        return min(reasons, key=lambda each: each is Reason.CONSTRAINT, default=None)
 
     @property
     def constraints(self) -> tuple[str, ...]:

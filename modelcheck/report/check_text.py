@@ -240,7 +240,9 @@ def add_figures(rows: Rows, outcome: Outcome) -> None:
             sorts = " and ".join(symmetry.sorts)
             orbits = f"one state per orbit of {sorts}: {symmetry.group_order:,} permutations"
             rows.wrapped("", orbits)
-        if result.states_for_runs is not None:
+        if result.liveness_cutoff is not None:
+            rows.wrapped("", _incomplete_liveness(result.states_for_runs, result.liveness_cutoff))
+        elif result.states_for_runs is not None:
             rows.wrapped("", f"whole runs were looked for in all {result.states_for_runs:,} states")
         if figures.distinct:
             seen = "every reachable state was seen, each kept whole: no hash can hide one"
@@ -248,12 +250,19 @@ def add_figures(rows: Rows, outcome: Outcome) -> None:
     elif result.within:
         rows.add("states", f"{counted}, depth {figures.depth}")
         rows.wrapped("", _cut_off(result))
+        if result.liveness_cutoff is not None:
+            rows.wrapped("", _incomplete_liveness(result.states_for_runs, result.liveness_cutoff))
     elif result.stopped is not None:
         rows.wrapped("states", f"{counted}, depth {figures.depth}; {why_open(result.stopped)}")
     if result.lengths:
         rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by their lengths:")
         rows.block("", list(_lengths(result.lengths)))
     rows.add("time", f"{outcome.seconds.total:.2f} s")
+
+
+def _incomplete_liveness(states: int | None, cutoff: Reason) -> str:
+    after = "" if states is None else f" after {states:,} states"
+    return f"liveness check incomplete{after}: {why_open(cutoff)}"
 
 
 def _cut_off(result: Result) -> str:

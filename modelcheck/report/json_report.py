@@ -143,9 +143,9 @@ def _property(found: PropertyResult, module: Typed) -> dict[str, Json]:
         "trace": None,
     }
     match found.verdict:
-        case Holds(method, fair, needs, within):
+        case Holds(completeness, fair, needs, within):
             word = "holds within" if within else "holds"
-            held: dict[str, Json] = {"verdict": word, "method": method.value}
+            held: dict[str, Json] = {"verdict": word, "method": completeness.method.value}
             needed: dict[str, Json] = {"needs": [_fair_need(each, module) for each in needs]}
             named: dict[str, Json] = {"fair": dict[str, Json](fair)}
             return entry | held | (named if fair else {}) | (needed if needs else {})

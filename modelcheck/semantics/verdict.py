@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 from enum import Enum
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
+from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
@@ -63,9 +64,30 @@ class Reason(Enum):
     """The claim asks for something of which no formula is made."""
 
 
+_NOT_LIMITS: Final = frozenset({Reason.EVALUATION, Reason.BEYOND})
+"""Reasons that concern one claim, and that a longer search would not remove."""
+
+
+@dataclass(frozen=True, slots=True)
+class Completeness:
+    """Whether a search or proof covered every behaviour: the evidence that `Holds` requires.
+
+    `cutoff` is why it did not, or `None` if it did.
+    """
+
+    method: Method
+    cutoff: Reason | None
+
+    def verdict(
+        self, fair: tuple[tuple[str, FairKind], ...] = (), needs: tuple[FairNeed, ...] = ()
+    ) -> Holds | Inconclusive:
+        """Return the verdict on a claim for which no counterexample was found."""
+        return Holds(self, fair, needs) if self.cutoff is None else Inconclusive(self.cutoff)
+
+
 @dataclass(frozen=True, slots=True)
 class Holds:
-    """Every reachable state, or step, was seen.
+    """Every reachable state, or step, was seen.  Engines get one from `Completeness.verdict`.
 
     `fair` has the methods and actions by whose fairness no run breaks it, and of which kind that
     is: other runs would.  Where it was asked which of these are needed, it has no others, and
@@ -73,10 +95,22 @@ class Holds:
     states outside, nothing is said.
     """
 
-    method: Method
+    completeness: Completeness
     fair: tuple[tuple[str, FairKind], ...] = ()
     needs: tuple[FairNeed, ...] = ()
     within: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        """Raise `InternalError` if anything but the constraints in `within` cut the search."""
+        cutoff = self.completeness.cutoff
+        if cutoff is not None and not (cutoff is Reason.CONSTRAINT and self.within):
+            message = f"a claim cannot hold after an incomplete search ({cutoff.value})"
+            raise InternalError(message)
+
+    @property
+    def method(self) -> Method:
+        """How the claim was established."""
+        return self.completeness.method
 
 
 @dataclass(frozen=True, slots=True)
@@ -292,6 +326,24 @@ class Result:
     """Of an exhaustive search: ghosts that make states, and that no claim reads."""
     lemmas: tuple[FoundLemma, ...] = ()
     """Of proofs: what was found to make the claims inductive."""
+    liveness_cutoff: Reason | None = None
+    """The limit that ended the liveness check, which follows the search for safety violations."""
+
+    @property
+    def cutoff(self) -> Reason | None:
+        """The limit that cut any phase short; `None` is required of every green result.
+
+        Constraints in `within` are part of the question, not limits.
+        """
+        reasons = (
+            each.verdict.reason
+            for each in self.properties
+            if isinstance(each.verdict, Inconclusive) and each.verdict.reason not in _NOT_LIMITS
+        )
+        stopped = None if self.within else self.stopped
+        candidates = [each for each in (stopped, self.liveness_cutoff, *reasons) if each]
+        # A constraint comes last, because a manifest may accept it.
+        return min(candidates, key=lambda each: each is Reason.CONSTRAINT, default=None)
 
     @property
     def is_answered(self) -> bool:

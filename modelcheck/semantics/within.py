@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason
+from modelcheck.semantics.verdict import Completeness, Holds, Inconclusive, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -31,7 +31,7 @@ def answered_within(result: Result, module: Module, asked: Iterable[str]) -> Res
     if result.stopped is not Reason.CONSTRAINT or not known.issuperset(names):
         return result
     cut = Inconclusive(Reason.CONSTRAINT)
-    holds = Holds(result.method, within=names)
+    holds = Holds(Completeness(result.method, result.stopped), within=names)
     properties = tuple(
         replace(each, verdict=holds) if each.verdict == cut else each for each in result.properties
     )

@@ -16,7 +16,7 @@ from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.refuting import at_sizes, violated
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Method, Violated
+from modelcheck.semantics.verdict import Completeness, Holds, Method, Violated
 
 ALL_N = Path(__file__).parents[2] / "specs" / "all_n"
 RESILIENCE, FAULTS = "N > 3 * T", "F <= T"
@@ -42,7 +42,9 @@ def needed(found: Outcome, claim: str) -> set[str]:
 )
 def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
     found = proved(name, for_all)
-    assert {each.verdict for each in found.result.properties} == {Holds(Method.FOR_ALL)}
+    assert {each.verdict for each in found.result.properties} == {
+        Holds(Completeness(Method.FOR_ALL, None))
+    }
     assert found.exit_code == 0
 
 
@@ -136,7 +138,9 @@ def test_two_phase_commit_is_proved_for_some_numbers_of_managers(managers: int) 
     given = (("ResourceManager", str(managers)),)
     (found,) = prove_all(ProveRequest(str(path), given))
     assert isinstance(found, Outcome)
-    assert {each.verdict for each in found.result.properties} == {Holds(Method.INDUCTION)}
+    assert {each.verdict for each in found.result.properties} == {
+        Holds(Completeness(Method.INDUCTION, None))
+    }
 
 
 WIDE = """\

@@ -11,7 +11,7 @@ from modelcheck.explicit.native.cache import Cache
 from modelcheck.explicit.native.explore import Native, explore
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Holds, Method
+from modelcheck.semantics.verdict import Completeness, Holds, Method
 
 SPECS = Path(__file__).parents[2] / "specs"
 ONLY_THE_MAPPING = Options(properties=frozenset({"counted"}))
@@ -32,7 +32,7 @@ def test_every_step_is_one_of_the_counted_form_and_all_its_actions_are_taken(
     result = explore(program, ONLY_THE_MAPPING, Native(cache=Cache(None)))
     (found,) = result.properties
     assert (found.name, found.kind) == ("counted", ClaimKind.REFINEMENT)
-    assert found.verdict == Holds(Method.EXHAUSTIVE)
+    assert found.verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
     assert result.symmetry.group_order > 1
     (matched,) = result.matched
     assert (matched.abstract, matched.missed) == (abstract, ())

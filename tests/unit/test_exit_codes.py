@@ -11,6 +11,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.outcome import RunVerdict
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.semantics.verdict import (
+    Completeness,
     CoverResult,
     Figures,
     Holds,
@@ -29,7 +30,9 @@ FINE = Result(
     figures=Figures(1, 1, 0),
     complete=True,
     stopped=None,
-    properties=(PropertyResult("safe", ClaimKind.INVARIANT, Holds(Method.EXHAUSTIVE)),),
+    properties=(
+        PropertyResult("safe", ClaimKind.INVARIANT, Holds(Completeness(Method.EXHAUSTIVE, None))),
+    ),
     covers=(CoverResult("seen", RUN, ()),),
     actions=(),
     assumptions=(),

@@ -30,6 +30,7 @@ from modelcheck.lang import (
     step_invariant,
 )
 from modelcheck.semantics.verdict import (
+    Completeness,
     Figures,
     Holds,
     Inconclusive,
@@ -100,7 +101,7 @@ def test_a_step_that_raises_is_not_generated_and_has_no_successor() -> None:
     # 9 states; of the 18 steps, 2 * 3 leave the bound.
     assert result.figures == Figures(distinct=9, generated=1 + 12, depth=4)
     assert result.complete
-    assert result.properties[0].verdict == Holds(Method.EXHAUSTIVE)
+    assert result.properties[0].verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
 
 
 def test_a_state_whose_only_step_raises_is_no_deadlock() -> None:
@@ -251,7 +252,7 @@ def test_a_claim_that_raises_violates_evaluation_and_is_itself_unknown() -> None
     assert violated.trace.depth == 2
     assert violated.trace.steps[-1].error is None
     others = {each.name: each.verdict for each in result.properties}
-    assert others["natural"] == Holds(Method.EXHAUSTIVE)
+    assert others["natural"] == Holds(Completeness(Method.EXHAUSTIVE, None))
     assert others["divides"] == Inconclusive(Reason.EVALUATION)
     assert others["steps_divide"] == Inconclusive(Reason.EVALUATION)
 

@@ -33,6 +33,7 @@ from modelcheck.semantics.trace import Trace
 from modelcheck.semantics.verdict import (
     ActionCount,
     AssumptionResult,
+    Completeness,
     Figures,
     Holds,
     Inconclusive,
@@ -43,7 +44,7 @@ from modelcheck.semantics.verdict import (
     Violated,
 )
 
-EXHAUSTIVE = Holds(Method.EXHAUSTIVE)
+EXHAUSTIVE = Holds(Completeness(Method.EXHAUSTIVE, None))
 KEEP_GOING = Options(keep_going=True)
 
 

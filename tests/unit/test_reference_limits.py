@@ -14,6 +14,7 @@ from modelcheck.explicit.reference.watch import Progress, Watch
 from modelcheck.lang import Ordered, Spec, action, cover, final, init, invariant, oneof, require
 from modelcheck.semantics.verdict import (
     NO_LIMITS,
+    Completeness,
     Figures,
     Holds,
     Inconclusive,
@@ -96,7 +97,7 @@ def test_a_depth_limit_beyond_the_last_state_is_none() -> None:
     assert explored(Limits(depth=9)).stopped is Reason.DEPTH
     result = explored(Limits(depth=10))
     assert result.complete
-    assert verdict(result, "natural") == Holds(Method.EXHAUSTIVE)
+    assert verdict(result, "natural") == Holds(Completeness(Method.EXHAUSTIVE, None))
 
 
 def test_a_depth_limit_of_zero_leaves_the_initial_states() -> None:

@@ -28,6 +28,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.text_module import show_typed
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import (
+    Completeness,
     Figures,
     Holds,
     Inconclusive,
@@ -277,7 +278,7 @@ def verdict_on(result: Result, name: str) -> Verdict:
 
 def test_a_spec_refines_one_that_does_the_same_steps_or_nothing(path: Path) -> None:
     result = explored(path, "Vote")
-    assert verdict_on(result, "counted") == Holds(result.method)
+    assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
     assert [each.kind for each in result.properties if each.name == "counted"] == [
         ClaimKind.REFINEMENT
     ]
@@ -291,7 +292,7 @@ def test_actions_of_the_abstract_spec_that_no_step_is_are_told(path: Path) -> No
 
 def test_a_mapping_that_only_stutters_holds_and_matches_nothing(path: Path) -> None:
     result = explored(path, "Blind")
-    assert verdict_on(result, "counted") == Holds(result.method)
+    assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
     assert result.matched == (Matched("counted", "Counted", (), ("vote", "close", "overflow")),)
 
 
@@ -336,7 +337,7 @@ def test_a_state_that_is_mapped_to_nothing_is_an_evaluation_error(
     path: Path, twin: str, depth: int, said: str
 ) -> None:
     for result in (explored(path, twin), orbits(path, twin)):
-        assert verdict_on(result, "counted") != Holds(result.method)
+        assert verdict_on(result, "counted") != Holds(Completeness(result.method, None))
         verdict = verdict_on(result, "evaluation")
         assert isinstance(verdict, Violated)
         assert (verdict.trace.depth, verdict.raiser) == (depth, "counted")
@@ -705,7 +706,7 @@ def test_a_verdict_on_fairness_that_is_open_leaves_the_refinement_open() -> None
     def found(verdict: Verdict) -> PropertyResult:
         return PropertyResult("tally", ClaimKind.REFINEMENT, verdict)
 
-    holds, outside = Holds(Method.EXHAUSTIVE), Inconclusive(Reason.CONSTRAINT)
+    holds, outside = Holds(Completeness(Method.EXHAUSTIVE, None)), Inconclusive(Reason.CONSTRAINT)
     late = Inconclusive(Reason.TIME)
     for steps, runs, both in [
         (holds, holds, holds),

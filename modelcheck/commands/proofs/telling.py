@@ -20,7 +20,7 @@ from modelcheck.explicit.reference.reach import is_reachable
 from modelcheck.semantics.proof import ClaimProof, CounterexampleToInduction, Need
 from modelcheck.semantics.trace import Binding, State, Trace
 from modelcheck.semantics.verdict import (
-    Holds,
+    Completeness,
     Inconclusive,
     Reason,
     Verdict,
@@ -71,7 +71,7 @@ class Telling:
                 needed = self._needs(goal)
                 lines = self.invariants.get(goal.name, ())
                 claim = ClaimProof(goal.name, k, names, needs=needed, found=lines)
-                return Holds(self.request.method), claim
+                return Completeness(self.request.method, cutoff=None).verdict(), claim
             case Refuted(_, values):
                 if any(not 0 <= each <= _LARGE for each in values.values()):
                     for small in self._refuted_at_small_sizes(goal):

@@ -10,8 +10,8 @@ from modelcheck.ir.claims import IMPLIED, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.semantics.verdict import (
+    Completeness,
     CoverResult,
-    Holds,
     Inconclusive,
     Method,
     PropertyResult,
@@ -119,7 +119,7 @@ class Findings(Generic[_W]):
     def _open(self, name: str, otherwise: Reason | None, method: Method) -> Verdict:
         if name in self.raisers:
             return Inconclusive(Reason.EVALUATION)
-        return Holds(method) if otherwise is None else Inconclusive(otherwise)
+        return Completeness(method, otherwise).verdict()
 
     def _violated(
         self, kind: ClaimKind, name: str, show: Callable[[Finding[_W]], tuple[Trace, Hit]]

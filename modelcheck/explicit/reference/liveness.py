@@ -18,7 +18,7 @@ from modelcheck.explicit.reference.fair_there import FairThere, fairness_compare
 from modelcheck.explicit.reference.fairness import Fairness, Steps
 from modelcheck.explicit.reference.formulas import Asked, ConditionRaises
 from modelcheck.explicit.reference.looking import Looking, Moments, Searching
-from modelcheck.explicit.reference.needs import missing, with_needs
+from modelcheck.explicit.reference.needs import NoLasso, missing, with_needs
 from modelcheck.explicit.reference.steps import Machine
 from modelcheck.explicit.reference.vacuous import idle, unmet
 from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
@@ -26,11 +26,12 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.lasso import is_fair, is_true
 from modelcheck.semantics.untested import Untested
 from modelcheck.semantics.verdict import (
-    Holds,
+    Completeness,
     Inconclusive,
     Method,
     PropertyResult,
     Reason,
+    Verdict,
     Violated,
 )
 from modelcheck.source.diagnostic import InternalError
@@ -72,9 +73,9 @@ def judged_runs(
     claims, refinements = asked_of_runs(module, names), fairness_compared(module, names)
     if not claims and not refinements:
         return Judged(())
-    otherwise = stopped if reached.starts else stopped or Reason.EVALUATION
     if (stopped is not None and stopped not in GOES_ON) or not reached.starts:
-        return Judged(open_runs(module, names, otherwise or Reason.EVALUATION))
+        return unchecked(module, names, stopped or Reason.EVALUATION)
+    completeness = Completeness(Method.EXHAUSTIVE, stopped)
     found: list[PropertyResult] = []
     untested: list[Untested] = []
     try:
@@ -84,12 +85,12 @@ def judged_runs(
         )
 
         def judge() -> None:
-            for each in _judged(looking, claims, options, otherwise, untested):
+            for each in _judged(looking, claims, options, completeness, untested):
                 is_better = bool(found) and found[-1].name == each.name
                 found[len(found) - is_better :] = [each]  # at once: anything may end this
             for refinement in refinements:
-                found.extend(_judged_there(looking, refinement))
-            if claims and otherwise is None:
+                found.extend(_judged_there(looking, refinement, completeness))
+            if claims and stopped is None:
                 try:
                     untested.extend(idle(looking))
                 except ConditionRaises as raised:
@@ -101,7 +102,17 @@ def judged_runs(
         found += [_result(each, Inconclusive(reason_of(end))) for each in left]
         open_ = (each for each in refinements if each.name not in {known.name for known in found})
         found += [_compared(each, Inconclusive(reason_of(end))) for each in open_]
-    return Judged(tuple(found), tuple(untested))
+        stopped = reason_of(end)
+    return Judged(tuple(found), tuple(untested), cutoff=_limit(stopped))
+
+
+def unchecked(module: Module, names: frozenset[str] | None, reason: Reason) -> Judged:
+    """Return the result of a liveness check that never started."""
+    return Judged(open_runs(module, names, reason), cutoff=_limit(reason))
+
+
+def _limit(reason: Reason | None) -> Reason | None:
+    return None if reason in {Reason.CONSTRAINT, Reason.EVALUATION} else reason
 
 
 def asked_of_runs(module: Module, names: frozenset[str] | None) -> list[Temporal]:
@@ -122,7 +133,7 @@ def _judged(
     looking: Looking,
     claims: list[Temporal],
     options: Options,
-    otherwise: Reason | None,
+    completeness: Completeness,
     untested: list[Untested],
 ) -> Iterator[PropertyResult]:
     """Give the verdicts one by one; add to `untested` what of them was not put to the test.
@@ -132,7 +143,7 @@ def _judged(
     for claim in claims:
         try:
             found = _judgement(looking, claim)
-            if not isinstance(found, Holds):
+            if not isinstance(found, NoLasso):
                 yield _result(claim, found.told(looking))
                 found = found.best(looking)
             if options.needs_fairness:
@@ -141,18 +152,20 @@ def _judged(
             yield _result(claim, Inconclusive(Reason.EVALUATION))
             yield _raising(looking.machine, looking.reached, raised)
         else:
-            if isinstance(found, Holds):
-                untested += unmet(looking, claim) if otherwise is None else ()
-                found = found if otherwise is None else Inconclusive(otherwise)
+            if isinstance(found, NoLasso):
+                untested += unmet(looking, claim) if completeness.cutoff is None else ()
+                found = completeness.verdict(found.fair, found.needs)
             yield _result(claim, found)
 
 
-def _judged_there(looking: Looking, refinement: Refinement) -> Iterator[PropertyResult]:
+def _judged_there(
+    looking: Looking, refinement: Refinement, completeness: Completeness
+) -> Iterator[PropertyResult]:
     """Tell whether fair runs are fair runs of the abstract spec; a run that is not comes last."""
     machine, reached, fairness = looking.machine, looking.reached, looking.fairness
     looking = replace(looking, finder=Searching(machine, reached, fairness))
     sets: list[Steps] = []
-    verdict: Holds | Violated | Inconclusive = Holds(Method.EXHAUSTIVE)
+    verdict: Verdict = completeness.verdict()
     try:
         for asked in FairThere(machine, refinement).asked(reached):
             run = _fair_run(looking, asked, sets, set())
@@ -167,7 +180,7 @@ def _judged_there(looking: Looking, refinement: Refinement) -> Iterator[Property
     yield _compared(refinement, verdict)
 
 
-def _compared(refinement: Refinement, verdict: Holds | Violated | Inconclusive) -> PropertyResult:
+def _compared(refinement: Refinement, verdict: Verdict) -> PropertyResult:
     return PropertyResult(refinement.name, ClaimKind.REFINEMENT, verdict)
 
 
@@ -181,19 +194,19 @@ def _raising(machine: Machine, reached: Reached, raised: ConditionRaises) -> Pro
     return PropertyResult("evaluation", ClaimKind.EVALUATION, verdict)
 
 
-def _result(claim: Temporal, verdict: Holds | Violated | Inconclusive) -> PropertyResult:
+def _result(claim: Temporal, verdict: Verdict) -> PropertyResult:
     return PropertyResult(claim.name, ClaimKind.TEMPORAL, verdict)
 
 
-def _explained(looking: Looking, claim: Temporal, found: Violated | Holds) -> Violated | Holds:
+def _explained(looking: Looking, claim: Temporal, found: Violated | NoLasso) -> Violated | NoLasso:
     """Give a verdict with the fairness that it rests on, or that it would need."""
 
-    def judge(kinds: Mapping[str, FairKind]) -> Violated | Holds:
+    def judge(kinds: Mapping[str, FairKind]) -> Violated | NoLasso:
         other = replace(looking, fairness=looking.fairness.only(kinds))
         found = _judgement(other, claim)
-        return found if isinstance(found, Holds) else found.told(other)
+        return found if isinstance(found, NoLasso) else found.told(other)
 
-    if isinstance(found, Holds):
+    if isinstance(found, NoLasso):
         return with_needs(found, judge)
     if found.loop is None:
         return found
@@ -202,7 +215,7 @@ def _explained(looking: Looking, claim: Temporal, found: Violated | Holds) -> Vi
     return replace(found, loop=loop)
 
 
-def _judgement(looking: Looking, claim: Temporal) -> Broken | Holds:
+def _judgement(looking: Looking, claim: Temporal) -> Broken | NoLasso:
     """Give a run that breaks the claim for some binding, or by whose fairness there is none."""
     machine, reached = looking.machine, looking.reached
     start = reached.state(reached.starts[0])
@@ -216,7 +229,7 @@ def _judgement(looking: Looking, claim: Temporal) -> Broken | Holds:
             from modelcheck.explicit.reference.whole_run import Broken  # slow to load
 
             return Broken(asked, run, machine.binding(claim.parameters, arguments))
-    return Holds(Method.EXHAUSTIVE, looking.fairness.named(asking))
+    return NoLasso(looking.fairness.named(asking))
 
 
 def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str]) -> Run | None:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.semantics.verdict import FairNeed, Holds, Violated
+from modelcheck.semantics.verdict import FairNeed, Violated
+from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -12,24 +13,33 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.ir.temporal import FairKind
 
-    Judge = Callable[[Mapping[str, FairKind]], Violated | Holds]
-    """Gives the verdict on a claim where runs are fair to these methods and actions."""
+
+@dataclass(frozen=True)
+class NoLasso:
+    """The explored graph has no fair counterexample; only a complete graph makes that `Holds`."""
+
+    fair: tuple[tuple[str, FairKind], ...]
+    needs: tuple[FairNeed, ...] = ()
 
 
-def with_needs(holds: Holds, judge: Judge) -> Holds:
+Judge: TypeAlias = "Callable[[Mapping[str, FairKind]], Violated | NoLasso]"
+"""Checks a claim under the given fairness of methods and actions."""
+
+
+def with_needs(found: NoLasso, judge: Judge) -> NoLasso:
     """Say which fairness a claim needs that holds: each is left out, or made weak, in turn."""
-    kept: dict[str, FairKind] = dict(holds.fair)
+    kept: dict[str, FairKind] = dict(found.fair)
     needs: dict[str, FairNeed] = {}
-    for name, kind in holds.fair:
+    for name, kind in found.fair:
         without = _without(name, kept)
         broken = judge(without)
-        if isinstance(broken, Holds):
+        if isinstance(broken, NoLasso):
             kept = without
             continue
-        if kind == "strong" and isinstance(judge({**kept, name: "weak"}), Holds):
+        if kind == "strong" and isinstance(judge({**kept, name: "weak"}), NoLasso):
             kept[name] = "weak"
         needs[name] = FairNeed(name, kept[name], broken)
-    return Holds(holds.method, tuple(kept.items()), tuple(needs.values()))
+    return NoLasso(tuple(kept.items()), tuple(needs.values()))
 
 
 def _without(name: str, kinds: Mapping[str, FairKind]) -> dict[str, FairKind]:
@@ -49,10 +59,10 @@ def missing(
         return None
     for name in reversed(names):
         without = _without(name, wanted)
-        if isinstance(judge({**declared, **without}), Holds):
+        if isinstance(judge({**declared, **without}), NoLasso):
             wanted = without
         elif name not in declared and isinstance(
-            judge({**declared, **wanted, name: "weak"}), Holds
+            judge({**declared, **wanted, name: "weak"}), NoLasso
         ):
             wanted[name] = "weak"
     return tuple(wanted.items())

@@ -21,7 +21,7 @@ from modelcheck.explicit.native.memory import most_bytes
 from modelcheck.explicit.native.searched import Found
 from modelcheck.explicit.native.symmetry.permutations import NO_GROUP
 from modelcheck.explicit.native.unsupported import Unforeseen, Unsupported
-from modelcheck.explicit.reference.liveness import GOES_ON, asked_of_runs, judged_runs, open_runs
+from modelcheck.explicit.reference.liveness import GOES_ON, asked_of_runs, judged_runs, unchecked
 from modelcheck.explicit.reference.reached import Explored
 from modelcheck.explicit.reference.watch import ENDS, reason_of
 from modelcheck.ir.claims import ClaimKind
@@ -88,7 +88,7 @@ def runs_judged(
     """
     module, names = machine.program.module, options.properties
     if stopped is not None and stopped not in GOES_ON:
-        return Judged(open_runs(module, names, stopped))
+        return unchecked(module, names, stopped)
 
     def search_all(orbits: Orbits) -> Visited:
         return _searched(machine, options, native, watch, initial, orbits)
@@ -96,7 +96,7 @@ def runs_judged(
     try:
         known = seen if isinstance(seen, Visited) else watch.bounded(lambda: search_all(seen))
     except ENDS as end:
-        return Judged(open_runs(module, names, reason_of(end)))
+        return unchecked(module, names, reason_of(end))
     judged = _judged(machine, options, watch, known, code)
     return judged if seen is known else replace(judged, states=known.found.distinct)
 
@@ -107,7 +107,7 @@ def _judged(
     """Give the verdicts after a search for this."""
     module, names, found = machine.program.module, options.properties, seen.found
     if found.stopped is not None and found.stopped not in GOES_ON:
-        return Judged(open_runs(module, names, found.stopped))
+        return unchecked(module, names, found.stopped)
     reached = _Stored(seen, machine)
     with crew_of(1) as crew:
 
@@ -136,7 +136,7 @@ def _judged(
             why = left.advised if isinstance(left, Unsupported) else _RAISES
             return replace(judged, note=f"{module.name}: {_BY_CLASS}: {why}")
         except ENDS as end:
-            return Judged(open_runs(module, names, reason_of(end)))
+            return unchecked(module, names, reason_of(end))
 
 
 def _searched(
