@@ -91,8 +91,7 @@ class Induction:
         self._know()
         self._prove_together(invariants)
         for each in steps:
-            for taken in spec.steps:
-                self._prove(each, taken)
+            all(self._prove(each, taken) for taken in spec.steps)
         self._evaluate()
         names = [*(each.name for each in (*invariants, *steps)), EVALUATION]
         return {name: self.open.get(name) or self._proved(name) for name in names}
@@ -139,11 +138,9 @@ class Induction:
         given = (taken.enabled, said.defined)
         broken = neg(said.holds)
         # All ways to break it are looked at together first, and each by itself if that takes long.
-        if self._ask(claim.name, taken, (*given, broken), counted, _SHORT):
-            return True
-        if isinstance(self.open[claim.name], Open):
-            return False
-        del self.open[claim.name]
+        failure = self._attempt(claim.name, taken, (*given, broken), counted, _SHORT)
+        if not isinstance(failure, Unknown):
+            return self._record(claim.name, failure)
         return all(
             self._ask(claim.name, taken, (*given, each), counted, _ROUNDS)
             for each in alternatives(broken)
@@ -158,6 +155,23 @@ class Induction:
         rounds: Sequence[int],
     ) -> bool:
         """Tell whether formulas cannot be true together; note what that rests on, or a world."""
+        return self._record(name, self._attempt(name, taken, formulas, counted, rounds))
+
+    def _record(self, name: str, failure: Open | Unknown | None) -> bool:
+        """Return whether there is no failure.  The first failure of a claim is final."""
+        if failure is not None:
+            self.open.setdefault(name, failure)
+        return failure is None
+
+    def _attempt(
+        self,
+        name: str,
+        taken: Taken,
+        formulas: Sequence[Formula],
+        counted: Mapping[str, Counted],
+        rounds: Sequence[int],
+    ) -> Open | Unknown | None:
+        """Return `None` if the formulas are unsatisfiable, and record the unsat core."""
         said = (*self.spec.world.facts(), *formulas)
         known = self.known if taken.action else self._assumed
         sets = {**self.counted, **counted}
@@ -172,9 +186,8 @@ class Induction:
         if isinstance(answer, Unsatisfiable):
             rests = self.rests.setdefault(name, {})
             rests[_name(taken)] = rests.get(_name(taken), frozenset()) | found.rests - {_DOMAIN}
-            return True
-        self.open[name] = answer if isinstance(answer, Unknown) else Open(_sizes(found, answer))
-        return False
+            return None
+        return answer if isinstance(answer, Unknown) else Open(_sizes(found, answer))
 
     @property
     def _assumed(self) -> Mapping[str, Part]:
