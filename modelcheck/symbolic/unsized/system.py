@@ -55,6 +55,11 @@ class Taken:
     counted: Mapping[str, Counted]
     possible: Formula
     """That there is such a step from every state: `False` where that is not known."""
+    axioms: Formula
+    """The side axioms, which define auxiliary terms and are satisfiable in every state.
+
+    They contain no guards.  `enabled` and `raises` both imply them.
+    """
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -172,6 +177,7 @@ class Unsized:
             Moment(after, fields),
             notes.counted,
             conj_all(notes.possible) if is_free else False,
+            defined,
         )
 
     def claimed(self, claim: NormalClaim, moment: Moment, *, only_raises: bool = False) -> Claimed:
