@@ -36,8 +36,8 @@ Examples:
 A mutant drops a guard, moves a threshold, swaps `all` and `any`, skips an assignment, loses a
 message, or stops half way.  Limits are those of each mutant.
 
-Exit codes: 0 enough mutants are noticed, 14 too few are, 20 limits came first, 150 a spec is
-rejected, 2 wrong usage.
+Exit codes: 0 enough mutants are noticed, 14 too few are, 20 a limit was reached or Ctrl-C was
+pressed, 150 a spec is rejected, 2 wrong usage; that of `mc check` if the spec itself fails.
 """
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.errors import GATE, UnknownCode
+from modelcheck.commands.mutants.errors import MUTATION
 from modelcheck.commands.proofs.certificate_errors import CERTIFICATES
 from modelcheck.commands.proofs.errors import PROVING
 from modelcheck.commands.proofs.searching_errors import SEARCHING
@@ -45,6 +46,7 @@ ALL: tuple[type[Diagnostic], ...] = (
     *GATE,
     *MANIFEST,
     *SWEEP,
+    *MUTATION,
     *PROVING,
     *CERTIFICATES,
     *SEARCHING,

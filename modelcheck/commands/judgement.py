@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from modelcheck.report.outcome import Declared, RunVerdict
 from modelcheck.semantics.verdict import Inconclusive, Reason, Violated
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exits import Exit
 
 if TYPE_CHECKING:
@@ -19,6 +19,15 @@ class OverrunError(ConfigError):
     """The time was over before there was anything to look at: exit code 20."""
 
 
+class BaselineError(ConfigError):
+    """A spec that must pass before it is mutated does not: the exit code is that of its check."""
+
+    def __init__(self, diagnostic: Diagnostic, exit_code: Exit) -> None:
+        """Keep the exit code of the failed check."""
+        super().__init__(diagnostic)
+        self.exit_code = exit_code
+
+
 def exit_of(error: SpecError | ConfigError) -> Exit:
     """Give the exit code of a spec that cannot be run."""
     match error:
@@ -26,6 +35,8 @@ def exit_of(error: SpecError | ConfigError) -> Exit:
             return Exit.REJECTED
         case OverrunError():
             return Exit.INCONCLUSIVE
+        case BaselineError():
+            return error.exit_code
         case _:
             return Exit.USAGE
 

@@ -8,14 +8,15 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.engines import default_workers
 from modelcheck.commands.mutants.changes import changes_of
-from modelcheck.commands.mutants.trying import Trial
+from modelcheck.commands.mutants.trying import Trial, check_baseline
 from modelcheck.commands.opening import Target, opened, ready, targets, with_model
 from modelcheck.commands.rejected import Rejected
 from modelcheck.commands.request import Tell, tell_nobody
 from modelcheck.commands.workers import Lost, side_by_side
 from modelcheck.manifests.reading import manifest_path, read_manifest
 from modelcheck.report.mutants import Fate, Mutant, Mutated
-from modelcheck.semantics.verdict import NO_LIMITS, Limits
+from modelcheck.report.phrases import why_open
+from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quick import dataclass
 
@@ -56,6 +57,7 @@ class _Planned:
     target: Target
     count: int
     floor: int | None
+    cutoff: Reason | None
 
 
 @dataclass(frozen=True)
@@ -102,8 +104,18 @@ def mutate(request: MutateRequest, observer: Counter) -> Iterator[Mutated | Reje
         mutants = tuple(mutant for key in own for mutant in found[key][0])
         seconds = sum(found[key][1] for key in own)
         loaded = plan.spec.loaded
+        if plan.cutoff is not None:
+            request.tell(
+                f"the check of {plan.spec.spec} itself is incomplete: {why_open(plan.cutoff)}"
+            )
         yield Mutated(
-            plan.spec.spec, loaded.module, loaded.file.source, mutants, seconds, plan.floor
+            plan.spec.spec,
+            loaded.module,
+            loaded.file.source,
+            mutants,
+            seconds,
+            plan.floor,
+            plan.cutoff,
         )
 
 
@@ -114,10 +126,11 @@ def _plan(target: Target, request: MutateRequest) -> _Planned | Rejected:
         floor = request.floor
         if floor is None and manifest_path(target.path).exists():
             floor = read_manifest(target.path).floor
+        cutoff = check_baseline(spec, request.limits)
     except (SpecError, ConfigError) as error:
         name = f"::{target.class_name}" if target.class_name else ""
         return Rejected(f"{target.path}{name}", error)
-    return _Planned(spec, target, len(_changes(spec)), floor)
+    return _Planned(spec, target, len(_changes(spec)), floor, cutoff)
 
 
 def _ready(target: Target, given: Given) -> Ready:

@@ -12,6 +12,7 @@ from modelcheck.source.quick import dataclass
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed
     from modelcheck.semantics.trace import Trace
+    from modelcheck.semantics.verdict import Reason
     from modelcheck.source.span import SourceFile, Span
 
 
@@ -68,7 +69,8 @@ class Mutant:
 class Mutated:
     """A spec with all its mutants, in the order of the text.
 
-    `seconds` are those of processors; `floor` is the least score that is asked for.
+    `seconds` are those of processors; `floor` is the least score that is asked for.  `cutoff`
+    is the limit that ended the check of the spec itself, which may therefore be violated.
     """
 
     spec: str
@@ -77,6 +79,7 @@ class Mutated:
     mutants: tuple[Mutant, ...]
     seconds: float
     floor: int | None = None
+    cutoff: Reason | None = None
 
     def having(self, *fates: Fate) -> tuple[Mutant, ...]:
         """Give the mutants of which one of these became."""
@@ -96,6 +99,8 @@ class Mutated:
     def exit_code(self) -> Exit:
         """Tell whether the score is high enough, or could be if all were decided."""
         floor = self.floor or 0
+        if self.cutoff is not None or (not floor and self.having(Fate.UNDECIDED)):
+            return Exit.INCONCLUSIVE
         if self.score >= floor:
             return Exit.HOLDS
         could_be = self._percent(Fate.NOTICED, Fate.UNDECIDED) >= floor

@@ -7,21 +7,25 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.engines import explored
-from modelcheck.commands.judgement import judge
+from modelcheck.commands.judgement import BaselineError, judge
 from modelcheck.commands.means import Means
+from modelcheck.commands.mutants.errors import FailingBaseline
 from modelcheck.commands.mutants.graphs import beyond, graph_of, run_along
 from modelcheck.commands.opening import program_of
 from modelcheck.explicit.options import Options
+from modelcheck.explicit.reference.watch import MemoryOver, TimeOver
 from modelcheck.frontend.loading import open_spec
 from modelcheck.frontend.lower import lower
+from modelcheck.host.interrupts import interrupts
 from modelcheck.ir.digest import digest_of
 from modelcheck.report.mutants import Fate, Mutant
-from modelcheck.semantics.verdict import Violated
+from modelcheck.semantics.verdict import Reason, Violated
 from modelcheck.semantics.within import answered_within
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.edits import replaced
 from modelcheck.source.exits import Exit
 from modelcheck.source.quick import dataclass
+from modelcheck.source.shell import typed
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -33,6 +37,29 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import Limits, Result
 
 _MEANS: Final = Means(workers=1)
+
+
+def check_baseline(spec: Ready, limits: Limits) -> Reason | None:
+    """Check the spec without any mutation, and return the limit that cut this short, if any.
+
+    Raises: `BaselineError` (MC395) if the spec fails.
+    """
+    result = _checked(spec, limits)
+    _, reason, exit_code = judge(result)
+    if exit_code in {Exit.HOLDS, Exit.INCONCLUSIVE}:
+        return None if result.cutoff is Reason.CONSTRAINT else result.cutoff
+    module, names = spec.loaded.module, _by(result)
+    failure = f"fails ({reason})" if reason else "violates " + ", ".join(f"`{n}`" for n in names)
+    spans = (each.span for name, each in module.judged().items() if name in names)
+    diagnostic = FailingBaseline(typed(spec.spec), failure, span=next(spans, module.span))
+    raise BaselineError(diagnostic, exit_code)
+
+
+def _checked(spec: Ready, limits: Limits) -> Result:
+    """Check a spec; Ctrl-C ends the whole command, not only this check."""
+    result, _ = explored(spec, Options(limits, is_read=False), _MEANS)
+    interrupts().heed()
+    return answered_within(result, spec.loaded.module, ())
 
 
 @dataclass(frozen=True)
@@ -63,11 +90,13 @@ class Trial:
         if digest_of(mutant.module) == self._digest:
             return Mutant(change, Fate.SAME)
         made = replace(self.spec, loaded=mutant)
-        result, _ = explored(made, Options(self.limits, is_read=False), _MEANS)
-        result = answered_within(result, mutant.module, ())
+        result = _checked(made, self.limits)
         match judge(result).exit_code:
             case Exit.HOLDS:
-                return self._compared(change, program_of(mutant))
+                try:
+                    return self._compared(change, program_of(mutant))
+                except (TimeOver, MemoryOver, MemoryError):
+                    return Mutant(change, Fate.UNDECIDED)
             case Exit.INCONCLUSIVE:
                 return Mutant(change, Fate.UNDECIDED)
             case _:
