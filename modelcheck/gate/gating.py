@@ -208,7 +208,7 @@ def _rejected(job: Job, found: Rejected) -> Row:
     error = found.error
     if isinstance(error, ConfigError):
         error = placed(error, job.expected, job.parameters)
-    return refused(job.spec, job.model, error)
+    return replace(refused(job.spec, job.model, error), exit_code=found.exit_code)
 
 
 def rows_of(jobs: list[Job], request: GateRequest, observer: Observer) -> list[Row]:

@@ -22,7 +22,7 @@ class Work:
     def ending(self) -> Generator[None]:
         """Do work that time or a person may end; note which."""
         try:
-            with at_work():
+            with at_work(self.clock.is_full):
                 yield
         except StoppedError as error:
             self.stopped = error.reason
