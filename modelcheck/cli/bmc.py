@@ -125,6 +125,7 @@ def command(
         regardless=regardless,
         tell=note,
         within=within,
+        lists_lemmas=delivery.has_json,
     )
     reports = Reports(
         delivery,

@@ -121,6 +121,7 @@ def command(
         needs_fairness,
         within,
         delivery.has_pictures,
+        lists_lemmas=delivery.has_json,
     )
     reports = Reports(
         delivery,

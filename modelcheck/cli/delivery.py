@@ -73,6 +73,11 @@ class Delivery:
         """Whether somebody looks at pictures of runs."""
         return not PICTURES.isdisjoint({self.shown, self.saved})
 
+    @property
+    def has_json(self) -> bool:
+        """Whether a JSON report is printed or saved."""
+        return "json" in {self.shown, self.saved}
+
     def begin(self, named: Sequence[str]) -> None:
         """Let the file say that there is no result yet; `named` are the other files of the call.
 

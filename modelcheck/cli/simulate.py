@@ -68,7 +68,9 @@ def command(
     from modelcheck.commands.simulate import SimulateRequest, simulate
 
     limits = Limits(seconds=seconds)
-    request = SimulateRequest(spec, runs, length, seed, given, limits, properties, note)
+    request = SimulateRequest(
+        spec, runs, length, seed, given, limits, properties, note, delivery.has_json
+    )
     reports = Reports(
         delivery,
         brief=Path(spec).is_dir(),

@@ -64,7 +64,7 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[C
 
     yield from check_by(request, search)
     for spec, past in known:  # by now, whoever asked knows the result
-        if question is not None:
+        if question is not None and len(known) == 1:
             remember(question, spec, past)
 
 
@@ -111,7 +111,9 @@ def _spec(opened: Opened, request: CheckRequest, search: Search) -> Iterator[Che
         regardless = request.regardless or opened.spec.variant is not None
         ends_early = not (request.keep_going or request.properties)
         lemmas = lemmas_shown_first(opened.spec) if ends_early else None
-        found = outcome_of(opened, engine, regardless=regardless, lemmas=lemmas)
+        found = outcome_of(
+            opened, engine, regardless=regardless, lemmas=lemmas, lists_lemmas=request.lists_lemmas
+        )
         found = replace(found, model=request.model)
         if request.variant is not None and not (beside or opened.target.of_folder):
             note = f"{opened.spec.name} declares no variant: nothing shows that its claims can fail"

@@ -210,22 +210,31 @@ def check_constraints(spec: Ready, names: tuple[str, ...]) -> None:
 
 
 def outcome_of(
-    opened: Opened, engine: Engine, *, regardless: bool, lemmas: Collection[str] | None = None
+    opened: Opened,
+    engine: Engine,
+    *,
+    regardless: bool,
+    lemmas: Collection[str] | None = None,
+    lists_lemmas: bool = False,
 ) -> Outcome:
     """Run `engine` on the class, or say that nothing was explored since an assumption is false.
 
     `regardless` runs it all the same.  Where `lemmas` are named, the class is looked at as one that
-    has no others.
+    has no others; with `lists_lemmas`, a second search checks these.
     """
     before = time.perf_counter() - opened.start
 
     def prepared() -> tuple[Ready, tuple[AssumptionResult, ...]]:
         spec = ready(opened.target, opened.given, opened.file, opened.spec)
-        spec = spec if lemmas is None else spec.with_lemmas(lemmas)
         return spec, assumptions(spec.program)
 
     name = f"{opened.target.path}::{opened.spec.name}"
     spec, assumed = _within(opened.limits.after(before), name, prepared)
+    skipped: list[str] = []
+    whole = spec
+    if lemmas is not None:
+        skipped = [c.name for c in whole.loaded.module.claims if c.lemma and c.name not in lemmas]
+        spec = whole.with_lemmas(lemmas)
     module = spec.loaded.module
     start = time.perf_counter()
     if regardless or all(each.holds for each in assumed):
@@ -237,6 +246,10 @@ def outcome_of(
             result = replace(result, note=result.note or in_vain(spec.spec, module, result))
     else:
         result = _unexplored(spec.loaded.module, assumed)
+    skipped_results: tuple[PropertyResult, ...] = ()
+    if skipped and lists_lemmas:
+        # With more claims to violate, this search ends no later than the first.
+        skipped_results = tuple(each for each in engine(whole).properties if each.name in skipped)
     end = time.perf_counter()
     verdict, reason, exit_code = judge(result)
     return Outcome(
@@ -251,6 +264,7 @@ def outcome_of(
         seconds=Seconds(before + spec.seconds, end - start, end - opened.start),
         engine=result.engine,
         given=spec.given,
+        skipped_lemmas=skipped_results,
     )
 
 

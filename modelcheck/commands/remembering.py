@@ -86,6 +86,7 @@ def question_of(request: CheckRequest) -> Question | None:
     options = (
         *(request.given, sorted(request.properties), request.keep_going, request.regardless),
         *(limits.states, limits.depth, request.means.is_symmetric, request.within),
+        request.lists_lemmas,
     )
     key = key_of(("answer", str(place), request.spec, repr(options)))
     return Question(place, key, build(), time.time_ns())

@@ -28,7 +28,8 @@ class CheckRequest:
     under a false assumption too, as twins always are.  `needs_fairness` is as in `Options`.
     `tell` hears what of a folder is passed over.  `within` names constraints that are part of the
     question.  Where the report `has_pictures` of runs, more is found out about these.  Where the
-    request `is_alone`, the spec beside which a variant stands is not checked.
+    request `is_alone`, the spec beside which a variant stands is not checked.  With
+    `lists_lemmas`, the lemmas that a variant's search skips are checked in a second search.
     """
 
     spec: str
@@ -45,3 +46,4 @@ class CheckRequest:
     within: tuple[str, ...] = ()
     has_pictures: bool = False
     is_alone: bool = False
+    lists_lemmas: bool = True

@@ -39,6 +39,7 @@ class SimulateRequest:
     limits: Limits = NO_LIMITS
     properties: tuple[str, ...] = ()
     tell: Tell = tell_nobody
+    lists_lemmas: bool = True
 
 
 def simulate(request: SimulateRequest, observer: Observer | None = None) -> Iterator[Checked]:
@@ -53,6 +54,8 @@ def simulate(request: SimulateRequest, observer: Observer | None = None) -> Iter
             return simulated(spec, options, observer)
 
         lemmas = None if request.properties else lemmas_shown_first(one.spec)
-        yield outcome_of(one, engine, regardless=True, lemmas=lemmas)
+        yield outcome_of(
+            one, engine, regardless=True, lemmas=lemmas, lists_lemmas=request.lists_lemmas
+        )
 
     yield from each_spec(request, work)

@@ -59,7 +59,7 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         "symmetry": _symmetry(result.symmetry),
         "properties": [
             _property(each, module) | _proof(each.name, result, module)
-            for each in result.properties
+            for each in (*result.properties, *outcome.skipped_lemmas)
         ],
         "covers": [_cover(each, module) for each in result.covers],
         "actions": _actions(result.actions, module),

@@ -7,7 +7,7 @@ from dataclasses import field, replace
 from enum import Enum
 
 from modelcheck.ir.module import Typed
-from modelcheck.semantics.verdict import Result
+from modelcheck.semantics.verdict import PropertyResult, Result
 from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile
 
@@ -81,6 +81,8 @@ class Outcome:
     given: tuple[tuple[str, str], ...] = ()
     declared: Declared | None = None
     model: str | None = None
+    skipped_lemmas: tuple[PropertyResult, ...] = ()
+    """Verdicts on a variant's lemmas, which are listed in JSON and affect nothing else."""
 
     @property
     def differs(self) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -108,6 +109,23 @@ def test_of_a_twin_the_claim_is_shown_and_not_the_lemma_that_is_false_before(
         verdicts = {each.name: each.verdict for each in outcome.result.properties}
         assert [name for name in verdicts if isinstance(verdicts[name], Violated)] == [broken]
         assert found_run(spec, (), named[0] if named else None).name == broken
+
+
+@pytest.mark.parametrize("command", ["check", "bmc", "simulate --seed 1"])
+def test_the_json_of_a_variant_lists_its_lemmas_after_the_claim_that_is_shown(
+    tmp_path, capsys, command
+):
+    spec = f"{written(tmp_path, limit=4)}::Slow"
+    assert run([*command.split(), spec, "--json"]) == Exit.SAFETY
+    report = capsys.readouterr().out
+    listed = json.loads(report)["properties"]
+    violated = [(each["name"], each["depth"]) for each in listed if each["verdict"] == "violated"]
+    assert violated == [("lit", 4), ("short", 3)]
+    saved = tmp_path / "run.json"
+    saved.write_text(report)
+    for options, steps in (([], 4), (["--property", "short"], 3)):
+        run(["replay", spec, str(saved), *options])
+        assert f"{steps} steps of Slow" in capsys.readouterr().out
 
 
 MANIFEST = """
