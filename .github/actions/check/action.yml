@@ -9,7 +9,7 @@ inputs:
     description: Hold the specs to their manifests (`true`), or check them with their broken twins (`false`)
     default: "false"
   options:
-    description: More options of `mc`, with blanks between them, as in `--time 60 --memory 2G`
+    description: More options of `mc`, with blanks or line breaks between them, as in `--time 60 --memory 2G`
     default: ""
   python-version:
     description: The Python to run in
