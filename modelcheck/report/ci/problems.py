@@ -9,7 +9,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import show
 from modelcheck.report.changes import changes
 from modelcheck.report.phrases import steps_text, what_is_broken, why_open
-from modelcheck.report.sentences import own_sentence, what_is_claimed
+from modelcheck.report.sentences import first_sentence, own_sentence, what_is_claimed
 from modelcheck.report.steps import step_words
 from modelcheck.report.untested import untested_line, untested_place
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
@@ -42,7 +42,7 @@ class Problem:
     """Something about `spec` that is not as it should be.
 
     `code` is a code of an error, or the kind of claim; `name` tells those of one code apart.  One
-    that `is_open` may be none: it is for a person to judge.
+    that `is_open` may be none: it is for a person to judge.  `rule` describes a diagnostic's code.
     """
 
     spec: str
@@ -52,13 +52,16 @@ class Problem:
     span: Span
     run: tuple[Stop, ...] = ()
     is_open: bool = False
+    rule: str = ""
 
 
 def problem_of(spec: str, found: Diagnostic) -> Problem:
     """Give what a finding says; the first thing that it names tells it from others of its code."""
     message = f"{found.message}; {found.help}" if found.help else found.message
     named = _NAMED.search(found.message)
-    return Problem(spec, found.code, named[1] if named else found.message, message, found.span)
+    name = named[1] if named else found.message
+    rule = first_sentence(type(found).__doc__ or "")
+    return Problem(spec, found.code, name, message, found.span, rule=rule)
 
 
 def problems(outcome: Outcome) -> tuple[Problem, ...]:

@@ -1,17 +1,22 @@
 """Problems in SARIF 2.1.0, which code scanning and editors read; a run is a code flow.
 
-See https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html.
+See https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html.  GitHub's code scanning
+requires more fields than the standard does, and rejects a log that exceeds its limits.
 """
 
 from __future__ import annotations
 
+import gzip
 import hashlib
 import json
-from pathlib import Path, PurePath
+import os
+import re
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
 from modelcheck import __version__
+from modelcheck.report.ci.problems import Stop
 from modelcheck.report.findings_json import json_line
 from modelcheck.source.visible import visible_lines
 
@@ -23,6 +28,13 @@ if TYPE_CHECKING:
     from modelcheck.source.span import Span
 
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
+
+_MAX_RESULTS: Final = 25_000
+_MAX_FLOW_LOCATIONS: Final = 10_000
+_MAX_DESCRIPTION: Final = 1024
+_MAX_GZIP_BYTES: Final = 9_500_000
+"""A margin below GitHub's 10 MB, since the uploader compresses the log itself."""
+_EMBEDDED_LINK: Final = re.compile(r"\[([^\[\]]*)\](?=\()")
 
 _RULES: Final[Mapping[str, str]] = {
     "invariant": "A claim on every state is violated.",
@@ -41,50 +53,124 @@ _RULES: Final[Mapping[str, str]] = {
 
 def sarif_part(found: Sequence[Problem], failure: str | None = None) -> str:
     """Give the problems of one spec as a line that `sarif` reads; a `failure` left no result."""
-    part: dict[str, Json] = {"results": [_result(each) for each in found], "failure": failure}
+    root = _repository_root()
+    part: dict[str, Json] = {
+        "results": [_result(each, root) for each in found],
+        "rules": {each.code: _rule(each) for each in found},
+        "failure": failure,
+    }
     return json_line(part)
 
 
 def sarif(parts: Sequence[str]) -> str:
-    """Give the whole log for parts that `sarif_part` made."""
+    """Give the whole log for parts that `sarif_part` made, cut down to GitHub's limits."""
     read: list[dict[str, Any]] = [json.loads(each) for each in parts]  # Any: see `sarif_part`
-    results = [result for each in read for result in each["results"]]
+    results: list[dict[str, Json]] = [result for each in read for result in each["results"]]
+    rules: dict[str, Json] = {code: rule for each in read for code, rule in each["rules"].items()}
     failures: list[str] = [each["failure"] for each in read if each["failure"] is not None]
-    codes = sorted({str(each["ruleId"]) for each in results})
-    rules: list[Json] = [
-        {"id": each, "shortDescription": {"text": _RULES.get(each, f"`mc explain {each}` says.")}}
-        for each in codes
-    ]
+    errors_first = sorted(results, key=lambda each: each["level"] != "error")
+    count = traced = min(len(results), _MAX_RESULTS)
+    kept = results if count == len(results) else errors_first[:count]
+    while True:
+        omitted = len(results) - count, sum("codeFlows" in e for e in errors_first[traced:count])
+        log = _log(kept, rules, failures, *omitted)
+        encoded = log.encode()
+        if not count or len(encoded) < _MAX_GZIP_BYTES:
+            return log
+        if len(gzip.compress(encoded, compresslevel=6)) < _MAX_GZIP_BYTES:
+            return log
+        # Traces take most of the room, so they go before any result does.
+        count, traced = (count, traced // 2) if traced else (count // 2, 0)
+        kept = [*errors_first[:traced], *map(_without_trace, errors_first[traced:count])]
+
+
+def _without_trace(result: dict[str, Json]) -> dict[str, Json]:
+    return {key: value for key, value in result.items() if key != "codeFlows"}
+
+
+def _log(
+    results: Sequence[Json],
+    rules: Mapping[str, Json],
+    failures: Sequence[str],
+    omitted_results: int,
+    omitted_traces: int,
+) -> str:
+    notifications: list[Json] = [{"level": "error", "message": _message(e)} for e in failures]
+    if omitted_results or omitted_traces:
+        omitted = f"{omitted_results:,} results and the traces of {omitted_traces:,} others"
+        text = f"{omitted} are left out to fit GitHub's limits"
+        notifications.append({"level": "warning", "message": _message(text)})
     invocation: dict[str, Json] = {"executionSuccessful": not failures}
-    if failures:
-        invocation["toolExecutionNotifications"] = [
-            {"level": "error", "message": {"text": each}} for each in failures
-        ]
-    driver: Json = {"name": "modelcheck", "semanticVersion": __version__, "rules": rules}
+    if notifications:
+        invocation["toolExecutionNotifications"] = notifications
+    driver: Json = {
+        "name": "modelcheck",
+        "semanticVersion": __version__,
+        "rules": [rules[each] for each in sorted(rules)],
+    }
     run: Json = {
         "tool": {"driver": driver},
         "invocations": [invocation],
         "columnKind": "unicodeCodePoints",
-        "results": results,
+        "results": list(results),
     }
     return json_line({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]})
 
 
-def _result(problem: Problem) -> Json:
+def _rule(problem: Problem) -> Json:
+    if problem.code in _RULES:
+        description = _RULES[problem.code]
+        advice = "Run `mc check` on the spec for the full report."
+    else:
+        description = problem.rule or f"Diagnostic {problem.code}."
+        advice = f"Run `mc explain {problem.code}` for an example and its fix."
+    text: Json = {"text": _escape(description)[:_MAX_DESCRIPTION]}
+    return {
+        "id": problem.code,
+        "shortDescription": text,
+        "fullDescription": text,
+        "help": {"text": advice},
+    }
+
+
+def _message(text: str) -> Json:
+    return {"text": _escape(visible_lines(text))}
+
+
+def _escape(text: str) -> str:
+    """Escape what SARIF reads as a placeholder (section 3.11.5) or a link (3.11.6)."""
+    return _EMBEDDED_LINK.sub(r"\\[\1\\]", text).replace("{", "{{").replace("}", "}}")
+
+
+def _result(problem: Problem, root: Path) -> Json:
+    fingerprint = _fingerprint(problem)
     result: dict[str, Json] = {
         "ruleId": problem.code,
         "level": "warning" if problem.is_open else "error",
-        "message": {"text": visible_lines(problem.message)},
-        "locations": [_location(problem.span, problem.spec)],
-        "partialFingerprints": {"modelcheck/v1": _fingerprint(problem)},
+        "message": _message(problem.message),
+        "locations": [_location(problem.span, problem.spec, root)],
+        # GitHub reads only `primaryLocationLineHash`.
+        "partialFingerprints": {
+            "modelcheck/v1": fingerprint,
+            "primaryLocationLineHash": f"{fingerprint[:16]}:1",
+        },
     }
     if problem.run:
         steps: list[Json] = [
-            {"location": {**_location(each.span, problem.spec), "message": {"text": each.text}}}
-            for each in problem.run
+            {"location": {**_location(e.span, problem.spec, root), "message": _message(e.text)}}
+            for e in _shortened(problem.run)
         ]
         result["codeFlows"] = [{"threadFlows": [{"locations": steps}]}]
     return result
+
+
+def _shortened(steps: Sequence[Stop]) -> Sequence[Stop]:
+    """Return a trace without its middle if it exceeds the limit of a code flow."""
+    if len(steps) <= _MAX_FLOW_LOCATIONS:
+        return steps
+    half = (_MAX_FLOW_LOCATIONS - 1) // 2
+    gap = Stop(steps[half].span, f"{len(steps) - 2 * half:,} steps are left out")
+    return [*steps[:half], gap, *steps[-half:]]
 
 
 def _fingerprint(problem: Problem) -> str:
@@ -93,21 +179,25 @@ def _fingerprint(problem: Problem) -> str:
     return hashlib.sha256(known.encode(errors="surrogatepass")).hexdigest()[:32]
 
 
-def _location(span: Span, spec: str) -> dict[str, Json]:
+def _location(span: Span, spec: str, root: Path) -> dict[str, Json]:
+    bounds = (span.line, span.column, span.end_line, span.end_column) if span.line else (1, 1, 1, 1)
+    keys = ("startLine", "startColumn", "endLine", "endColumn")
     place: dict[str, Json] = {
-        "artifactLocation": {"uri": _uri(span.path or spec.partition("::")[0])}
+        "artifactLocation": {"uri": _uri(span.path or spec.partition("::")[0], root)},
+        "region": dict[str, "Json"](zip(keys, bounds, strict=True)),
     }
-    if span.line:
-        place["region"] = {
-            "startLine": span.line,
-            "startColumn": span.column,
-            "endLine": span.end_line,
-            "endColumn": span.end_column,
-        }
     return {"physicalLocation": place}
 
 
-def _uri(path: str) -> str:
-    """Give a path as a URI: one from here stays so."""
-    pure = PurePath(path)
-    return Path(path).as_uri() if pure.is_absolute() else quote(pure.as_posix(), errors="replace")
+def _repository_root() -> Path:
+    """Return the root of the enclosing Git repository, or else the current folder."""
+    here = Path.cwd()
+    return next((each for each in (here, *here.parents) if os.path.lexists(each / ".git")), here)
+
+
+def _uri(path: str, root: Path) -> str:
+    """Return a URI relative to `root`, or a `file:` URI for a path outside of it."""
+    absolute = Path(os.path.normpath(Path.cwd() / path))
+    if absolute.is_relative_to(root):
+        return quote(absolute.relative_to(root).as_posix(), errors="replace")
+    return absolute.as_uri()
