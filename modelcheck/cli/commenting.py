@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.commands.again import check
 from modelcheck.commands.request import CheckRequest
 from modelcheck.manifests.errors import DoesNotHappen
-from modelcheck.report.forms import part, whole
+from modelcheck.report.ci.markdown import markdown
+from modelcheck.report.forms import part
 from modelcheck.report.gate_text import gate_markdown
+from modelcheck.report.markdown_syntax import COMMENT_LIMIT
 from modelcheck.report.outcome import Outcome
 from modelcheck.report.rows import Page
 
@@ -17,6 +19,8 @@ if TYPE_CHECKING:
 
 _MOST: Final = 3
 """How many specs are shown with a run: each is checked again, up to the violation."""
+_DETAILS_LIMIT: Final = 45_000
+"""The most characters for counterexamples; the table gets the rest of the comment."""
 
 
 def comment(gated: Gated) -> str:
@@ -25,7 +29,9 @@ def comment(gated: Gated) -> str:
     requests = [CheckRequest(each.spec, model=each.model) for each in broken[:_MOST]]
     found = [each for request in requests for each in check(request)]
     parts = [part(each, "markdown", Page()) for each in found if isinstance(each, Outcome)]
-    return "\n".join([gate_markdown(gated), *([whole(parts, "markdown", None)] if parts else [])])
+    details = markdown(parts, _DETAILS_LIMIT)
+    table = gate_markdown(gated, COMMENT_LIMIT - len(details))
+    return f"{table}\n{details}" if details else table
 
 
 def _is_broken(row: Row) -> bool:

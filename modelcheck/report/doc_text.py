@@ -9,8 +9,6 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from tabulate import tabulate
-
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.stmt import Perform
 from modelcheck.ir.text_module import (
@@ -24,7 +22,7 @@ from modelcheck.ir.text_module import (
 from modelcheck.ir.types import EnumType, RecordType, SortType, show_type
 from modelcheck.ir.values import show
 from modelcheck.ir.walk import walk
-from modelcheck.source.visible import visible
+from modelcheck.report.markdown_syntax import code_block, code_span, escape, paragraphs, table
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module, NormalClaim, NormalStep
@@ -42,10 +40,13 @@ _LABEL = re.compile(r"(Source|Sources|Assumption|Assumptions): ")
 def spec_page(spec: Documented) -> str:
     """Give the page of a spec; the same spec gives the same text."""
     module = spec.normal.module
-    title, *paragraphs = spec.doc.split("\n\n") if spec.doc else [module.name]
-    blocks = [f"# {title.strip().removesuffix('.')}"]
-    blocks += [_LABEL.sub(r"**\1**: ", paragraph, count=1) for paragraph in paragraphs]
-    blocks.append(f"The spec is `{spec.spec}`, from which this page is {MADE}.")
+    title, _, rest = (spec.doc or module.name).partition("\n\n")
+    blocks = [f"# {_line(title.strip().removesuffix('.'))}"]
+    blocks += [
+        each if each.startswith("```") else _LABEL.sub(r"**\1**: ", each, count=1)
+        for each in paragraphs(rest)
+    ]
+    blocks.append(f"The spec is {code_span(spec.spec)}, from which this page is {MADE}.")
     blocks += _section("Parameters", _table(("name", "value", "what it is"), _parameters(spec)))
     blocks += _section("Types", _table(("name", "values", "what it is"), _types(spec)))
     blocks += _section("State", _table(("field", "type", "what it is"), _fields(spec)))
@@ -67,7 +68,7 @@ def spec_page(spec: Documented) -> str:
 def refused_page(spec: str, findings: str) -> str:
     """Give what stands in place of the page of a spec that is refused."""
     told = f"Its page is {MADE} once this is mended:"
-    return f"# `{visible(spec)}` is refused\n\n{told}\n\n{_code(findings)}\n"
+    return f"# {code_span(spec)} is refused\n\n{told}\n\n{code_block(findings)}\n"
 
 
 def _section(title: str, blocks: list[str]) -> list[str]:
@@ -80,16 +81,15 @@ def _table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> list[str]:
     used = [number for number, _ in enumerate(head) if any(row[number] for row in found)]
     if not found:
         return []
-    cells = [[row[number].replace("|", "\\|") for number in used] for row in found]
-    columns = [head[number] for number in used]
-    return [tabulate(cells, columns, tablefmt="github", disable_numparse=True)]
+    cells = [[row[number] for number in used] for row in found]
+    return [table([head[number] for number in used], cells)]
 
 
 def _parameters(spec: Documented) -> Iterator[tuple[str, str, str]]:
     module = spec.normal.module
     docs = {each.type.name: each.doc for each in module.named}
     for name, value in module.parameters:
-        yield f"`{name}`", f"`{show(value)}`", _line(spec.texts.get(name) or docs.get(name, ""))
+        yield f"`{name}`", code_span(show(value)), _line(spec.texts.get(name) or docs.get(name, ""))
 
 
 def _types(spec: Documented) -> Iterator[tuple[str, str, str]]:
@@ -119,11 +119,11 @@ def _step(spec: Documented, step: NormalStep, *, is_init: bool = False) -> Itera
     module = spec.normal.module
     function = module.init if is_init else module.action(step.name).function
     yield f"### `{show_head(step.name, step.parameters)}`"
-    if function.doc:
-        yield function.doc.strip()
+    yield from paragraphs(function.doc)
     if "." in step.name:  # of a component: what it does to the spec, its indications tell
-        yield from (f"`{each.name}`: {each.doc.strip()}" for each in _performed(function))
-    yield _code(show_step(step))
+        for each in _performed(function):
+            yield from paragraphs(f"`{each.name}`: {each.doc.strip()}")
+    yield code_block(show_step(step))
 
 
 def _performed(function: Function) -> Iterator[Function]:
@@ -137,16 +137,14 @@ def _performed(function: Function) -> Iterator[Function]:
 def _claim(spec: Documented, claim: NormalClaim) -> Iterator[str]:
     functions = {each.name: each.function for each in spec.normal.module.claims}
     yield f"### `{show_head(claim.name, claim.parameters)}`"
-    if functions[claim.name].doc:
-        yield functions[claim.name].doc.strip()
-    yield _code(show_condition(claim))
+    yield from paragraphs(functions[claim.name].doc)
+    yield code_block(show_condition(claim))
 
 
 def _runs(claim: Temporal) -> Iterator[str]:
     yield f"### `{show_head(claim.name, claim.parameters)}`"
-    if claim.doc:
-        yield claim.doc.strip()
-    yield _code(show_temporal(claim))
+    yield from paragraphs(claim.doc)
+    yield code_block(show_temporal(claim))
 
 
 def _fairness(module: Module) -> Iterator[str]:
@@ -158,38 +156,31 @@ def _fairness(module: Module) -> Iterator[str]:
     yield from _table(("action", "fairness"), rows)
     for each in module.fair:
         yield f"### `{show_head(each.name, each.function.parameters)}`"
-        if each.function.doc:
-            yield each.function.doc.strip()
-        yield _code(show_fair(each))
+        yield from paragraphs(each.function.doc)
+        yield code_block(show_fair(each))
 
 
 def _mappings(spec: Documented) -> Iterator[str]:
     for each in spec.normal.module.refinements:
         yield f"### `{each.name}()`"
-        if each.function.doc:
-            yield each.function.doc.strip()
-        abstract = f"`{each.abstract.name}` in `{each.abstract.path}`"
+        yield from paragraphs(each.function.doc)
+        abstract = f"`{each.abstract.name}` in {code_span(each.abstract.path)}"
         yield f"So seen, every step is a step of {abstract}, or changes nothing there."
-        yield _code(show_mapping(each))
+        yield code_block(show_mapping(each))
 
 
 def _twin(twin: DocumentedTwin) -> Iterator[str]:
     yield f"### `{twin.name}`"
-    if twin.doc:
-        yield twin.doc.strip()
+    yield from paragraphs(twin.doc)
     broken = ", ".join(f"`{name}`" for name in twin.breaks)
-    own = ", ".join(f"{name}={text}" for name, text in twin.parameters)
+    own = escape(", ".join(f"{name}={text}" for name, text in twin.parameters))
     yield f"It breaks {broken}{f', under {own}' if own else ''}."
     for step in twin.steps:
-        yield _code(f"{show_head(step.name, step.parameters)}\n{show_step(step)}")
+        yield code_block(f"{show_head(step.name, step.parameters)}\n{show_step(step)}")
     for name, kind in twin.fairness:
         yield f"`{name}` is {'not' if kind is None else f'{kind}ly'} fair."
 
 
-def _code(text: str) -> str:
-    return f"```text\n{text}\n```"
-
-
 def _line(text: str) -> str:
     """Give a text on one line, as a table needs it."""
-    return " ".join(text.split())
+    return escape(" ".join(text.split()))

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-import re
-from html import escape
-from itertools import groupby
+from itertools import chain, groupby
 from typing import TYPE_CHECKING
 
-from tabulate import tabulate
-
+from modelcheck.report.markdown_syntax import (
+    COMMENT_LIMIT,
+    code_span,
+    escape,
+    fitting_prefix,
+    table,
+    table_row,
+    truncate,
+)
 from modelcheck.report.style import Tone
 from modelcheck.report.table import table_lines
 from modelcheck.source.shell import typed
@@ -19,7 +24,9 @@ if TYPE_CHECKING:
     from modelcheck.report.rows import Page
 
 _HEADER = ("spec", "model", "result", "states", "orbits", "time", "")
-_CODE_OR_HTML = re.compile("(`[^`]*`)|[<>&]")
+_CELL_LIMIT = 2_000
+_NOTE_ROOM = 100
+"""The characters reserved for the line that counts omitted runs."""
 _ALIGNED = ("left", "left", "left", "right", "right", "right", "left")
 
 
@@ -70,36 +77,30 @@ def not_run_line(gated: Gated) -> list[str]:
     return [f"{_counted(count, 'slow model')} {verb} not run: {look}"] if count else []
 
 
-def gate_markdown(gated: Gated) -> str:
-    """Give the table and the line below it as Markdown, as GitHub shows it."""
-    rows = [
-        (
-            quoted(row.title),
-            row.result or "",
-            *_figures(row),
-            "; ".join(in_table(each.message) for each in row.findings),
-        )
-        for row in gated.rows
-    ]
+def gate_markdown(gated: Gated, limit: int = COMMENT_LIMIT) -> str:
+    """Give the table and the line below it as Markdown, as GitHub shows it.
+
+    If that exceeds `limit` characters, failing runs come first and the last rows are left out.
+    """
     header = ("run", "result", "states", "orbits", "not as declared")
-    table = tabulate([header, *rows], headers="firstrow", tablefmt="github", disable_numparse=True)
     runs = _counted(len(gated.rows), "run")
-    last = "\n".join([f"{runs}, {len(gated.red)} not as declared", *not_run_line(gated)])
-    return f"{table}\n\n{last}\n"
+    last = [f"{runs}, {len(gated.red)} not as declared", *map(escape, not_run_line(gated))]
+    room = limit - sum(map(len, last)) - _NOTE_ROOM
+    text = table(header, map(_markdown_cells, gated.rows))
+    if len(text) > room:
+        rows = map(_markdown_cells, sorted(gated.rows, key=lambda row: not row.findings))
+        head = [header, ["---"] * len(header)]
+        lines = fitting_prefix(map(table_row, chain(head, rows)), room)
+        text = "\n".join(lines)
+        if omitted := len(gated.rows) + len(head) - len(lines):
+            count = f"{_counted(omitted, 'more run')} {'is' if omitted == 1 else 'are'}"
+            last.append(f"{count} not shown, to fit GitHub's size limit")
+    return "\n".join([text, "", *last, ""])
 
 
-def quoted(name: str) -> str:
-    """Give a name as code, of which Markdown reads nothing but the borders of the table."""
-    longest = max(map(len, re.findall("`+", name)), default=0)
-    fence, gap = "`" * (longest + 1), " " if longest else ""
-    shown = visible(name).replace("|", "\\|")
-    return f"{fence}{gap}{shown}{gap}{fence}"
-
-
-def in_table(text: str) -> str:
-    """Give a text of one line as a cell, in which only its code is read as Markdown."""
-    plain = _CODE_OR_HTML.sub(lambda found: found[1] or escape(found[0]), text)
-    return plain.replace("|", "\\|")
+def _markdown_cells(row: Row) -> tuple[str, ...]:
+    messages = truncate("; ".join(each.message for each in row.findings), _CELL_LIMIT)
+    return code_span(row.title), row.result or "", *_figures(row), escape(messages)
 
 
 def _file(row: Row) -> str:

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from tabulate import tabulate
-
-from modelcheck.source.visible import visible
+from modelcheck.report.markdown_syntax import code_span, escape, table
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -29,16 +27,23 @@ def verified_page(specs: Sequence[Verified]) -> str:
     """Give the page; the same findings give the same text."""
     blocks = [f"# {TITLE}", ABOUT, MADE, counted(specs)]
     for each in specs:
-        blocks += [f"## {visible(each.name)}", f"`{visible(each.file)}`: {_cell(each.says)}"]
-        claims = [(f"`{one.name}`", _cell(one.says), where(one), one.proof) for one in each.claims]
+        blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.says)}"]
+        claims = [
+            (f"`{one.name}`", escape(one.says), escape(where(one)), escape(one.proof))
+            for one in each.claims
+        ]
         blocks += _table(("holds", "what it says", "where", "proved"), claims)
         models = [
-            (f"`{one.name}`", f"`{one.parameters}`" if one.parameters else "", f"{one.states:,}")
+            (
+                code_span(one.name),
+                code_span(one.parameters) if one.parameters else "",
+                f"{one.states:,}",
+            )
             for one in each.models
         ]
         blocks += _table(("model", "parameters", "states"), models)
         twins = [
-            (f"`{one.name}`", _cell(one.says), ", ".join(f"`{name}`" for name in one.breaks))
+            (f"`{one.name}`", escape(one.says), ", ".join(f"`{name}`" for name in one.breaks))
             for one in each.twins
         ]
         blocks += _table(("twin", "what it does", "breaks"), twins)
@@ -61,10 +66,4 @@ def where(claim: Claimed) -> str:
 def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[str]:
     rows = list(rows)
     if rows:
-        yield tabulate(
-            [header, *rows], headers="firstrow", tablefmt="github", disable_numparse=True
-        )
-
-
-def _cell(text: str) -> str:
-    return visible(text).replace("|", "\\|").replace("<", "&lt;")
+        yield table(header, rows)

@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.ci.problems import problems
-from modelcheck.report.gate_text import in_table, quoted
+from modelcheck.report.markdown_syntax import (
+    COMMENT_LIMIT,
+    code_block,
+    code_span,
+    escape,
+    fitting_prefix,
+    truncate,
+)
+from modelcheck.report.outcome import RunVerdict
 from modelcheck.report.runs.chosen import chosen
 from modelcheck.report.runs.mermaid import mermaid
 from modelcheck.semantics.verdict import Violated
@@ -13,12 +22,18 @@ from modelcheck.semantics.verdict import Violated
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from modelcheck.report.ci.problems import Problem
     from modelcheck.report.outcome import Outcome
 
 _WELL: Final = "- "
 """How a part begins that is a line."""
-_LONGEST: Final = 60_000
-"""How long a comment may be, in characters; GitHub takes 65,536."""
+_REPORT_LIMIT: Final = 25_000
+"""The most characters of one spec's text report that are shown."""
+_MESSAGE_LIMIT: Final = 1_000
+_SUMMARY_LIMIT: Final = 8_000
+"""The most characters of a failure's heading and messages, when its details do not fit."""
+_NOTE_ROOM: Final = 200
+"""The characters reserved for the line that says what was left out."""
 _DRAWN: Final = 15_000
 """How long a diagram may be that somebody can still look at."""
 
@@ -28,21 +43,20 @@ def markdown_part(outcome: Outcome, text: str) -> str:
 
     `text` is its report as text.
     """
-    name, verdict = quoted(outcome.spec), outcome.verdict.value
+    name, verdict = code_span(outcome.spec), outcome.verdict.value
     if outcome.declared is not None and not outcome.exit_code:
-        return (
-            f"{_WELL}{name}: breaks {', '.join(map(quoted, outcome.declared.breaks))}, as declared"
-        )
+        broken = ", ".join(map(code_span, outcome.declared.breaks))
+        return f"{_WELL}{name}: breaks {broken}, as declared"
     if not outcome.exit_code:
         result = outcome.result
         counted = f"{result.figures.distinct:,} states"
         how = counted if result.method.counts_states else result.method.value
         if outcome.not_proved:
-            how += f"; `mc check` looks at {', '.join(map(quoted, outcome.not_proved))}"
-        untested = "".join(f"\n  - {in_table(each.message)}" for each in problems(outcome))
+            how += f"; `mc check` looks at {', '.join(map(code_span, outcome.not_proved))}"
+        untested = "".join(f"\n  - {_message(each)}" for each in problems(outcome))
         return f"{_WELL}{name}: {verdict}, {how}{untested}"
     lines = [f"### {name}: {'not as declared' if outcome.declared else verdict}", ""]
-    lines += [f"- {in_table(each.message)}" for each in problems(outcome)]
+    lines += [f"- {_message(each)}" for each in problems(outcome)]
     run = chosen(outcome)
     if run is not None and any(isinstance(e.verdict, Violated) for e in outcome.result.properties):
         drawn = mermaid(run)
@@ -53,27 +67,64 @@ def markdown_part(outcome: Outcome, text: str) -> str:
 
 def markdown_without_result(spec: str, text: str) -> str:
     """Give what is said of what has no verdict."""
-    return "\n".join([f"### {quoted(spec)}: no verdict", "", *_fenced(text)])
+    return "\n".join([f"### {code_span(spec)}: no verdict", "", _fenced(text)])
 
 
-def markdown(parts: Sequence[str]) -> str:
-    """Join parts: first what is wrong, as much as a comment has room for, then what is well."""
-    wrong = [each for each in parts if not each.startswith(_WELL)]
-    well = [each for each in parts if each.startswith(_WELL)]
-    kept: list[str] = []
-    room = _LONGEST - sum(map(len, well))
-    for each in wrong:
-        room -= len(each)
-        if room < 0:
-            kept.append(f"{len(wrong) - len(kept)} more are not as they should be.")
-            break
-        kept.append(each)
-    return "\n\n".join([*kept, *(["\n".join(well)] if well else [])])
+def markdown(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
+    """Join parts into at most `limit` characters: violations, other failures, passing specs.
+
+    Room goes first to a summary of each violation, then to their details, then likewise to the
+    other failures, and last to the passing specs.  A final line counts what was left out.
+    """
+    passing = [each for each in parts if each.startswith(_WELL)]
+    failures = [each for each in parts if not each.startswith(_WELL)]
+    room = limit - _NOTE_ROOM
+    blocks: list[str] = []
+    omitted: list[str] = []
+    shortened = 0
+    for is_violation in (True, False):
+        group = [each for each in failures if _is_violation(each) == is_violation]
+        summaries = fitting_prefix(map(_summary, group), room)
+        room -= sum(len(each) + 2 for each in summaries)
+        for summary, full in zip(summaries, group, strict=False):
+            fits = len(full) - len(summary) <= room
+            blocks.append(full if fits else summary)
+            room -= len(blocks[-1]) - len(summary)
+            shortened += not fits
+        if count := len(group) - len(summaries):
+            omitted.append(f"{count:,} more {'violated' if is_violation else 'failing'}")
+    if lines := fitting_prefix(passing, room):
+        blocks.append("\n".join(lines))
+    if len(lines) < len(passing):
+        omitted.append(f"{len(passing) - len(lines):,} more passing")
+    if shortened:
+        omitted.append(f"the details of {shortened:,} listed above")
+    if omitted:
+        blocks.append(f"Left out to fit GitHub's size limit: {', '.join(omitted)}.")
+    return "\n\n".join(blocks)
+
+
+def _is_violation(part: str) -> bool:
+    return part.partition("\n")[0].endswith(f": {RunVerdict.VIOLATED.value}")
+
+
+def _summary(part: str) -> str:
+    """Return the heading of a failure and its first messages."""
+    heading, _, *lines = part.split("\n")
+    messages = takewhile(lambda each: each.startswith("- "), lines)
+    return "\n".join([heading, "", *fitting_prefix(messages, _SUMMARY_LIMIT)]).rstrip()
+
+
+def _message(problem: Problem) -> str:
+    return escape(truncate(problem.message, _MESSAGE_LIMIT))
 
 
 def _folded(title: str, text: str) -> list[str]:
-    return ["<details>", f"<summary>{title}</summary>", "", *_fenced(text), "", "</details>"]
+    return ["<details>", f"<summary>{title}</summary>", "", _fenced(text), "", "</details>"]
 
 
-def _fenced(text: str) -> list[str]:
-    return ["````text", text.replace("````", "` ` ` `"), "````"]
+def _fenced(text: str) -> str:
+    if len(text) > _REPORT_LIMIT:  # A trace ends with the violation, so keep both ends.
+        half = _REPORT_LIMIT // 2
+        text = f"{text[:half]}\n[{len(text) - 2 * half:,} characters left out]\n{text[-half:]}"
+    return code_block(text)
