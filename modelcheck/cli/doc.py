@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 
 import click
 
+from modelcheck.cli.file_names import alternatives, folded
 from modelcheck.cli.options import (
     file_or_output,
     parameter_option,
     spec_argument,
 )
-from modelcheck.cli.output import check_writable, complain_about, emit, note, write_report
-from modelcheck.cli.protecting import check_marked, check_replaceable
+from modelcheck.cli.output import check_writable, complain_about, emit, note, write_file
+from modelcheck.cli.protecting import Generated, check_generated, check_replaceable
 from modelcheck.commands.judgement import worst
 from modelcheck.commands.rejected import Rejected
 from modelcheck.source.render import render
@@ -60,11 +61,11 @@ def command(*, spec: str, given: Given, path: Path | None) -> int:
             codes.append(page.exit_code)
             if path is not None:
                 text = refused_page(page.spec, render(findings, page.sources))
-                write_report(files[page.spec], text)
+                write_file(files[page.spec], text, Generated.SPEC_PAGE)
         elif path is None:
             emit(page.text.rstrip("\n"))
         else:
-            write_report(files[page.spec], page.text)
+            write_file(files[page.spec], page.text, Generated.SPEC_PAGE)
             emit(f"page in {files[page.spec]}")
     return worst(codes)
 
@@ -75,7 +76,6 @@ def _files(spec: str, path: Path) -> dict[str, Path]:
     Raises: `ConfigError` when one cannot be written (MC306), or is not such a page (MC373).
     """
     from modelcheck.commands.opening import targets
-    from modelcheck.report.doc_text import MADE
 
     specs = [each.path for each in targets(spec)]
     files = {str(each): path for each in specs}
@@ -84,15 +84,19 @@ def _files(spec: str, path: Path) -> dict[str, Path]:
     for each in files.values():
         check_replaceable(each, [spec])
         check_writable(each)
-        check_marked(each, MADE)
+        check_generated(each, Generated.SPEC_PAGE)
     return files
 
 
 def _names(folder: Path, specs: Sequence[Path]) -> dict[str, str]:
     """Give the name of each page: that of the spec, after its folders where several have it."""
-    times = Counter(each.stem.casefold() for each in specs)  # some systems see no capitals
+    times = Counter(folded(each.stem) for each in specs)
     found: dict[str, str] = {}
+    taken: set[str] = set()
     for each in specs:
-        folders = each.relative_to(folder).parts[:-1] if times[each.stem.casefold()] > 1 else ()
-        found[str(each)] = ".".join([*folders, each.stem, "md"])
+        folders = each.relative_to(folder).parts[:-1] if times[folded(each.stem)] > 1 else ()
+        stems = alternatives(".".join([*folders, each.stem]))
+        stem = next(stem for stem in stems if folded(stem) not in taken)
+        taken.add(folded(stem))
+        found[str(each)] = f"{stem}.md"
     return found

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from modelcheck.cli.file_names import alternatives, folded
 from modelcheck.cli.options import parameter_option, spec_argument
-from modelcheck.cli.output import complain_about, emit, make_folder, note, write_report
-from modelcheck.cli.protecting import check_marked
+from modelcheck.cli.output import complain_about, emit, make_folder, note, write_file
+from modelcheck.cli.protecting import Generated, check_generated
+from modelcheck.commands.errors import OverwrittenFile
 from modelcheck.commands.judgement import worst
 from modelcheck.commands.rejected import Rejected
+from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -69,26 +73,55 @@ def command(
         make_folder(folder)
     request = ExportRequest(spec, given, model, variant, with_symmetry=symmetry == "on")
     codes: list[int] = []
+    written: dict[str, str] = {}
     for found in exports(request, note):
         if isinstance(found, Rejected):
             complain_about(found.error.diagnostics, found.sources)
             codes.append(found.exit_code)
-        elif folder is None:
-            emit(found.text.rstrip("\n"))
+            continue
+        source, module = found
+        if folder is None:
+            emit(module.text.rstrip("\n"))
         else:
-            from modelcheck.export.tla.configuration import MADE
-
-            files = dict(_files(found, folder))
-            for path in files:
-                check_marked(path, MADE)
-            for path, text in files.items():
-                write_report(path, text)
-            emit(f"module in {folder / found.name}.tla")
+            emit(f"module in {_write(module, folder, source.stem, written) / module.name}.tla")
     return worst(codes)
 
 
-def _files(found: Exported, folder: Path) -> Iterator[tuple[Path, str]]:
-    yield folder / f"{found.name}.tla", found.text
-    yield folder / f"{found.name}.cfg", found.config.text
-    for each in found.abstract:
-        yield from _files(each, folder)
+def _write(module: Exported, folder: Path, subfolder: str, written: dict[str, str]) -> Path:
+    """Write a module and its dependencies, and return their folder.
+
+    TLC requires a file to be named after its module, so a name clash is resolved by a `subfolder`.
+    `written` has the texts written so far, by folded path, and is updated.
+    Raises: `ConfigError` as `write_file` does, and if two dependencies have one name (MC373).
+    """
+    modules = list(_with_dependencies(module))
+    required = [(f"{each.name}.tla", each.text) for each in modules]
+    required.append((f"{module.name}.cfg", module.config.text))
+    texts: dict[str, str] = {}
+    for name, text in required:
+        if texts.setdefault(folded(name), text) != text:
+            what = f"as `{module.name}` needs two modules of that name"
+            advice = "rename one of the two classes"
+            raise ConfigError(OverwrittenFile(str(folder / name), what, advice))
+    place = next(
+        each
+        for each in chain([folder], (folder / name for name in alternatives(subfolder)))
+        if all(written.get(folded(each / name), text) == text for name, text in required)
+    )
+    # TLC does not read the configuration of a dependency, so any earlier one will do.
+    optional = [(f"{each.name}.cfg", each.config.text) for each in modules]
+    files = {place / name: text for name, text in (*optional, *required)}
+    files = {path: text for path, text in files.items() if folded(path) not in written}
+    for path in files:
+        check_generated(path, Generated.EXPORT)
+    make_folder(place)
+    for path, text in files.items():
+        write_file(path, text, Generated.EXPORT)
+        written[folded(path)] = text
+    return place
+
+
+def _with_dependencies(module: Exported) -> Iterator[Exported]:
+    yield module
+    for each in module.abstract:
+        yield from _with_dependencies(each)

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from difflib import unified_diff
 from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.output import complain_about, note, write_report
+from modelcheck.cli.output import complain, complain_about, make_folder, note, write_file
+from modelcheck.cli.protecting import Generated, check_generated, check_unchanged
 from modelcheck.commands.judgement import worst
 from modelcheck.gate.writing import proposed
 from modelcheck.source.exits import Exit
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from modelcheck.cli.delivery import Delivery
     from modelcheck.gate.gating import Observer
     from modelcheck.gate.request import GateRequest
@@ -47,21 +51,40 @@ def write(
         if not findings:
             delivery.show("every manifest says what is found")
         return worst(codes)
-    delivery.show("".join(map(_difference, found.manifests)).rstrip("\n"))
-    count = len(found.manifests)
-    files = "1 manifest" if count == 1 else f"{count} manifests"
+    for each in found.manifests:
+        if each.is_page:
+            check_generated(each.path, Generated.GATE_PAGE)
+    delivery.show("\n".join(map(_difference, found.manifests)))
+    for each in found.manifests:
+        for warning in each.warnings:
+            complain(f"warning: {warning}")
+    files = _counted(found.manifests)
     if not is_agreed and sys.stdin.isatty() and sys.stdout.isatty():
         is_agreed = click.confirm(f"\nWrite {files}?", default=False)
     if not is_agreed:
         note(f"nothing is written: `--yes` writes {files}")
         return worst([*codes, Exit.UNREACHED])
     for each in found.manifests:
-        write_report(each.path, each.after)
+        check_unchanged(each.path, each.before)
+    for each in found.manifests:
+        if each.is_page:
+            make_folder(each.path.parent)
+            write_file(each.path, each.after, Generated.GATE_PAGE)
+        else:
+            write_file(each.path, each.after, keeps_encoding=True)
     delivery.show(f"\n{files} written")
     return worst(codes)
 
 
+def _counted(proposals: Sequence[Proposal]) -> str:
+    """Return, for example, `1 manifest and 2 pages`."""
+    counts = Counter("page" if each.is_page else "manifest" for each in proposals)
+    return " and ".join(f"{count} {noun}{'s' * (count > 1)}" for noun, count in counts.items())
+
+
 def _difference(proposal: Proposal) -> str:
-    before, after = (each.splitlines(keepends=True) for each in (proposal.before, proposal.after))
+    before, after = proposal.before.splitlines(), proposal.after.splitlines()
     name = str(proposal.path)
-    return "".join(unified_diff(before, after, name if before else "/dev/null", name))
+    return "\n".join(
+        unified_diff(before, after, name if before else "/dev/null", name, lineterm="")
+    )

@@ -9,7 +9,10 @@ from io import TextIOWrapper
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TextIO
 
+from modelcheck.cli.protecting import Generated, check_generated
+from modelcheck.host.atomic_write import write_atomically
 from modelcheck.report.style import ESCAPES, Paint, coloured, plain
+from modelcheck.source.decoding import encode_like
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.visible import visible_lines
 
@@ -21,8 +24,8 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 _NARROW, _WIDE = 60, 100
-_SHORT: Final = 50
-"""How many characters of a file's name a name beside it keeps: systems take 255 bytes at most."""
+_SAMPLE_BYTES: Final = 1 << 16
+"""How much of a file is read to detect its line endings."""
 _SUMMARY: Final = "GITHUB_STEP_SUMMARY"
 """The variable with the file for the summary of a job on GitHub."""
 _LOSSLESS: Final = "backslashreplace"
@@ -168,6 +171,8 @@ def make_folder(path: Path) -> None:
     """Make sure that there is a folder `path`.  Raises: `ConfigError` (MC306)."""
     try:
         path.mkdir(parents=True, exist_ok=True)
+    except FileExistsError as error:
+        raise ConfigError(_unwritable(str(path), "it is not a folder")) from error
     except OSError as error:
         raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
 
@@ -177,11 +182,8 @@ def place_report(path: Path, text: str) -> None:
 
     Raises: `ConfigError` (MC306) when it fails.
     """
-    try:
-        if not _is_stream(path):
-            _replace(path, text)
-    except OSError as error:
-        raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
+    if not _is_stream(path):
+        write_file(path, text)
 
 
 def write_report(path: Path, text: str) -> None:
@@ -190,53 +192,49 @@ def write_report(path: Path, text: str) -> None:
     Raises: `ConfigError` (MC306) when it fails.
     """
     try:
+        write_file(path, text)
+    except ConfigError:
+        emit(text.rstrip("\n"))
+        raise
+
+
+def write_file(
+    path: Path, text: str, kind: Generated | None = None, *, keeps_encoding: bool = False
+) -> None:
+    """Write `text` to `path` atomically; every file that a command outputs is written here.
+
+    With a `kind`, only a file that `mc` generated as that kind is replaced.  A replaced file keeps
+    its mode and line endings; the result is UTF-8 unless it `keeps_encoding`.
+    Raises: `ConfigError` if the file must not be replaced (MC373) or cannot be written (MC306).
+    """
+    if kind is not None:
+        check_generated(path, kind)
+    data = text.encode("utf-8", _LOSSLESS)
+    try:
         if _is_stream(path):
             path.write_text(text, encoding="utf-8", errors=_LOSSLESS)
-        else:
-            _replace(path, text)
+            return
+        old = _sample(path)
+        if keeps_encoding:
+            data = encode_like(text, old)
+        elif 2 * old.count(b"\r\n") > old.count(b"\n"):
+            data = data.replace(b"\r\n", b"\n").replace(b"\n", b"\r\n")
+        write_atomically(path, data)
     except OSError as error:
-        emit(text.rstrip("\n"))
         raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
+
+
+def _sample(path: Path) -> bytes:
+    try:
+        with path.open("rb") as file:
+            return file.read(_SAMPLE_BYTES)
+    except OSError:
+        return b""
 
 
 def _is_stream(path: Path) -> bool:
     """Tell whether `path` is a pipe or a device, which may have no other name."""
     return path.exists() and not path.is_file() and not path.is_dir()
-
-
-def _replace(path: Path, text: str) -> None:
-    """Let the file at `path` have `text`, wholly or not at all.
-
-    Where no file can stand beside it, or take its place, it is written as it stands: a folder may
-    be closed to us, or have nothing but this file in a container.
-    """
-    target = path.resolve()
-    partial = target.with_name(f".{target.name[:_SHORT]}.{os.getpid()}")
-    data = text.encode("utf-8", _LOSSLESS)
-    try:
-        partial.touch()
-    except OSError:
-        _overwrite(target, data)
-        return
-    try:
-        partial.write_bytes(data)
-        try:
-            partial.replace(target)
-        except OSError:
-            _overwrite(target, data)
-    finally:
-        partial.unlink(missing_ok=True)
-
-
-def _overwrite(target: Path, data: bytes) -> None:
-    """Write into the file itself; where that fails it is left empty, which is not a report."""
-    with target.open("wb") as file:
-        try:
-            file.write(data)
-            file.flush()
-        except OSError:
-            file.truncate(0)
-            raise
 
 
 def _unwritable(path: str, why: str) -> Diagnostic:

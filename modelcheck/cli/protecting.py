@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import re
 from collections.abc import Iterator
+from contextlib import suppress
+from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -13,6 +18,30 @@ if TYPE_CHECKING:
 
 _SOURCES: Final = frozenset({".py", ".pyi", ".toml"})
 """How the names of files end that only people write, where `mc` reads."""
+
+
+class Generated(Enum):
+    """A kind of file whose path `mc` derives: its signature, and the fix for a name clash.
+
+    Files of released versions must keep matching, so extend a signature when the text changes.
+    """
+
+    SPEC_PAGE = (
+        r"from which this page is made by `mc doc`|Its page is made by `mc doc` once this is",
+        "move that file, or name another place after `-o`",
+    )
+    GATE_PAGE = (
+        r"(?s)\A(# What holds|<!doctype html>.*<h1>What holds</h1>)\s+(<p>)?Each claim was looked",
+        "move that file, or set `pages` to another name in `modelcheck.toml`",
+    )
+    EXPORT = (
+        r"Written by `mc export`, which replaces this file\.",
+        "move that file, or name another folder after `-o`",
+    )
+
+    def __init__(self, signature: str, advice: str) -> None:
+        """Name the parts of the value."""
+        self.signature, self.advice = signature, advice
 
 
 def check_replaceable(path: Path, named: Sequence[str]) -> None:
@@ -34,21 +63,36 @@ def check_replaceable(path: Path, named: Sequence[str]) -> None:
             raise _refused(path, f"which is `{each}` by another name")
 
 
-def check_marked(path: Path, mark: str) -> None:
-    """Make sure that what stands at `path`, if anything, has the `mark` of what `mc` writes.
+def check_generated(path: Path, kind: Generated) -> None:
+    """Check that `path` is absent, blank, or a file that `mc` generated as `kind`.
 
-    Raises: `ConfigError` (MC373) when it has not.
+    Raises: `ConfigError` (MC373) otherwise.
     """
-    if path.is_file():
-        text = path.read_bytes()
-        if text.strip() and mark.encode() not in text:
-            raise _refused(path, "which `mc` has not written")
+    if not os.path.exists(path):  # noqa: PTH110  # `Path.exists` can raise
+        return
+    with suppress(OSError, ValueError):
+        if path.is_file() and re.search(rf"{kind.signature}|\A\s*\Z", read_text(path)):
+            return
+    raise _refused(path, "which `mc` has not written", kind.advice)
 
 
-def _refused(path: Path, what: str) -> ConfigError:
+def check_unchanged(path: Path, text: str) -> None:
+    """Check that `path` still has `text`; an absent file counts as empty.
+
+    Raises: `ConfigError` (MC373) otherwise.
+    """
+    with suppress(OSError, ValueError):
+        if text == (read_text(path) if path.exists() else ""):
+            return
+    raise _refused(path, "which has changed since it was read", "run the command again")
+
+
+def _refused(
+    path: Path, what: str, advice: str = "name another file for the report"
+) -> ConfigError:
     from modelcheck.commands.errors import OverwrittenFile
 
-    return ConfigError(OverwrittenFile(str(path), what))
+    return ConfigError(OverwrittenFile(str(path), what, advice))
 
 
 def _path(named: str) -> Path:

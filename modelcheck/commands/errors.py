@@ -189,10 +189,11 @@ class OverwrittenFile(Diagnostic):
 
     code: ClassVar[str] = "MC373"
     says: ClassVar[str] = "the report would replace `{path}`, {what}"
-    advises: ClassVar[str] = "name another file for the report"
+    advises: ClassVar[str] = "{advice}"
 
     path: str
     what: str
+    advice: str
 
 
 class NotShown(Diagnostic):

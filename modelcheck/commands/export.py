@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.opening import (
@@ -39,14 +41,14 @@ class ExportRequest:
     with_symmetry: bool = True
 
 
-def exports(request: ExportRequest, tell: Tell) -> Iterator[Exported | Rejected]:
-    """Give the module of each spec and twin that the request names.
+def exports(request: ExportRequest, tell: Tell) -> Iterator[tuple[Path, Exported] | Rejected]:
+    """Yield the module of each spec and twin that the request names, with its source file.
 
     Raises: `ConfigError` when a folder has no spec (MC102).
     """
     for target in targets(request.spec, tell):
         try:
-            yield from _of_target(target, request)
+            yield from ((target.path, each) for each in _of_target(target, request))
         except (SpecError, ConfigError) as error:
             yield Rejected(str(target.path), error)
 
@@ -58,7 +60,10 @@ def _of_target(target: Target, request: ExportRequest) -> Iterator[Exported]:
         base = _exported(target, given, file, spec, request)
         yield base
         for twin in chosen_twins(target.path, file, spec, request.variant):
-            yield twin_of(_exported(target, given, file, twin, request), base)
+            whole = _exported(target, given, file, twin, request)
+            module = twin_of(whole, base)
+            # A module that only extends the base depends on that, not on its own abstract specs.
+            yield module if module.body == whole.body else replace(module, abstract=(base,))
 
 
 def _exported(

@@ -18,7 +18,6 @@ from modelcheck.manifests.errors import (
     UnknownName,
 )
 from modelcheck.manifests.manifest import LOOP, Expectation, Length, ResultKind
-from modelcheck.manifests.toml_writing import toml_text
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exits import Exit
 from modelcheck.source.quick import dataclass
@@ -318,8 +317,10 @@ def _lengths(
             )
     for name, steps in found.items():
         if name not in declared and not (key == "covers" and name in expected.unreachable):
+            from modelcheck.manifests.editing import inline_toml  # slow to load
+
             said = f"the {what} `{name}` {happens} {_after(steps)}"
-            line = f"{key} = {toml_text({name: steps})}"
+            line = f"{key} = {inline_toml({name: steps})}"
             yield Undeclared(said, line, look, span=expected.place(key))
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 def other_pages(declared: FolderManifest, runs: Iterable[tuple[Job, Row]]) -> Iterator[Diagnostic]:
     """Find the pages that say something else than the runs, or are not there."""
     for path, text in pages(declared, runs):
-        if _text_at(path) != text:
+        if text_at(path) != text:
             place = declared.places["pages"]
             yield OtherPage(str(path), str(declared.folder), span=place)
 
@@ -45,7 +45,8 @@ def pages(
     )
 
 
-def _text_at(path: Path) -> str | None:
+def text_at(path: Path) -> str | None:
+    """Return the text of a page, or `None` if it cannot be read."""
     try:
         return read_text(path)
     except (OSError, ValueError):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tomllib
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -11,10 +12,12 @@ from modelcheck.frontend.asked import asked_of
 from modelcheck.gate.breaking import breaking_otherwise
 from modelcheck.gate.gating import Observer, known_rows, rows_of
 from modelcheck.gate.job import Job
-from modelcheck.gate.pages import pages
+from modelcheck.gate.pages import pages, text_at
 from modelcheck.gate.planning import as_it_declares, classes_of, refused
 from modelcheck.gate.remembering import text_of
 from modelcheck.gate.request import GateRequest
+from modelcheck.manifests.editing import KeyPath, updated_toml
+from modelcheck.manifests.errors import BrokenManifest
 from modelcheck.manifests.manifest import Mode, Model, Time, broken_only
 from modelcheck.manifests.reading import (
     DEFAULT,
@@ -22,23 +25,25 @@ from modelcheck.manifests.reading import (
     manifest_path,
     manifest_source,
     read_manifest,
+    read_tables,
 )
 from modelcheck.manifests.search import search
 from modelcheck.manifests.toml_places import whole
-from modelcheck.manifests.toml_writing import with_table, without_table
 from modelcheck.report.gate import Row
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exits import Exit
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator, Mapping
     from pathlib import Path
 
     from modelcheck.manifests.folder import FolderManifest
     from modelcheck.manifests.manifest import Expectation, Manifest
+    from modelcheck.source.toml import Toml
 
 _HOLDS: Final = "holds"
+_RECORDED: Final = "the manifest records this as the expected result, so the gate will pass"
 
 
 @dataclass(frozen=True)
@@ -48,6 +53,8 @@ class Proposal:
     path: Path
     before: str
     after: str
+    is_page: bool = False
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -63,6 +70,8 @@ class _Plan:
     """What has to be run of a spec to know what belongs into its manifest."""
 
     path: Path
+    before: str
+    """The text of the manifest before the runs."""
     manifest: Manifest | None
     claims: str
     jobs: dict[tuple[str, str | None], Job]
@@ -96,10 +105,10 @@ def proposed(request: GateRequest, observer: Observer) -> Proposed:
         wrong = [*filter(None, (_wrong(job, rows[job]) for job in plan.jobs.values()))]
         failed += wrong
         if not wrong:
-            source = manifest_source(manifest_path(plan.path))
-            before = "" if source is None else source.text
-            after = _text(plan, before, own)
-            manifests += _changed(manifest_path(plan.path), before, after)
+            try:
+                manifests += _of_spec(plan, own)
+            except ConfigError as error:
+                failed.append(refused(str(plan.path), None, error))
     declared = () if folder is None or failed else folder.declared
     for each in declared:
         if each.folder == request.path:
@@ -121,23 +130,26 @@ def _wrong(job: Job, row: Row) -> Row | None:
 
 def _of_folder(declared: FolderManifest, rows: dict[Job, Row]) -> Iterator[Proposal]:
     """Give the manifest of a folder with the numbers of its specs and runs, and its pages."""
-    text = declared.path.read_text(encoding="utf-8")
+    source = manifest_source(declared.path)
+    if source is None:
+        return
+    data = dict(read_tables(source).entries)
     runs = sum(not each.is_slow for each in rows)
     numbers = {"leastSpecs": len({each.path for each in rows}), "leastRuns": runs}
     said = {key: number for key, number in numbers.items() if key in declared.places}
-    yield from _changed(declared.path, text, with_table(text, ("folder",), said))
+    _merge(_table_at(data, ("folder",)), said)
+    after = _updated(declared.path, source.text, data)
+    if after != source.text:
+        yield Proposal(declared.path, source.text, after)
     for path, page in pages(declared, rows.items()):
-        before = path.read_text(encoding="utf-8") if path.exists() else ""
-        yield from _changed(path, before, page)
-
-
-def _changed(path: Path, before: str, after: str) -> Iterator[Proposal]:
-    if after != before:
-        yield Proposal(path, before, after)
+        before = text_at(path) or ""
+        if page != before:
+            yield Proposal(path, before, page, is_page=True)
 
 
 def _plan(path: Path, *, slow: bool) -> _Plan:
-    manifest = read_manifest(path) if manifest_path(path).exists() else None
+    source = manifest_source(manifest_path(path))
+    before, manifest = ("", None) if source is None else (source.text, read_manifest(path))
     place = whole(str(manifest_path(path)))
     nothing = replace(broken_only((), frozenset(), place), holds=())
     models = (
@@ -166,31 +178,89 @@ def _plan(path: Path, *, slow: bool) -> _Plan:
             own = fitting(given, known[name])
             expected = replace(as_it_declares(known[name]), orbits=orbits.get(name))
             jobs[model.name, name] = make(name, model.name, own, expected)
-    return _Plan(path, manifest, asked_of(file, main.cls), jobs, tuple(gone))
+    return _Plan(path, before, manifest, asked_of(file, main.cls), jobs, tuple(gone))
 
 
-def _text(plan: _Plan, before: str, rows: dict[tuple[str, str | None], Row]) -> str:
-    """Give the text of a manifest in which all is as it was found."""
-    text, manifest = before, plan.manifest
+def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], Row]) -> Iterator[Proposal]:
+    """Yield the manifest that records `rows`, unless it does already."""
+    manifest = plan.manifest
+    data: dict[str, Toml] = tomllib.loads(plan.before)
     if manifest is None or manifest.claims is not None:
-        text = with_table(text, (), {"claims": plan.claims})
-    for model, twin in plan.gone:
-        text = without_table(text, ("models", model, "twins", twin))
+        data["claims"] = plan.claims
     models = {} if manifest is None else {each.name: each.expected for each in manifest.models}
+    headers: set[KeyPath] = {("models",)}
+    warnings: list[str] = []
     for (model, twin), row in rows.items():
-        found, path = dict(row.found or {}), ("models", model)
-        if twin is not None and manifest is not None and models[model].is_brief:
-            continue
-        if twin is not None:
-            text = with_table(text, (*path, "twins", twin), found, EXPECTED)
-        elif manifest is None:
-            text = with_table(text, path, {"time": "fast", **found})
+        found, path, expected = dict(row.found or {}), ("models", model), models.get(model)
+        headers |= {path, (*path, "twins")}
+        if twin is None:
+            warnings += _violation_warnings(row, expected)
+            if manifest is None or expected is None:
+                _merge(_table_at(data, path), {"time": "fast", **found})
+            else:
+                said = {key: value for key, value in found.items() if _says(expected, key)}
+                table = _table_at(data, () if manifest.is_short else path)
+                _merge(table, said, (*EXPECTED, _HOLDS))
+        elif expected is None or not expected.is_brief:
+            headers.add((*path, "twins", twin))
+            _merge(_table_at(data, (*path, "twins", twin)), found, EXPECTED)
+    for model, twin in plan.gone:
+        twins = _table_at(data, ("models", model, "twins"))
+        del twins[twin]
+        if not twins:
+            del _table_at(data, ("models", model))["twins"]
+    after = _updated(manifest_path(plan.path), plan.before, data, headers)
+    if after != plan.before:
+        yield Proposal(manifest_path(plan.path), plan.before, after, warnings=tuple(warnings))
+
+
+def _violation_warnings(row: Row, expected: Expectation | None) -> Iterator[str]:
+    """Warn if the spec itself violates claims that its manifest does not list as violated yet."""
+    violated = (row.found or {}).get("violated")
+    declared = {} if expected is None else dict(expected.violated)
+    names = violated if isinstance(violated, dict) else {}
+    new = ", ".join(f"`{name}`" for name in names if name not in declared)
+    if new:
+        is_brief = expected is not None and expected.is_brief
+        effect = "the gate keeps failing" if is_brief else _RECORDED
+        yield f"{row.title} violates {new}, and it is not a variant: {effect}"
+
+
+def _table_at(data: dict[str, Toml], path: KeyPath) -> dict[str, Toml]:
+    """Return the table at `path`, creating it if it is missing."""
+    for key in path:
+        inner = data.get(key)
+        data[key] = inner = inner if isinstance(inner, dict) else {}
+        data = inner
+    return data
+
+
+def _merge(
+    table: dict[str, Toml], entries: Mapping[str, Toml], owned: Collection[str] = ()
+) -> None:
+    """Set `entries` and delete the other `owned` keys; existing names keep their order."""
+    for key in {*owned} - {*entries}:
+        table.pop(key, None)
+    for key, new in entries.items():
+        old = table.get(key)
+        if isinstance(old, dict) and isinstance(new, dict):
+            _merge(old, new, old)
+        elif isinstance(old, list) and isinstance(new, list):
+            kept = [each for each in old if each in new]
+            table[key] = [*kept, *(each for each in new if each not in kept)]
         else:
-            expected = models[model]
-            said = {key: value for key, value in found.items() if _says(expected, key)}
-            is_short = manifest.is_short
-            text = with_table(text, () if is_short else path, said, (*EXPECTED, _HOLDS))
-    return text
+            table[key] = new
+
+
+def _updated(
+    path: Path, text: str, data: Mapping[str, Toml], headers: Collection[KeyPath] = ()
+) -> str:
+    """Return `updated_toml`.  Raises: `ConfigError` (MC314) if that fails."""
+    try:
+        return updated_toml(text, data, headers)
+    except ValueError as error:
+        why, advice = f"cannot be updated: {error}", "give each table a `[header]` of its own"
+        raise ConfigError(BrokenManifest(str(path), why, advice, span=whole(str(path)))) from error
 
 
 def _says(expected: Expectation, key: str) -> bool:

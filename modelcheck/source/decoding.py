@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import codecs
+import re
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 _MARKS: Final = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF32_LE, "utf-32"),  # before UTF-16, whose mark it begins with
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
+    (codecs.BOM_UTF8, "utf-8"),
+    (codecs.BOM_UTF32_LE, "utf-32-le"),  # before UTF-16, whose mark it begins with
+    (codecs.BOM_UTF32_BE, "utf-32-be"),
+    (codecs.BOM_UTF16_LE, "utf-16-le"),
+    (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 
 _LARGEST: Final = 256 << 20
@@ -39,14 +40,29 @@ def decode_text(data: bytes) -> str:
     Ends of lines are `\n`, whatever system wrote them.
     Raises: `ValueError` for other bytes; the text says what they are, and what to do.
     """
-    encoding = next((name for mark, name in _MARKS if data.startswith(mark)), "utf-8")
+    mark, encoding = _encoding_of(data)
     try:
-        text = data.decode(encoding)
+        text = data.decode(encoding).removeprefix(mark.decode(encoding))
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
-        message = f"line {line} is not text in {encoding.removesuffix('-sig').upper()}"
+        message = (
+            f"line {line} is not text in {encoding.upper().removesuffix('-LE').removesuffix('-BE')}"
+        )
         raise ValueError(message) from error
     if "\0" in text:
         message = "it has null characters, as UTF-16 without a byte-order mark has"
         raise ValueError(message)
     return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+def encode_like(text: str, old: bytes) -> bytes:
+    """Return `text` with the encoding, byte-order mark and commonest line ending of `old`."""
+    mark, encoding = _encoding_of(old)
+    endings = re.findall(r"\r\n|\r|\n", old.decode(encoding, "replace"))
+    newline = max(("\n", "\r\n", "\r"), key=endings.count)
+    return mark + text.replace("\n", newline).encode(encoding)
+
+
+def _encoding_of(data: bytes) -> tuple[bytes, str]:
+    """Return the byte-order mark, if any, and the encoding."""
+    return next((each for each in _MARKS if data.startswith(each[0])), (b"", "utf-8"))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -196,3 +198,113 @@ def test_pages_have_all_specs_where_some_verdicts_were_known(tmp_path: Path) -> 
     assert gate(folder) == 14  # in the attic, only the twin is as declared
     assert write(folder, "--yes") == 0
     assert gate(folder) == 0
+
+
+HEAD = '[models.default]\nholds = ["one_lamp"]\n'
+COUNTS = 'time = "fast", result = "success", distinctStates = 1, totalStates = 1, stateDepth = 1'
+FULL = f"{COUNTS}, holds = []".split(", ")
+DEFAULT_ONLY = MANIFEST[: MANIFEST.index("\n[models.large]")]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{HEAD}\n[models.default.covers]\nlight = 1\n",
+        f"{HEAD}covers.light = 1\n",
+        f'{HEAD}"covers" = {{ "light" = 1 }}',
+    ],
+)
+def test_a_correct_manifest_is_left_alone_in_any_toml_notation(tmp_path: Path, text: str) -> None:
+    path = write_room(tmp_path, manifest=text)
+    assert write(path) == 0
+    path.with_suffix(".toml").write_text(changed(text, "= 1", "= 5"), encoding="utf-8")
+    assert write(path, "--yes") == 0
+    assert path.with_suffix(".toml").read_text(encoding="utf-8").rstrip() == text.rstrip()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "\n".join(f"models.default.{each}" for each in FULL),
+        "[models]\n" + "\n".join(f"default.{each}" for each in FULL),
+        f"[models]\ndefault = {{ {', '.join(FULL)} }}",
+        f"models = {{ default = {{ {', '.join(FULL)} }} }}",
+        "[models.default.covers]\ngone = 1\n[models.default]\n" + "\n".join(FULL),
+        "[models.default]\ncovers.gone = 1\ncovers.lost = 2\n" + "\n".join(FULL),
+        "\n".join(f"models.default.{each}" for each in ["covers.a = 1", "covers.b = 2", *FULL]),
+        "[models.default]\ntwins = {}\n" + "\n".join(FULL),
+        DEFAULT_ONLY.replace("Bright", "Gone"),
+    ],
+)
+def test_a_stale_manifest_is_updated_in_any_toml_notation(tmp_path: Path, text: str) -> None:
+    path = write_room(tmp_path, manifest=f"# Kept.\n{text}  # Kept too.")
+    assert write(path, "--yes") == 0
+    written = path.with_suffix(".toml").read_text(encoding="utf-8")
+    assert tomllib.loads(written) == tomllib.loads(DEFAULT_ONLY)
+    assert written.startswith("# Kept.\n")
+    assert "Gone" in text or "# Kept too." in written
+    assert gate(path) == 0
+
+
+def test_a_comment_above_a_table_stays_above_that_table(tmp_path: Path) -> None:
+    right = changed(MANIFEST, "[models.large]", "# Takes an hour.\n[models.large]")
+    stale = changed(right, "covers = { light = 1 }\n", "")
+    stale = changed(stale, "[models.default.twins.Bright]", "[models.default.twins.Gone]")
+    path = write_room(tmp_path, manifest=stale)
+    assert write(path, "--yes") == 0
+    assert path.with_suffix(".toml").read_text(encoding="utf-8") == right
+
+
+@pytest.mark.parametrize(
+    ("before", "edited"),
+    [(BRIEF.replace("one", "no"), "# Mine.\n"), (None, BRIEF), ("holds = []", None)],
+)
+def test_an_edit_made_while_the_prompt_waits_is_kept(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    before: str | None,
+    edited: str | None,
+) -> None:
+    path = write_room(tmp_path, manifest=before)
+    manifest = path.with_suffix(".toml")
+
+    def edit_and_confirm(*_: object, **__: object) -> bool:
+        if edited is None:
+            manifest.unlink()
+        else:
+            manifest.write_text(edited, encoding="utf-8")
+        return True
+
+    monkeypatch.setattr(sys.stdin, "isatty", lambda: True)
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    monkeypatch.setattr("click.confirm", edit_and_confirm)
+    assert write(path) == 2
+    assert "room.toml`, which has changed since it was read" in capsys.readouterr().err
+    assert (manifest.read_text(encoding="utf-8") if manifest.exists() else None) == edited
+
+
+def test_recording_a_violation_of_the_spec_itself_gives_a_warning(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, manifest=None)
+    assert write(path, "--yes") == 0
+    assert capsys.readouterr().err == ""  # only the variant is violated
+    write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), None)
+    for words, code in [((), 14), (("--yes",), 0)]:
+        assert write(path, *words) == code
+        said = capsys.readouterr().err
+        assert "::Room (default) violates `one_lamp`, and it is not a variant" in said
+        assert "records this as the expected result" in said
+    assert write(path) == 0
+    assert capsys.readouterr().err == ""  # it is declared by now
+
+
+def test_dropping_a_violated_claim_from_a_brief_manifest_gives_a_warning(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), BRIEF)
+    assert write(path, "--yes") == 0
+    said = capsys.readouterr().err
+    assert "violates `one_lamp`, and it is not a variant: the gate keeps failing" in said
+    assert gate(path) == 14
