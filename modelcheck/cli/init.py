@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 
 import click
 
-from modelcheck.cli.output import emit, write_report
+from modelcheck.cli.output import emit, make_folder, write_file
 from modelcheck.commands.init import new_files
 from modelcheck.source.exits import Exit
 
@@ -26,13 +27,14 @@ def command(*, name: str) -> int:
     except ValueError as error:
         raise click.UsageError(str(error)) from error
     for path in texts:
-        if path.exists():
+        if os.path.lexists(path):
             message = f"`{path}` is there already: name another spec, or remove it first"
             raise click.UsageError(message)
-    for path, text in texts.items():
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_report(path, text)
-        emit(f"wrote {path}")
-    spec, _ = map(str, texts)
-    emit(f"now: mc check {shlex.quote(spec)} --variant all")
+    spec, manifest = texts
+    make_folder(spec.parent)
+    for path in (manifest, spec):  # the longer name first: if it is too long, nothing is left
+        write_file(path, texts[path])
+    emit(f"wrote {spec}\nwrote {manifest}")
+    argument = f"./{spec}" if str(spec).startswith("-") else str(spec)
+    emit(f"now: mc check {shlex.quote(argument)} --variant all")
     return Exit.HOLDS

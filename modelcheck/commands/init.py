@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import ast
 import keyword
 import re
 from importlib.resources import files
 from pathlib import Path
 from typing import Final
+from unicodedata import normalize
 
 _FILE: Final = "once"
 _CLASS: Final = re.compile(r"\bOnce\b")
-_TAKEN: Final = frozenset({"Client", "WithoutMemory"})
-"""The names of the other classes in the file."""
 
 
 def new_files(name: str) -> dict[Path, str]:
@@ -19,23 +19,45 @@ def new_files(name: str) -> dict[Path, str]:
 
     Raises: `ValueError`, with the way out, where that is not a name for a module.
     """
-    path = Path(f"{name.removesuffix('.py')}.py")
-    if not path.stem.isidentifier() or keyword.iskeyword(path.stem):
-        better = re.sub(r"\W+", "_", path.stem).strip("_") or "protocol"
-        better = (
-            better if better.isidentifier() and not keyword.iskeyword(better) else f"my_{better}"
-        )
-        message = (
-            f"`{path.stem}` cannot be imported by another spec; write `{path.parent / better}`"
-        )
-        raise ValueError(message)
     starter = files("modelcheck.starter")
     spec = starter.joinpath(f"{_FILE}.py").read_text(encoding="utf-8")
     manifest = starter.joinpath(f"{_FILE}.toml").read_text(encoding="utf-8")
-    return {path: _CLASS.sub(_class_name(path.stem), spec), path.with_suffix(".toml"): manifest}
+    nodes = list(ast.walk(ast.parse(spec)))
+    imports = [each for each in nodes if isinstance(each, ast.ImportFrom)]
+    path = Path(f"{name.removesuffix('.py')}.py")
+    _check_path(path, {str(each.module).partition(".")[0] for each in imports})
+    taken = {each.name for each in nodes if isinstance(each, ast.alias | ast.ClassDef)}
+    class_name = _class_name(path.stem, {each for each in taken if not _CLASS.fullmatch(each)})
+    return {path: _CLASS.sub(class_name, spec), path.with_suffix(".toml"): manifest}
 
 
-def _class_name(module: str) -> str:
+def _check_path(path: Path, imported: set[str]) -> None:
+    """Check that `path` names an importable module that shadows none of those `imported`."""
+    if "::" in str(path.parent):
+        message = f"`::` separates a file from a class; use another folder than `{path.parent}`"
+        raise ValueError(message)
+    module = path.name.removesuffix(".py")
+    if module.casefold() in imported:
+        problem = "is the name of a module that the spec imports"
+    elif not _is_name(module):
+        problem = "cannot be imported by another spec"
+    else:
+        return
+    better = re.sub(r"\W+", "_", normalize("NFKC", module)).strip("_") or "protocol"
+    if not _is_name(better) or better.casefold() in imported:
+        better = f"my_{better}" if _is_name(f"my_{better}") else "protocol"
+    message = f"`{module}` {problem}; write `{path.parent / better}`"
+    raise ValueError(message)
+
+
+def _is_name(text: str) -> bool:
+    return text.isidentifier() and not keyword.iskeyword(text)
+
+
+def _class_name(module: str, taken: set[str]) -> str:
     """Give `TwoPhaseCommit` for `two_phase_commit`."""
     name = "".join(part[:1].upper() + part[1:] for part in module.split("_"))
-    return name if name.isidentifier() and name not in _TAKEN else f"{name}Protocol"
+    name = normalize("NFKC", name)  # as Python does with identifiers
+    if not name.isidentifier():
+        return f"Protocol{name}"
+    return name if _is_name(name) and name not in taken else f"{name}Protocol"

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import shlex
+
 import pytest
 
 from modelcheck.cli.main import run
@@ -15,13 +18,27 @@ def folder(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     ("name", "made"),
-    [("lease", "Lease"), ("specs/two_phase.py", "TwoPhase"), ("client", "ClientProtocol")],
+    [
+        ("lease", "Lease"),
+        ("specs/two_phase.py", "TwoPhase"),
+        ("client", "ClientProtocol"),
+        ("interval", "IntervalProtocol"),
+        ("spec", "SpecProtocol"),
+        ("none", "NoneProtocol"),
+        ("_1", "Protocol1"),
+        ("\N{FULLWIDTH LATIN SMALL LETTER C}lient", "ClientProtocol"),
+        ("räume", "Räume"),
+        ("queue", "Queue"),
+    ],
 )
 def test_a_new_spec_is_as_its_manifest_says(name, made, folder, capsys) -> None:
     assert run(["init", name]) == 0
     path = folder / f"{name.removesuffix('.py')}.py"
     assert f"class {made}(Spec)" in path.read_text(encoding="utf-8")
-    assert f"mc check {name.removesuffix('.py')}.py --variant all" in capsys.readouterr().out
+    assert (
+        f"mc check {shlex.quote(name.removesuffix('.py') + '.py')} --variant all"
+        in capsys.readouterr().out
+    )
     assert run(["check", str(path), "--variant", "all"]) == 0
     assert run(["gate", str(path), "--workers", "1"]) == 0
 
@@ -35,8 +52,40 @@ def test_a_file_that_is_there_stays(folder, capsys) -> None:
 
 @pytest.mark.parametrize(
     ("name", "better"),
-    [("two-phase", "two_phase"), ("2pc", "my_2pc"), ("specs/class", "specs/my_class")],
+    [
+        ("two-phase", "two_phase"),
+        ("2pc", "my_2pc"),
+        ("specs/class", "specs/my_class"),
+        ("typing", "my_typing"),
+        ("annotated-types", "my_annotated_types"),
+        ("Modelcheck", "my_Modelcheck"),
+        ("x\N{VULGAR FRACTION ONE HALF}", "x1_2"),
+        ("specs/", "specs/protocol"),
+        ("", "protocol"),
+    ],
 )
 def test_a_name_that_cannot_be_imported_is_refused_with_one_that_can(name, better, capsys) -> None:
     assert run(["init", name]) == 2
     assert f"write `{better}`" in capsys.readouterr().err
+    assert run(["init", better]) == 0
+
+
+@pytest.mark.parametrize("name", ["count.py/lease", "a::b/lease", "x" * 252, f"{'x' * 300}/lease"])
+def test_an_unusable_folder_or_file_name_is_refused(name, folder, capsys) -> None:
+    (folder / "count.py").touch()
+    assert run(["init", name]) == 2
+    said = capsys.readouterr()
+    assert (said.out, "error" in said.err.lower()) == ("", True)
+    assert [each.name for each in folder.iterdir()] == ["count.py"]
+
+
+@pytest.mark.skipif(os.name != "posix", reason="needs symbolic links")
+def test_nothing_is_written_through_a_dangling_link(folder) -> None:
+    (folder / "lease.py").symlink_to("elsewhere.py")
+    assert run(["init", "lease"]) == 2
+    assert not (folder / "elsewhere.py").exists()
+
+
+def test_the_suggested_command_works_for_a_folder_that_looks_like_an_option(capsys) -> None:
+    assert run(["init", "./-specs/lease"]) == 0
+    assert run(shlex.split(capsys.readouterr().out.partition("now: mc ")[2])) == 0
