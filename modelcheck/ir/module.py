@@ -6,10 +6,12 @@ from dataclasses import field
 from typing import TYPE_CHECKING, Literal, NewType
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.values import Record
 from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from collections.abc import Set as AbstractSet
 
     from modelcheck.ir.expr import Expr
@@ -33,8 +35,8 @@ class Field:
 class Action:
     """An atomic step: a body that has an outcome per binding of its parameters and choice.
 
-    `by` is the parameter that acts, if any: the first of a sort unless the author says else.  Who
-    else acts, as a coordinator, is the `actor`.
+    `by` is the parameter that acts, if any: the first of a sort unless the author says else.  It
+    may be a field of a parameter, as `m.node`.  Who else acts, as a coordinator, is the `actor`.
     A `fault` is a step that no design wants, as a crash.  One that `hears` somebody goes by the
     word of who is not an element, as a traitor of whom the state knows nothing.
     """
@@ -50,6 +52,14 @@ class Action:
     def name(self) -> str:
         """The method's name."""
         return self.function.name
+
+    def acting_value(self, arguments: Iterable[tuple[str, Value]]) -> Value:
+        """Return the value that `by` names among the arguments, or `None` if there is none."""
+        parameter, *fields = (self.by or "").split(".")
+        value = dict(arguments).get(parameter)
+        for name in fields:
+            value = value.get(name) if isinstance(value, Record) else None
+        return value
 
 
 @dataclass(frozen=True, slots=True)

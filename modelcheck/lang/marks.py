@@ -93,10 +93,10 @@ def action(
 
     `fair` says that a step which stays possible ("weak"), or is possible again and again
     ("strong"), is taken in the end: one set of steps for each value of the parameters, see
-    `fair`.  `by` names the parameter that acts (by default the first one of a sort), or in two
-    words who else acts: "the leader".  A `fault` is a step that no design wants, as a crash,
-    a loss or a lie: runs are shown with as few as can be.  `hears` names whose word the step goes
-    by, if that is not an element of a sort: "a traitor".
+    `fair`.  `by` names the parameter that acts (by default the first one of a sort), a field of one
+    ("m.node"), or in two words who else acts: "the leader".  A `fault` is a step that no design
+    wants, as a crash, a loss or a lie: runs are shown with as few as can be.  `hears` names whose
+    word the step goes by, if that is not an element of a sort: "a traitor".
     """
     mark = Mark(Role.ACTION, fair=fair, by=by, fault=fault, hears=hears)
 

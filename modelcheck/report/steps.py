@@ -140,8 +140,11 @@ def _who_and_what(module: Module, step: Step) -> tuple[str, str]:
     """Give the element that acts, if any, and the action with the other arguments."""
     if step.action is None:
         return "", module.init.name
-    action = module.action(step.action)
-    who = "".join(show(value) for name, value in step.arguments if name == action.by)
+    action = next((each for each in module.actions if each.name == step.action), None)
+    if action is None:  # The step is from the trace of another class.
+        return "", step.action
+    acting = action.acting_value(step.arguments)
+    who = "" if acting is None else show(acting)
     others = ", ".join(show(value) for name, value in step.arguments if name != action.by)
     return action.actor or who, f"{step.action}({others})" if others else step.action
 

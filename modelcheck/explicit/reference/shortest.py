@@ -7,7 +7,7 @@ Where the shortest runs lead, a `Nearing` knows; the runs themselves are steps o
 
 from __future__ import annotations
 
-from functools import cache, lru_cache, partial
+from functools import cache, lru_cache, partial, reduce
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
 
@@ -242,18 +242,22 @@ def _steps(way: _Way | None) -> tuple[Taken, ...]:
 def _acting(module: Module) -> Callable[[Taken], Live]:
     """Give what tells who acts in a step: an argument, whom the action names, or nobody."""
     places = [
-        None if each.by is None else [one.name for one in each.function.parameters].index(each.by)
+        {parameter.name: place for place, parameter in enumerate(each.function.parameters)}
         for each in module.actions
     ]
 
     def acting(taken: Taken) -> Live:
-        action, arguments = taken[:2]
-        if action == INIT:
+        at, arguments = taken[:2]
+        if at == INIT:
             return None
-        place = places[action]
-        if place is None:
-            return module.actions[action].actor
-        return arguments[place] if place < len(arguments) else None  # its domain has raised
+        action = module.actions[at]
+        if action.by is None:
+            return action.actor
+        parameter, *fields = action.by.split(".")
+        place = places[at][parameter]
+        if place >= len(arguments):  # its domain has raised
+            return None
+        return reduce(getattr, fields, arguments[place])
 
     return acting
 

@@ -129,7 +129,8 @@ class UnknownActor(Diagnostic):
     code: ClassVar[str] = "MC172"
     says: ClassVar[str] = "`by` names `{name}`, which is not a parameter of `{action}`"
     advises: ClassVar[str] = (
-        'name one of its parameters, or in two words who else acts: `by="the leader"`'
+        'name a parameter, a field of one (`by="m.node"`), '
+        'or in two words who else acts: `by="the leader"`'
     )
 
     name: str

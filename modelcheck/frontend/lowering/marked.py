@@ -123,7 +123,7 @@ def lower_action(method: Method, mark: Mark, context: Context) -> LoweredAction:
     sorts = [name for name, type_ in parameters if isinstance(type_, SortType)]
     by = mark.by
     actor = by if by is not None and " " in by else None
-    if by is not None and actor is None and by not in dict(parameters):
+    if by is not None and actor is None and not _is_parameter_path(by, dict(parameters)):
         decorators = method.definition.decorator_list
         span = word_span(decorators, by, method.unit.source) or method.span
         context.report(UnknownActor(by, method.name, span=span))
@@ -132,6 +132,19 @@ def lower_action(method: Method, mark: Mark, context: Context) -> LoweredAction:
     acting = None if actor else by or (sorts[0] if sorts else None)
     action = Action(named, mark.fair, acting, mark.fault, actor, mark.hears)
     return LoweredAction(action, _compiled(method, leading))
+
+
+def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:
+    """Check that `path` is a parameter, or a field that each of its values has: `m.node`."""
+    parameter, *fields = path.split(".")
+    types = [parameters.get(parameter)]
+    for name in fields:
+        types = [
+            option.field_type(name) if isinstance(option, RecordType) else None
+            for type_ in types
+            for option in options_of(type_ or NEVER)
+        ]
+    return None not in types
 
 
 def _check_fairness(fair: object, method: Method, context: Context) -> None:

@@ -86,7 +86,7 @@ def _barred(
     ways = [
         each
         for each in bindings(action.function.parameters, Env(fields, {}))
-        if isinstance(each, tuple) and dict(each).get(action.by or "") == who
+        if isinstance(each, tuple) and action.acting_value(each) == who
     ]
     if not ways:
         return []

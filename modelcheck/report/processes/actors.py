@@ -22,8 +22,9 @@ if TYPE_CHECKING:
 def actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
     """Give the element that acts in each step, `None` where it is no one's.
 
-    Where no parameter of the action is one, it is the only one that its body names.  Who
-    else acts, by the author's word, is an element of the sort `NO_SORT`.
+    Where no parameter of the action is one, it is the only one that its body names, or else the
+    receiver of a message among its arguments.  Who else acts, by the author's word, is an element
+    of the sort `NO_SORT`.
     """
     found: list[Atom | None] = []
     put: dict[Item, Atom | None] = {}
@@ -34,6 +35,8 @@ def actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
         who = _named(module, step)
         if who is not None and who.type_name != NO_SORT and before is not None:
             who = None if _only_tells(module, before, step, who, put) else who
+        elif who is None:
+            who = _receiver(module, step, {each: put[each] for each in there})
         found.append(who)
         put |= dict.fromkeys(come, who)
         before, there = step.state, now
@@ -49,8 +52,32 @@ def _named(module: Module, step: Step) -> Atom | None:
     if action.by is None:
         named = {each for statement in action.function.body for each in _constants(statement)}
         return named.pop() if len(named) == 1 else None
-    found = dict(step.arguments)[action.by]
+    found = action.acting_value(step.arguments)
     return found if isinstance(found, Atom) else None
+
+
+def _receiver(module: Module, step: Step, senders: Mapping[Item, Atom | None]) -> Atom | None:
+    """Return the only process, other than its sender, that a message among the arguments names.
+
+    `senders` has who sent each item of the state before. A fault step receives nothing.
+    """
+    if step.action is None or module.action(step.action).fault:
+        return None
+    process_sorts = {
+        parameter.type.name
+        for action in module.actions
+        for parameter in action.function.parameters
+        if parameter.name == action.by and isinstance(parameter.type, SortType)
+    }
+    arguments = [value for _, value in step.arguments]
+    named = {
+        each
+        for item, sender in senders.items()
+        if isinstance(item.value, Record) and item.value in arguments
+        for each in item.value.values
+        if isinstance(each, Atom) and each.type_name in process_sorts and each != sender
+    }
+    return named.pop() if len(named) == 1 else None
 
 
 def _constants(node: Node) -> Iterator[Atom]:

@@ -30,8 +30,8 @@ class Message:
     """A value that one process puts into the state, and a later step of another takes out.
 
     `source` and `target` are numbers of lanes, `sent` and `taken` of steps; one that is never
-    taken is still on its way.  One that is lost goes in a step that is not its target's.  What is
-    heard of somebody who takes no steps is sent as it is taken.
+    taken is still on its way.  One that is lost goes in a fault step that is not its target's.
+    What is heard of somebody who takes no steps is sent as it is taken.
     """
 
     what: str
@@ -137,10 +137,14 @@ def _followed(
         there, held = items(module, step.state), cells(module, step.state)
         gone = _ordered(was - there)
         found.emptied.update(each.field for each in gone)
+        changed = [*(there - was), *(held - had)]
+        updated = _processes([(*each.path, each.value)[0] for each in changed], lanes)
+        is_fault = _is_fault(module, step)
         for item in gone:
             sent = found.left.pop(item, None)
-            is_fault = _is_fault(module, step)
-            message = None if sent is None else _taken(sent, who, number, lanes, is_fault=is_fault)
+            if sent is None:
+                continue
+            message = _taken(sent, who, number, updated, lanes, is_fault=is_fault)
             if message is not None:
                 found.taken.append((item, message))
         for item in heard(module, before, step):
@@ -162,6 +166,7 @@ def _taken(
     sent: _Sent,
     who: Atom | None,
     number: int,
+    updated: Sequence[Atom],
     lanes: Mapping[Atom | None, int],
     *,
     is_fault: bool,
@@ -169,17 +174,24 @@ def _taken(
     """Give the message that goes in a step of `who`; `None` if it is none.
 
     A process that takes its own record has sent it to itself, if others take some there too.
-    It is lost if it was for another: on a link, or where a fault, nobody or its sender takes it.
+    It is lost only if a fault step takes it, and it was for another.  `updated` has the
+    processes whose state the step changes.
     """
     target, taker = _addressee(sent, lanes), lanes[who]
     message = Message(_text(sent.item), lanes[sent.source], taker, sent.step, number)
-    is_meant = len(_processes(sent.item.path, lanes)) == _LINK or (is_fault and target is not None)
-    if not is_meant and who not in {None, sent.source}:
-        return message
     if target is None:
         is_said = who != sent.source or isinstance(sent.item.value, Record)
         return message if is_said else None
-    return replace(message, target=target, is_lost=target != taker)
+    if is_fault:
+        return replace(message, target=target, is_lost=target != taker)
+    if target == taker:
+        return message
+    if len(_processes(sent.item.path, lanes)) == _LINK:
+        # `deliver(source, target)` is in the lane of its first parameter. A process that empties
+        # its own `buffer[me][source]` looks the same, but changes nothing of the other.
+        is_delivered = target in (lanes[each] for each in updated)
+        return replace(message, target=target) if is_delivered else None
+    return None if who == sent.source else message  # Its sender has withdrawn it.
 
 
 def _addressee(sent: _Sent, lanes: Mapping[Atom | None, int]) -> int | None:
