@@ -30,7 +30,7 @@ Examples:
   mc replay specs/isis.py --trace lecture.json --property overtaken
   mc replay specs/isis.py tlc.out      a run that TLC prints, or one in ITF
 \b
-Exit codes: 0 every step is allowed, 12 one is not.
+Exit codes: 0 every step is allowed, 12 one is not, 20 a loop over omitted fields is undecided.
 """
 
 
@@ -54,7 +54,8 @@ def command(
 ) -> int:
     """Take the run in TRACE, a saved JSON report, again: step by step, by running SPEC.
 
-    TRACE may also be what TLC prints or writes with -dumpTrace json, or a trace in ITF.
+    TRACE may also be what TLC prints (also with -tool) or writes with -dumpTrace json, or a
+    trace in ITF, as Apalache and Quint write it.
 
     The first step that SPEC does not allow is named.  The run may be one of another class
     of the same protocol: of a broken twin, say.
@@ -69,7 +70,7 @@ def command(
         raise click.UsageError(message)
     on = page(color, is_full=full)
     text = text_of(path)
-    if '"schema"' not in text:
+    if '"schema": "modelcheck/' not in text:
         from modelcheck.commands.foreign import retraced  # seldom needed
 
         told = retraced(spec, given, path, text)
@@ -93,15 +94,25 @@ def command(
 
 def _tell_retraced(told: Retraced, on: Page) -> int:
     """Say what the spec makes of a run that another checker has found."""
-    from modelcheck.explicit.reference.retracing import Strayed
-    from modelcheck.report.replay_text import accepted_text, strayed_text
+    from modelcheck.explicit.reference.retracing import Strayed, Undecided
+    from modelcheck.report.replay_text import accepted_text, strayed_text, undecided_text
 
-    module, found = told.ready.loaded.module, told.found
+    module, found, trace = told.ready.loaded.module, told.found, told.told
+    if told.omitted:
+        names = ", ".join(f"`{name}`" for name in told.omitted)
+        complain(f"note: the trace omits {names}; every possible value is tried")
+    if isinstance(found, Undecided):
+        emit(undecided_text(found.rounds))
+        return Exit.INCONCLUSIVE
     if isinstance(found, Strayed):
-        action = told.told.actions[found.number]
-        emit(strayed_text(module, found.before, action, found.nearest, found.differing, on))
+        closes_loop = found.rounds > 0 and found.number == trace.loop
+        action = trace.loop_action if closes_loop else trace.actions[found.number]
+        target = "the state that closes the loop" if closes_loop else "the state that is told"
+        if repetition := found.rounds - closes_loop:
+            target += f", in round {repetition + 1} of the loop"
+        emit(strayed_text(module, found.before, action, found.nearest, found.differing, on, target))
         return Exit.SAFETY
-    emit(accepted_text(module, found.trace, on))
+    emit(accepted_text(module, found.trace, on, found.loop))
     return Exit.HOLDS
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.errors import UnreadableTrace
 from modelcheck.commands.opening import Ready, ready_one
-from modelcheck.explicit.reference.retracing import Strayed, retrace
+from modelcheck.explicit.reference.retracing import Strayed, Undecided, retrace
 from modelcheck.export.tla.world import fields_by_variable
 from modelcheck.export.traces.reading import read_told
 from modelcheck.export.traces.told import Told, UnreadableError
@@ -16,6 +17,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
+    from collections.abc import Generator, Mapping
     from pathlib import Path
 
     from modelcheck.explicit.reference.replay import Accepted
@@ -30,7 +32,9 @@ class Retraced:
 
     ready: Ready
     told: Told
-    found: Accepted | Strayed
+    found: Accepted | Strayed | Undecided
+    omitted: tuple[str, ...]
+    """The fields that some state of the trace does not give."""
 
 
 def retraced(spec: str, given: Given, path: Path, text: str) -> Retraced | None:
@@ -38,15 +42,29 @@ def retraced(spec: str, given: Given, path: Path, text: str) -> Retraced | None:
 
     Raises: `SpecError`; `ConfigError` when the run is broken (MC307), or does not fit (MC334).
     """
-    try:
+    with _malformed(path):
         told = read_told(text)
-    except UnreadableError as error:
-        raise ConfigError(UnreadableTrace(str(path), str(error))) from error
     if told is None:
         return None
     made = ready_one(spec, given)
-    states = _states(told, made.loaded.module, path)
-    return Retraced(made, told, retrace(made.program, states))
+    module = made.loaded.module
+    with _malformed(path):
+        states = _states(told, module, path)
+    omitted = tuple(
+        field.name for field in module.fields if any(field.name not in each for each in states)
+    )
+    return Retraced(made, told, retrace(made.program, states, told.loop), omitted)
+
+
+@contextmanager
+def _malformed(path: Path) -> Generator[None]:
+    """Report a failure to parse the trace as MC307."""
+    try:
+        yield
+    except UnreadableError as error:
+        raise ConfigError(UnreadableTrace(str(path), str(error))) from error
+    except RecursionError as error:
+        raise ConfigError(UnreadableTrace(str(path), "a value is nested too deeply")) from error
 
 
 def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
@@ -56,10 +74,13 @@ def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
     for number, state in enumerate(told.states):
         known: dict[str, Value] = {}
         for variable, raw in state.items():
-            if variable not in names:
+            name = _field_name(variable, names)
+            if name is None:
                 problem = f"{module.name} has no field {variable!r}"
                 raise ConfigError(ValueMisfit(str(path), number, problem))
-            name = names[variable]
+            if name in known:
+                problem = f"{variable!r} is the second variable for the field {name!r}"
+                raise ConfigError(ValueMisfit(str(path), number, problem))
             try:
                 known[name] = typed(raw, fields[name])
             except UnreadableError as error:
@@ -67,3 +88,10 @@ def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
                 raise ConfigError(ValueMisfit(str(path), number, problem)) from error
         found.append(known)
     return found
+
+
+def _field_name(variable: str, names: Mapping[str, str]) -> str | None:
+    """Return the field for a variable, which Quint may qualify by modules: `main::bank::total`."""
+    parts = variable.split("::")
+    suffixes = (".".join(parts[start:]) for start in range(len(parts)))
+    return next((names[each] for each in suffixes if each in names), None)

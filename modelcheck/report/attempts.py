@@ -35,7 +35,7 @@ def is_related(saved: SavedRun, module: Module) -> bool:
     actions = {each.name for each in module.actions}
     known = [each["state"] for each in saved.steps if _is_object(each.get("state"))]
     states = [set(each) for each in known if _is_object(each) and each]
-    taken = {each.get("action") for each in saved.steps} - {None}
+    taken = {name for each in saved.steps if isinstance(name := each.get("action"), str)}
     return any(fields & each for each in states) if states else bool(taken & actions)
 
 

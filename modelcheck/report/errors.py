@@ -12,7 +12,10 @@ class BrokenJson(Diagnostic):
 
     code: ClassVar[str] = "MC330"
     says: ClassVar[str] = "`{path}` is not JSON, or was cut off: {why}"
-    advises: ClassVar[str] = "save the report again: `mc check SPEC --report json -o {path}`"
+    advises: ClassVar[str] = (
+        "name a complete file that `mc check SPEC --report json -o FILE` wrote; "
+        "`mc replay` also reads TLC and ITF traces"
+    )
 
     path: str
     why: str
@@ -34,7 +37,7 @@ class OtherSchema(Diagnostic):
 
     code: ClassVar[str] = "MC332"
     says: ClassVar[str] = "`{path}` has the schema {found!r}, and this version reads {known!r}"
-    advises: ClassVar[str] = "save the report again with this version"
+    advises: ClassVar[str] = "save a new report with this version, to another file"
 
     path: str
     found: str
@@ -59,7 +62,7 @@ class ValueMisfit(Diagnostic):
     code: ClassVar[str] = "MC334"
     says: ClassVar[str] = "step {step} in `{path}` does not fit the spec: {problem}"
     advises: ClassVar[str] = (
-        "the spec may have changed since, or have other parameters: save the report again"
+        "name the spec and the parameters (`-p NAME=VALUE`) that the trace was made with"
     )
 
     path: str

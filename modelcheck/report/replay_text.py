@@ -74,24 +74,35 @@ def strayed_text(
     nearest: Step | None,
     differences: Differences,
     page: Page,
+    target: str,
 ) -> str:
     """Give the report on a run that another checker tells, of which a state cannot be reached.
 
     `before` is the run to the state before it, and `told` what led to it there.  The step that
-    comes `nearest` to it leads to a state with these differences.
+    comes `nearest` to it leads to a state with these differences.  `target` describes the state.
     """
     number = len(before.steps)
     head = page.paint("not allowed", Tone.BAD)
     by = "" if told is None else f", {told}"
     what = "no initial state is" if number == 0 else "no step leads from the state before to"
-    lines = [f"{head}  step {number}{by}", f"because      {what} the state that is told"]
+    lines = [f"{head}  step {number}{by}", f"because      {what} {target}"]
     if nearest is not None and differences:
         lines.append(f"nearest      {step_words(module, nearest)}, which differs in:")
         names, saved, actual = zip(*differences, strict=True)
         lines += _indented(changes(names, saved, actual), page.width)
+    elif nearest is not None:
+        lines.append(f"nearest      {step_words(module, nearest)}, which fails: {nearest.error}")
     if before.steps:
         lines += ["", f"The steps before it are allowed:\n\n{step_table(module, before, page)}"]
     return "\n".join(lines)
+
+
+def undecided_text(rounds: int) -> str:
+    """Return the report on a lasso whose omitted fields did not repeat within `rounds` rounds."""
+    return (
+        f"inconclusive  {rounds} rounds of the loop are allowed, but no state has repeated\n"
+        "help          add the omitted fields to the trace"
+    )
 
 
 def _indented(found: Iterable[Change], width: int) -> list[str]:

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, State
 
-_SAVE_AGAIN: Final = "save the report again: `mc check SPEC --report json -o {path}`"
+_SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FILE`"
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ def read_saved(
         for each in reports:
             if each not in judged:
                 why = f"`{path}` has no verdict, reason {each.get('reason')}"
-                raise ConfigError(NoResult(why, _SAVE_AGAIN.format(path=path)))
+                raise ConfigError(NoResult(why, _SAVE_AGAIN))
         found = ", ".join(sorted(named))
         raise ConfigError(OtherSpec(path, found, spec))
     report = named[spec]

@@ -136,7 +136,7 @@ def read_itf(text: str) -> dict[str, Any]:
     """Read a trace by what Apalache's ADR-015 says of it; a wrong one fails."""
     trace = json.loads(text)
     assert {"vars", "states"} <= trace.keys() <= {"#meta", "params", "vars", "states", "loop"}
-    assert isinstance(trace.get("#meta", {}), dict)
+    assert trace["#meta"]["varTypes"].keys() == set(trace["vars"])
     for state in trace["states"]:
         assert isinstance(state.pop("#meta", {}), dict)
         assert state.keys() == set(trace["vars"])
@@ -151,8 +151,6 @@ def check_expression(value: object) -> None:
     match value:
         case str() | bool():  # Apalache writes truth values so, though the ADR forgets them
             pass
-        case int():
-            assert abs(value) < 2**53
         case list():
             for each in value:
                 check_expression(each)

@@ -130,9 +130,13 @@ Why: TypeAlias = (
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """Every step is allowed; `trace` is the run with all choices and states filled in."""
+    """Every step is allowed; `trace` is the run with all choices and states filled in.
+
+    `loop` is set for an inferred lasso: the step to whose state the last step returns.
+    """
 
     trace: Trace
+    loop: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,12 +1,18 @@
-"""States that were told without their steps: which steps of the class lead from one to the next."""
+"""Trace validation by subset construction: infer the steps between partially observed states.
+
+After each observation, the candidates are all states in which some matching execution ends.
+A lasso is unrolled until a candidate repeats on its own path, or no candidate is left.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from itertools import chain, cycle
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.reference.replay import Accepted
 from modelcheck.explicit.reference.running import running
 from modelcheck.explicit.reference.steps import Machine, Raised
+from modelcheck.semantics.membership import fits
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.quick import dataclass
 
@@ -14,11 +20,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from modelcheck.explicit.reference.program import Program
-    from modelcheck.explicit.reference.steps import Taken
+    from modelcheck.explicit.reference.steps import Outcome, Taken
     from modelcheck.ir.values import Value
 
 Known: TypeAlias = "Mapping[str, Value]"
 """The fields of a state that are known."""
+
+MAX_LOOP_ROUNDS: Final = 1000
+"""How often a loop is unrolled: an omitted counter may never repeat in practice."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,51 +35,147 @@ class Strayed:
     """No step leads to the state of this number; `before` is the run to the one before it.
 
     `nearest` is the step that comes nearest to it, if there is any, with the fields in which it
-    differs: as they were told, and as they are.
+    differs: as they were told, and as they are.  `rounds` counts the returns to the start of the
+    loop, including this step if it is one.
     """
 
     number: int
     before: Trace
     nearest: Step | None
     differing: tuple[tuple[str, Value, Value], ...]
+    rounds: int = 0
 
 
-def retrace(program: Program, states: Sequence[Known]) -> Accepted | Strayed:
-    """Give a run through these states, or the first of them that no step leads to.
+@dataclass(frozen=True, slots=True)
+class Undecided:
+    """The loop can be taken `rounds` times, but its omitted fields have not repeated yet."""
 
-    A state that is told again, and that no step leads to, is the same moment: TLA+ lets it last.
+    rounds: int
+
+
+class _Path:
+    """An execution, linked from its end, with one link per observation.
+
+    A link that stutters repeats the step of its parent.
     """
+
+    __slots__ = ("is_stuttering", "parent", "taken")
+
+    def __init__(self, taken: Taken, parent: _Path | None, *, is_stuttering: bool = False) -> None:
+        self.taken = taken
+        self.parent = parent
+        self.is_stuttering = is_stuttering
+
+    @property
+    def outcome(self) -> Outcome:
+        return self.taken[3]
+
+    def prefixes(self) -> Iterator[_Path]:
+        """Yield this path and its prefixes, longest first."""
+        path: _Path | None = self
+        while path is not None:
+            yield path
+            path = path.parent
+
+
+def retrace(
+    program: Program, states: Sequence[Known], loop: int | None = None
+) -> Accepted | Strayed | Undecided:
+    """Return an execution that matches `states`, or the first state that no execution reaches.
+
+    Consecutive states are one step apart, or equal: TLA+ allows stuttering. If `loop` is given,
+    `states[loop:]` repeats for ever. Fairness is not checked.
+    Requires: `states` is not empty, and `loop` is one of its indexes.
+    """
+    numbers = chain(range(len(states)), () if loop is None else cycle(range(loop, len(states))))
     machine = Machine(program)
     with running(machine.run):
-        run: list[Taken] = []
-        for number, state in enumerate(states):
-            nearest: tuple[Taken, tuple[tuple[str, Value, Value], ...]] | None = None
-            for taken in _ways(machine, run):
-                differing = _differing(machine, taken, state)
-                if differing is None:
-                    continue
-                if nearest is None or len(differing) < len(nearest[1]):
-                    nearest = taken, differing
-                if not differing:
-                    break
-            if nearest is not None and not nearest[1]:
-                run.append(nearest[0])
-            elif not run or _differing(machine, run[-1], state):
-                before = Trace(tuple(map(machine.step, run)))
-                if nearest is None:
-                    return Strayed(number, before, None, ())
-                return Strayed(number, before, machine.step(nearest[0]), nearest[1])
-        return Accepted(Trace(tuple(map(machine.step, run))))
+        candidates: list[_Path] = []
+        loop_entries: dict[Outcome, set[_Path]] = {}
+        rounds = 0
+        for position, number in enumerate(numbers):
+            rounds += number == loop and position > number
+            if rounds > MAX_LOOP_ROUNDS:
+                return Undecided(MAX_LOOP_ROUNDS)
+            matching = _advance(machine, candidates, states[number])
+            if not matching:
+                return _mismatch(machine, candidates, states[number], number, rounds)
+            candidates = matching
+            if number == loop:
+                for path in candidates:
+                    entries = loop_entries.setdefault(path.outcome, set())
+                    for entry in path.prefixes() if entries else ():
+                        if entry in entries:
+                            return _lasso(machine, path, _trace(machine, entry).depth)
+                    entries.add(path)
+        return Accepted(_trace(machine, candidates[0]))
 
 
-def _ways(machine: Machine, run: list[Taken]) -> Iterator[Taken]:
-    """Give the steps from the end of the run."""
-    if not run:
-        yield from machine.initial()
-        return
-    packed = run[-1][3]
-    if not isinstance(packed, Raised):
-        yield from list(machine.steps(packed))
+def _advance(machine: Machine, candidates: Sequence[_Path], state: Known) -> list[_Path]:
+    """Return one path to each state that matches `state`, one step or none after a candidate."""
+    matching: dict[Outcome, _Path] = {}
+    is_complete = len(state) == len(machine.program.module.fields)
+    stuttering = (_Path(path.taken, path, is_stuttering=True) for path in candidates)
+    for path in chain(_extensions(machine, candidates), stuttering):
+        if path.outcome not in matching and _matches(machine, path.taken, state):
+            matching[path.outcome] = path
+            if is_complete:
+                break
+    return list(matching.values())
+
+
+def _extensions(machine: Machine, candidates: Sequence[_Path]) -> Iterator[_Path]:
+    """Yield each candidate extended by each step; without candidates, the initial states."""
+    if not candidates:
+        yield from (_Path(taken, None) for taken in machine.initial())
+    for path in candidates:
+        packed = path.outcome
+        if not isinstance(packed, Raised):
+            yield from [_Path(taken, path) for taken in machine.steps(packed)]
+
+
+def _matches(machine: Machine, taken: Taken, state: Known) -> bool:
+    """Check a step against an observation. One that leaves a bound must be seen to leave it."""
+    if _differing(machine, taken, state) != ():
+        return False
+    return not isinstance(taken[3], Raised) or any(
+        fits(state[field.name], field.type, field.name) is not None
+        for field in machine.program.module.fields
+        if field.name in state
+    )
+
+
+def _mismatch(
+    machine: Machine, candidates: Sequence[_Path], state: Known, number: int, rounds: int
+) -> Strayed:
+    """Return the rejection, with the step from any candidate that differs in the fewest fields."""
+    misses = (
+        (path, differing)
+        for path in _extensions(machine, candidates)
+        if (differing := _differing(machine, path.taken, state)) is not None
+    )
+    nearest = min(misses, key=lambda miss: len(miss[1]), default=None)
+    if nearest is None:
+        return Strayed(number, _trace(machine, next(iter(candidates), None)), None, (), rounds)
+    path, differing = nearest
+    before = _trace(machine, path.parent)
+    return Strayed(number, before, machine.step(path.taken), differing, rounds)
+
+
+def _trace(machine: Machine, path: _Path | None) -> Trace:
+    if path is None:
+        return Trace(())
+    steps = [machine.step(each.taken) for each in path.prefixes() if not each.is_stuttering]
+    return Trace(tuple(reversed(steps)))
+
+
+def _lasso(machine: Machine, path: _Path, loop: int) -> Accepted:
+    """Return `path`, which ends in the state after step `loop`, with its stem made shortest."""
+    steps = [*_trace(machine, path).steps]
+    while 0 < loop < len(steps) - 1 and steps[loop - 1].state == steps[-2].state:
+        steps.pop()
+        loop -= 1
+    return Accepted(Trace(tuple(steps)), loop)
 
 
 def _differing(

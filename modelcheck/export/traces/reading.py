@@ -1,16 +1,12 @@
-r"""Runs in the forms of other checkers: TLC's text, its `-dumpTrace json`, and ITF.
-
-State 2: <multicast line 120, col 5 to line 126, col 70 of module Isis>
-/\ phase = (Message1 :> "ASKED" @@ Message2 :> "IDLE")
-"""
+"""Runs in the forms of other checkers: TLC's text, its `-dumpTrace json`, and ITF."""
 
 from __future__ import annotations
 
 import json
-import re
 from typing import TYPE_CHECKING, Final, TypeGuard
 
-from modelcheck.export.traces.tla_values import value_in
+from modelcheck.export.traces.tla_values import parse_integer, value_in
+from modelcheck.export.traces.tlc_text import parse_tlc_text
 from modelcheck.export.traces.told import Pairs, Told, UnreadableError
 
 if TYPE_CHECKING:
@@ -18,12 +14,8 @@ if TYPE_CHECKING:
 
     from modelcheck.export.traces.told import Raw
 
-_HEAD: Final = re.compile(r"^(?:\d+|State (\d+)): ?(?:<(.*)>)?\s*$", re.MULTILINE)
-_BACK: Final = re.compile(
-    r"^(?:Back to state|State \d+: Back to state) (\d+)|^Back to state:? (\d+)", re.MULTILINE
-)
-_VARIABLE: Final = re.compile(r"^(?:/\\ )?(\w+) = ", re.MULTILINE)
-_ACTION: Final = re.compile(r"(\w+)(?:\(.*\))? line ")
+_QUINT_PREFIX: Final = "mbt::"
+"""Starts the variables that `quint run --mbt` adds to describe a step."""
 
 
 def read_told(text: str) -> Told | None:
@@ -31,73 +23,64 @@ def read_told(text: str) -> Told | None:
 
     Raises: `UnreadableError` if it is in one, and not as it should be.
     """
-    stripped = text.lstrip()
-    if not stripped.startswith("{"):
-        return _of_text(text) if re.search(r"^State 1: ", text, re.MULTILINE) else None
+    stripped = text.strip()
+    told = _parse_json(stripped) if stripped.startswith("{") else parse_tlc_text(text)
+    if told is None:
+        return None
+    if not any(told.states):
+        message = "its states have no variables" if told.states else "it has no states"
+        raise UnreadableError(message)
+    if told.loop is not None and not 0 <= told.loop < len(told.states):
+        message = f"its loop returns to none of its {len(told.states)} states"
+        raise UnreadableError(message)
+    return told
+
+
+def _parse_json(text: str) -> Told | None:
     try:
-        found: object = json.loads(text)
+        found, end = json.JSONDecoder().raw_decode(text)
     except (ValueError, RecursionError):
         return None
-    if not _is_object(found):
+    if not _is_object(found) or "schema" in found:
         return None
-    if _is_list(found.get("states")) and "vars" in found:
-        return _of_itf(found)
     inner = found.get("counterexample", found)
-    if _is_object(inner) and _is_list(inner.get("state")):
-        return _of_tlc(inner)
-    return None
-
-
-# What TLC prints
-
-
-def _of_text(text: str) -> Told:
-    states: list[Mapping[str, Raw]] = []
-    actions: list[str | None] = []
-    heads = list(_HEAD.finditer(text))
-    for number, head in enumerate(heads):
-        if head[1] is None or int(head[1]) != len(states) + 1:
-            break
-        end = heads[number + 1].start() if number + 1 < len(heads) else len(text)
-        if head[2] is not None and head[2].startswith("Stuttering"):
-            break
-        states.append(_state(text[head.end() : end]))
-        action = _ACTION.match(head[2] or "")
-        actions.append(None if action is None else action[1])
-    back = _BACK.search(text)
-    loop = None if back is None else int(back[1] or back[2]) - 1
-    return Told(tuple(states), tuple(actions), loop)
-
-
-def _state(text: str) -> Mapping[str, Raw]:
-    body = text.lstrip("\n").partition("\n\n")[0]
-    starts = list(_VARIABLE.finditer(body))
-    ends = [*(each.start() for each in starts[1:]), len(body)]
-    return {
-        start[1]: value_in(body[start.end() : end]) for start, end in zip(starts, ends, strict=True)
-    }
+    if "states" in found or "vars" in found:
+        told = _of_itf(found)
+    elif _is_object(inner) and "state" in inner:
+        told = _of_tlc(inner)
+    else:
+        return None
+    if end < len(text):
+        message = "text follows the trace; a file can hold only one"
+        raise UnreadableError(message)
+    return told
 
 
 # What TLC writes with `-dumpTrace json`
 
 
 def _of_tlc(found: Mapping[str, object]) -> Told:
-    numbered = [_numbered(each) for each in _list(found["state"])]
+    numbered = sorted(map(_numbered, _list(found["state"], "`state`")), key=lambda each: each[0])
     numbers = [number for number, _ in numbered]
-    actions: dict[int, str] = {}
+    if numbers != [*range(1, len(numbers) + 1)]:
+        message = f"its states are not numbered from 1 to {len(numbers)}"
+        raise UnreadableError(message)
+    actions: dict[int, str | None] = {}
     loop: int | None = None
-    steps = found.get("action")
-    for each in _list(steps) if _is_list(steps) else []:
+    for each in _list(found.get("action", []), "`action`"):
         before, action, after = _parts(each, 3)
         first, then = _numbered(before)[0], _numbered(after)[0]
-        if then <= first:
-            loop = numbers.index(then)
-        elif _is_object(action):
-            actions[then] = str(action.get("name"))
+        if first == len(numbers) and then <= first:
+            loop = then - 1
+        elif then != first + 1 or then not in numbers:
+            message = f"an action from state {first} to state {then} is not a step of the trace"
+            raise UnreadableError(message)
+        actions[first + 1] = _text(action, "name")
     return Told(
         tuple(state for _, state in numbered),
         tuple(actions.get(number) for number in numbers),
         loop,
+        actions.get(len(numbers) + 1),
     )
 
 
@@ -138,16 +121,24 @@ def _key(text: str) -> Raw:
 def _of_itf(found: Mapping[str, object]) -> Told:
     states: list[Mapping[str, Raw]] = []
     actions: list[str | None] = []
-    for each in _list(found["states"]):
+    parameters = _list(found.get("params", []), "`params`")
+    for number, each in enumerate(_list(found.get("states"), "`states`")):
         if not _is_object(each):
-            message = "a state is not an object"
+            message = f"state {number} is not an object"
             raise UnreadableError(message)
-        about = each.get("#meta")
-        action = about.get("action") if _is_object(about) else None
-        actions.append(action if isinstance(action, str) else None)
-        states.append({key: _itf(value) for key, value in each.items() if not key.startswith("#")})
-    loop = found.get("loop")
-    return Told(tuple(states), tuple(actions), loop if isinstance(loop, int) else None)
+        action = _text(each.get("#meta"), "action") or _text(each, f"{_QUINT_PREFIX}actionTaken")
+        actions.append(action)
+        names = [key for key in each if not key.startswith(("#", _QUINT_PREFIX))]
+        try:
+            states.append({name: _itf(each[name]) for name in names if name not in parameters})
+        except UnreadableError as error:
+            message = f"in state {number}, {error}"
+            raise UnreadableError(message) from error
+    loop = None if found.get("loop") is None else _itf(found["loop"])
+    if isinstance(loop, bool) or not isinstance(loop, int | None):
+        message = "`loop` is not the index of a state"
+        raise UnreadableError(message)
+    return Told(tuple(states), tuple(actions), loop)
 
 
 def _itf(value: object) -> Raw:
@@ -155,18 +146,24 @@ def _itf(value: object) -> Raw:
         return value
     if _is_list(value):
         return tuple(map(_itf, value))
-    if not _is_object(value):
-        message = f"{value!r} is not a value of the format"
+    if not _is_object(value) or "#unserializable" in value:
+        message = f"{json.dumps(value)} is not a value of the format"
         raise UnreadableError(message)
     if "#bigint" in value:
-        return int(str(value["#bigint"]))
+        return parse_integer(str(value["#bigint"]))
     for sign in ("#set", "#tup"):
         if sign in value:
-            return tuple(map(_itf, _list(value[sign])))
+            return tuple(map(_itf, _list(value[sign], f"`{sign}`")))
     if "#map" in value:
-        pairs = (_parts(each, 2) for each in _list(value["#map"]))
+        pairs = (_parts(each, 2) for each in _list(value["#map"], "`#map`"))
         return Pairs(tuple((_itf(key), _itf(held)) for key, held in pairs))
     return Pairs(tuple((key, _itf(inner)) for key, inner in value.items()))
+
+
+def _text(found: object, key: str) -> str | None:
+    """Return the string under `key`, if `found` is an object that has one."""
+    value = found.get(key) if _is_object(found) else None
+    return value if isinstance(value, str) else None
 
 
 def _parts(found: object, count: int) -> list[object]:
@@ -186,8 +183,8 @@ def _is_list(value: object) -> TypeGuard[list[object]]:
     return isinstance(value, list)
 
 
-def _list(value: object) -> list[object]:
+def _list(value: object, name: str) -> list[object]:
     if _is_list(value):
         return value
-    message = "there is no list where one belongs"
+    message = f"{name} is not a list"
     raise UnreadableError(message)

@@ -19,6 +19,8 @@ _T = TypeVar("_T")
 
 _TOKEN: Final = re.compile(r'\s*("(?:[^"\\]|\\.)*"|-?\d+|\w+|\|->|:>|@@|<<|>>|\.\.|[][{}(),])')
 _ESCAPED: Final = re.compile(r"\\(.)")
+_INTEGER: Final = re.compile(r"-?[0-9]{1,4000}")  # `int` refuses more than 4300 digits.
+_MAX_RANGE: Final = 1_000_000
 
 
 def value_in(text: str) -> Raw:
@@ -30,6 +32,14 @@ def value_in(text: str) -> Raw:
     return found
 
 
+def parse_integer(text: str) -> int:
+    """Return the integer that `text` spells in decimal. Raises: `UnreadableError`."""
+    if not _INTEGER.fullmatch(text):
+        message = f"{text[:20]!r} is not an integer, or has too many digits"
+        raise UnreadableError(message)
+    return int(text)
+
+
 def _unexpected(token: str) -> str:
     return f"there is {token or 'an end'} in the middle of a value"
 
@@ -39,8 +49,8 @@ class _Reader:
 
     def __init__(self, text: str) -> None:
         self._tokens: list[str] = []
-        place = 0
-        while place < len(text.rstrip()):
+        place, end = 0, len(text.rstrip())
+        while place < end:
             found = _TOKEN.match(text, place)
             if found is None:
                 raise UnreadableError(_unexpected(text[place : place + 10].strip()))
@@ -79,7 +89,7 @@ class _Reader:
             case _ if token.startswith('"'):
                 return _ESCAPED.sub(r"\1", token[1:-1])
             case _ if token.removeprefix("-").isdecimal():
-                return self._number(int(token))
+                return self._number(parse_integer(token))
             case _ if token[0].isalpha() or token[0] == "_":
                 return token
             case _:
@@ -92,6 +102,9 @@ class _Reader:
         last = self.value()
         if not isinstance(last, int):
             raise UnreadableError(_unexpected(".."))
+        if last - first > _MAX_RANGE:
+            message = f"the range {first}..{last} is too large"
+            raise UnreadableError(message)
         return tuple(range(first, last + 1))
 
     def _listed(self, end: str, item: Callable[[], _T]) -> list[_T]:

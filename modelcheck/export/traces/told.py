@@ -29,6 +29,8 @@ class Told:
     actions: tuple[str | None, ...]
     loop: int | None = None
     """The number of the state to which the last one returns, if the run has no end."""
+    loop_action: str | None = None
+    """The action that returns there, if the trace names it."""
 
 
 class UnreadableError(Exception):

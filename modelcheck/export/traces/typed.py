@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.export.traces.told import Pairs, UnreadableError
@@ -30,10 +32,15 @@ if TYPE_CHECKING:
 
 _TAGS = ("type", "kind", "class", "record", "is")
 """The fields that may say of which class a record is."""
+_UNITS = ((), Pairs(()), "U_OF_UNIT")
+"""The payloads that stand for none: Quint's, that of its older versions, and Apalache's."""
+_SOME = re.compile(r"Some\d*")
 
 
 def typed(raw: Raw, type_: Type) -> Value:  # a way for each type
     """Give the value of the type.  Raises: `UnreadableError` if it is none."""
+    if (variant := _as_variant(raw, type_)) is not None:
+        return _decode_variant(*variant, type_)
     match type_:
         case BoolType() if isinstance(raw, bool):
             return raw
@@ -65,12 +72,55 @@ def typed(raw: Raw, type_: Type) -> Value:  # a way for each type
             assert_never(type_)
 
 
+def _as_variant(raw: Raw, type_: Type) -> tuple[str, Raw] | None:
+    """Return the tag and payload, if `raw` has the shape of a variant of Quint or Apalache."""
+    if not isinstance(raw, Pairs) or isinstance(type_, MapType | BagType):
+        return None
+    fields = dict(raw.items)
+    tag = fields.get("tag")
+    if fields.keys() != {"tag", "value"} or not isinstance(tag, str):
+        return None
+    for option in _options(type_):
+        # A record of the spec may have just these fields, with an enum or a sort as its `tag`.
+        if isinstance(option, RecordType) and dict(option.fields).keys() == fields.keys():
+            with suppress(UnreadableError):
+                _record(raw, option)
+                return None
+    return tag, fields["value"]
+
+
+def _decode_variant(tag: str, payload: Raw, type_: Type) -> Value:
+    """Return the value of a variant whose tag is a class name, an enum member, `None` or `Some`."""
+    for option in _options(type_):
+        if isinstance(option, RecordType) and option.name == tag:
+            with suppress(UnreadableError):
+                return _record(payload, option)
+            # The fields may also be given by position: `Ack(2)`, `Vote((1, true))`.
+            names = [name for name, _ in option.fields]
+            values = payload if isinstance(payload, tuple) and len(names) != 1 else (payload,)
+            if len(values) != len(names):
+                raise _misfit(payload, option)
+            return _record(Pairs(tuple(zip(names, values, strict=True))), option)
+        if isinstance(option, EnumType | SortType) and option.name == tag and payload not in _UNITS:
+            return typed(payload, option)
+    if _SOME.fullmatch(tag):
+        return _one_of(payload, tuple(each for each in _options(type_) if each != NoneType()))
+    if payload in _UNITS:
+        return typed(tag, type_)
+    message = f"{tag}({shown(payload)}) is not a value of {show_type(type_)}"
+    raise UnreadableError(message)
+
+
+def _options(type_: Type) -> tuple[Type, ...]:
+    return type_.options if isinstance(type_, UnionType) else (type_,)
+
+
 def _misfit(raw: Raw, type_: Type) -> UnreadableError:
     return UnreadableError(f"{shown(raw)} is not a value of {show_type(type_)}")
 
 
 def _count(raw: Raw) -> int:
-    if isinstance(raw, int):
+    if isinstance(raw, int) and not isinstance(raw, bool):
         return raw
     raise _misfit(raw, IntType())
 

@@ -5,10 +5,10 @@ See https://apalache-mc.org/docs/adr/015adr-trace.html.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, assert_never
+from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple, ordered
 from modelcheck.report.findings_json import json_line
+from modelcheck.report.runs.itf_values import itf_type, itf_value
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,8 +21,6 @@ _FORMAT: Final[dict[str, Json]] = {
     "format": "ITF",
     "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
 }
-_MOST: Final = 2**53 - 1
-"""The largest number that every program that reads JSON keeps as it is."""
 
 
 def itf(run: Chosen) -> str:
@@ -31,10 +29,11 @@ def itf(run: Chosen) -> str:
     A last step that has no state is told in `#meta`, as each state of the format has all fields.
     """
     steps, names = run.trace.steps, [each.name for each in run.module.fields]
+    types = [each.type for each in run.module.fields]
     states: list[Json] = [
         {
             "#meta": {"index": number, **_taken(step)},
-            **dict(zip(names, map(itf_value, step.state), strict=True)),
+            **dict(zip(names, map(itf_value, step.state, types), strict=True)),
         }
         for number, step in enumerate(steps)
         if step.state is not None
@@ -45,6 +44,7 @@ def itf(run: Chosen) -> str:
         "property": run.name,
         "description": run.sentence,
         "binding": _binding(run.binding),
+        "varTypes": {each.name: itf_type(each.type) for each in run.module.fields},
     }
     if steps[-1].state is None:
         about["failed"] = _taken(steps[-1])
@@ -55,32 +55,7 @@ def itf(run: Chosen) -> str:
 
 def itf_without_run(about: Mapping[str, Json]) -> str:
     """Give a trace without states, whose `#meta` says why there are none."""
-    return json_line({"#meta": {**_FORMAT, **about}, "vars": [], "states": []})
-
-
-def itf_value(value: Value) -> Json:
-    """Give a value in the format; a record has its class under `is`, a bag is a map to numbers."""
-    match value:
-        case None:
-            return "None"
-        case bool():
-            return value
-        case int():
-            return value if abs(value) <= _MOST else {"#bigint": str(value)}
-        case Atom(_, name, _):
-            return name
-        case Record(kind, _, values) if is_tuple(kind):
-            return {"#tup": [itf_value(each) for each in values]}
-        case Record(kind, names, values):
-            return {"is": kind, **dict(zip(names, map(itf_value, values), strict=True))}
-        case frozenset():
-            return {"#set": [itf_value(each) for each in ordered(value)]}
-        case tuple():
-            return [itf_value(each) for each in value]
-        case MapValue(pairs) | BagValue(pairs):
-            return {"#map": [[itf_value(key), itf_value(each)] for key, each in pairs]}
-        case _:
-            assert_never(value)
+    return json_line({"#meta": {**_FORMAT, **about, "varTypes": {}}, "vars": [], "states": []})
 
 
 def _taken(step: Step) -> dict[str, Json]:
