@@ -180,8 +180,8 @@ from modelcheck.lang import refines
 
 class ROOM(Room):
     @refines(Room)
-    def same(self) -> Room:
-        return Room(on=self.on)
+    def same(self, abstract: Room) -> None:
+        abstract.on = set(self.on)
 """
 
 
