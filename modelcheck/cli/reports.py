@@ -11,6 +11,7 @@ from modelcheck.cli.output import add_to_summary, complain, complain_about, emit
 from modelcheck.commands.judgement import worst
 from modelcheck.commands.rejected import Rejected
 from modelcheck.report.check_text import idle_text, summary
+from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.forms import part, whole
 from modelcheck.report.progress import ProgressLine
 from modelcheck.report.rows import Page
@@ -53,6 +54,7 @@ class Reports:
     _progress: ProgressLine = field(default_factory=lambda: ProgressLine(sys.stderr))
     _last: _Put = _Put.NOTHING
     _noted: set[str] = field(default_factory=set[str])
+    _warned: set[DeadStore] = field(default_factory=set[DeadStore])
 
     def observe(self, progress: Progress) -> None:
         """Tell how far a search is."""
@@ -88,6 +90,7 @@ class Reports:
                         self.to.keep(self._part(each, self.to.saved, self.to.page.in_file()))
                     self._note(each.result.note)
                     self._note(idle_text(each))
+                    self._warn(each)
                     self._show(each)
         except KeyboardInterrupt as error:
             complain(f"interrupted: nothing {'more ' if codes else ''}was established")
@@ -117,6 +120,12 @@ class Reports:
         if note is not None and note not in self._noted:
             self._noted.add(note)
             complain(f"note: {note}")
+
+    def _warn(self, outcome: Outcome) -> None:
+        """Print a spec's warnings, except those already printed for a spec that shares its code."""
+        if found := tuple(each for each in dead_stores(outcome) if each not in self._warned):
+            self._warned.update(found)
+            complain_about(found, outcome.sources)
 
     def _show(self, outcome: Outcome) -> None:
         as_wanted = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)

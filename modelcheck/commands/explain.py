@@ -25,6 +25,7 @@ from modelcheck.frontend.errors.runs import RUNS
 from modelcheck.frontend.errors.typing import TYPING
 from modelcheck.frontend.errors.unknowns import UNKNOWNS
 from modelcheck.manifests.errors import MANIFEST
+from modelcheck.report.dead_stores import DeadStore
 from modelcheck.report.errors import REPORT
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
@@ -51,8 +52,12 @@ ALL: tuple[type[Diagnostic], ...] = (
     *CERTIFICATES,
     *SEARCHING,
     *REPORT,
+    DeadStore,
     *EXPORTING,
 )
+
+RETIRED_CODES: tuple[str, ...] = ("MC107", "MC271", "MC276")
+"""Codes that only earlier versions report.  They keep a page, and are never reused."""
 
 
 def page(code: str) -> str:
@@ -62,7 +67,7 @@ def page(code: str) -> str:
     """
     known = sorted(each.code for each in ALL)
     asked = code.upper()
-    if asked not in known:
+    if asked not in known and asked not in RETIRED_CODES:
         raise ConfigError(UnknownCode(code, known[0], known[-1]))
     return (_folder() / f"{asked}.md").read_text(encoding="utf-8")
 

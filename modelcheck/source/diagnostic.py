@@ -28,6 +28,8 @@ class Diagnostic(_MadeLate):
     """One finding.  Subclasses say what was found, once, as templates over their fields."""
 
     code: ClassVar[str]
+    severity: ClassVar[str] = "error"
+    """`error` or `warning`; a warning changes no verdict and no exit code."""
     says: ClassVar[str]
     """One sentence on what is wrong; `{name}` stands for the field `name`."""
     advises: ClassVar[str]

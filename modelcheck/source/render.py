@@ -32,7 +32,7 @@ def render(
 
 def _finding(diagnostic: Diagnostic, source: SourceFile | None, width: int | None) -> str:
     span = diagnostic.span
-    head = f"error[{diagnostic.code}]: {diagnostic.message}"
+    head = f"{diagnostic.severity}[{diagnostic.code}]: {diagnostic.message}"
     gutter = " " * len(str(span.line))
     rows = [head]
     if span.line:

@@ -291,3 +291,11 @@ def test_a_variant_gets_no_vacuity_warning(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.chdir(tmp_path)
     heard = run(tmp_path, "room.py::Bright", "-W", "error")
     assert heard.passed == ["room.py::Bright[Lamp=3]"]
+
+
+@pytest.mark.usefixtures("asked")
+def test_a_dead_store_fails_no_test(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    spec = SPEC.replace("<= 0", "<= 1").replace("= set()", "= set()\n        unused = 1")
+    (tmp_path / "room.py").write_text(spec)
+    monkeypatch.chdir(tmp_path)
+    assert run(tmp_path, "room.py::Room", "-W", "error").passed == ["room.py::Room[Lamp=3]"]

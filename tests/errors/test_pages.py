@@ -21,12 +21,13 @@ from types import SimpleNamespace
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.commands.explain import ALL
+from modelcheck.commands.explain import ALL, RETIRED_CODES
 from modelcheck.frontend import isolation
 
 PAGES = Path(__file__).parents[2] / "docs" / "errors"
 REFUSED = (2, 150, 255)
 CODES = sorted(each.code for each in ALL)
+SEVERITIES = {each.code: each.severity for each in ALL}
 
 _FENCE = re.compile(r"^```(\w+)(?: title=\"([^\"]+)\")?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _COMMAND = re.compile(r"^\$ mc (.*)\n((?:(?!\$ mc |\[exit ).*\n)*)\[exit (\d+)\]\n", re.MULTILINE)
@@ -101,7 +102,7 @@ def test_a_page_shows_what_happens(
         monkeypatch.setattr(isolation, "time", quick)
     now = replay(page)
     assert page.startswith(f"# {code}: ")
-    assert f"error[{code}]" in now
+    assert f"{SEVERITIES[code]}[{code}]" in now
     ends = [
         int(each[3])
         for block in blocks(now)
@@ -116,7 +117,16 @@ def test_a_page_shows_what_happens(
 
 
 def test_every_page_is_about_a_code() -> None:
-    assert sorted(path.stem for path in PAGES.glob("*.md")) == CODES
+    assert sorted(path.stem for path in PAGES.glob("*.md")) == sorted([*CODES, *RETIRED_CODES])
+
+
+@pytest.mark.parametrize("code", ["MC107", "MC271", "mc276"])
+def test_a_retired_code_is_explained_and_not_reused(code: str) -> None:
+    output, exit_code = printed(f"explain {code}")
+    assert exit_code == 0
+    assert output.startswith(f"# {code.upper()}: ")
+    assert "retired" in output
+    assert code.upper() not in CODES
 
 
 def test_no_two_findings_share_a_code() -> None:

@@ -16,6 +16,7 @@ from modelcheck.frontend.lowering.access import field_type
 from modelcheck.frontend.lowering.choices import has_choice, root_of
 from modelcheck.frontend.lowering.context import Found
 from modelcheck.frontend.lowering.names import MISSING, suggestion, thing_of, unset
+from modelcheck.frontend.lowering.record_updates import record_update_advice
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.frontend.lowering.telling import not_indexable
 from modelcheck.ir.expr import At, CountOf, Expr, Local, Lookup, Read
@@ -87,15 +88,13 @@ def _no_place(node: ast.expr, scope: Scope, verb: str) -> Found:
         return Found(foreign)
     span = scope.span(node)
     match node:
-        case ast.Attribute(value=value, attr=name) if not scope.is_self(value):
+        case ast.Attribute(value=value) if not scope.is_self(value):
             try:
                 owner = dispatch.lower_expr(value, scope)
             except Found as found:
                 return found if _is_unknown(found) else Found(BadTarget(verb, span=span))
             if isinstance(owner.type, RecordType):
-                text = ast.unparse(value)
-                whole = f"{text} = " if isinstance(value, ast.Name | ast.Attribute) else ""
-                instead = f"records are values: write `{whole}{text}._replace({name}=...)`"
+                instead = f"records are values: {record_update_advice(node, scope)}"
                 return Found(BadTarget(verb, instead, span=span))
         case ast.Name():
             try:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, assert_never
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import show
 from modelcheck.report.changes import changes
+from modelcheck.report.dead_stores import dead_stores
 from modelcheck.report.phrases import steps_text, what_is_broken, why_open
 from modelcheck.report.sentences import first_sentence, own_sentence, what_is_claimed
 from modelcheck.report.steps import step_words
@@ -61,14 +62,20 @@ def problem_of(spec: str, found: Diagnostic) -> Problem:
     named = _NAMED.search(found.message)
     name = named[1] if named else found.message
     rule = first_sentence(type(found).__doc__ or "")
-    return Problem(spec, found.code, name, message, found.span, rule=rule)
+    is_warning = found.severity == "warning"
+    return Problem(spec, found.code, name, message, found.span, is_open=is_warning, rule=rule)
 
 
 def problems(outcome: Outcome) -> tuple[Problem, ...]:
     """Give what is not well with a spec, or with a twin that is not as declared.
 
-    Where a spec is well, that is what no state puts to the test.
+    Where a spec is well, that is what no state puts to the test.  Warnings come last.
     """
+    warnings = (problem_of(outcome.spec, each) for each in dead_stores(outcome))
+    return (*_verdict_problems(outcome), *warnings)
+
+
+def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
     module = outcome.module
     if not outcome.exit_code:
         return () if outcome.declared is not None else tuple(_untested(outcome))

@@ -1,0 +1,164 @@
+"""Find assignments to locals that are never read, by backward live-variable analysis.
+
+A dead store is usually a lost write: `job = job._replace(...)` leaves the state unchanged.
+The analysis reads the syntax tree, because the IR omits code that the parameters disable.
+"""
+
+from __future__ import annotations
+
+import ast
+import warnings
+from typing import TYPE_CHECKING, ClassVar, TypeAlias
+
+from modelcheck.ir.expr import Call
+from modelcheck.ir.walk import walk
+from modelcheck.source.diagnostic import Diagnostic
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from modelcheck.ir.module import Module
+    from modelcheck.report.outcome import Outcome
+    from modelcheck.source.span import SourceFile
+
+_Names: TypeAlias = frozenset[str]
+
+
+class DeadStore(Diagnostic):
+    """A local is assigned a value that is never read."""
+
+    code: ClassVar[str] = "MC296"
+    severity: ClassVar[str] = "warning"
+    says: ClassVar[str] = "the value assigned to `{name}` is never read"
+    advises: ClassVar[str] = (
+        "assigning a local does not change the state: store the value in a field, as in "
+        "`self.table[key] = {name}`; if it is not needed, remove the assignment or assign to `_`"
+    )
+
+    name: str
+
+
+def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:
+    """Return a warning for each dead store in the functions that a spec uses.
+
+    A variant gets none: dropping a write is a common way to break a spec on purpose.
+    """
+    if outcome.declared is not None:
+        return ()
+    found = [
+        (source, function, target)
+        for source in outcome.sources.values()
+        for function in _functions(source)
+        for target in dead_targets(function)
+    ]
+    used = _used_functions(outcome.module) if found else set[tuple[str, int]]()
+    return tuple(
+        DeadStore(target.id, span=source.span(target))
+        for source, function, target in found
+        if (source.path, function.lineno) in used
+    )
+
+
+def _functions(source: SourceFile) -> Iterator[ast.FunctionDef]:
+    with warnings.catch_warnings(action="ignore"):  # such as invalid escapes in docstrings
+        pending: list[ast.AST] = [ast.parse(source.text)]
+    for node in pending:
+        if isinstance(node, ast.FunctionDef):
+            yield node
+        elif not isinstance(node, ast.expr):
+            pending.extend(ast.iter_child_nodes(node))  # a breadth-first queue
+
+
+def _used_functions(module: Module) -> set[tuple[str, int]]:
+    """Return the file and line of each method and helper that the spec can run."""
+    pending = [module.init, *(each.function for each in module.actions), *module.judged().values()]
+    pending += [body for each in module.temporal for body in each.bodies]
+    used: set[tuple[str, int]] = set()
+    while pending:
+        function = pending.pop()
+        place = function.span.path, function.span.line
+        if place not in used:
+            used.add(place)
+            nodes = (node for statement in function.body for node in walk(statement))
+            pending += [node.function for node in nodes if isinstance(node, Call)]
+    return used
+
+
+def _reads(*nodes: ast.AST | None) -> _Names:
+    return frozenset(
+        each.id
+        for node in nodes
+        if node is not None
+        for each in ast.walk(node)
+        if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Load)
+    )
+
+
+def dead_targets(function: ast.FunctionDef) -> list[ast.Name]:
+    """Return the targets of a function's dead stores, in source order.
+
+    Exempt are names that start with `_`, unpacked tuples, and defaults that are overwritten.
+    """
+    liveness = _Liveness()
+    liveness.block(function.body, frozenset(), frozenset())
+    stores = sorted(liveness.is_live, key=lambda each: each.lineno)
+    dead = [each for each in stores if not liveness.is_live[each] and not each.id.startswith("_")]
+    if not dead:
+        return []
+    # A closure reads its variables when it is called, which may be after any store.
+    inner = (node for statement in function.body for node in ast.walk(statement))
+    captured = _reads(*(each for each in inner if isinstance(each, ast.Lambda | ast.FunctionDef)))
+    names = [each for each in ast.walk(function) if isinstance(each, ast.Name)]
+    first = {each.id: each for each in sorted(names, key=lambda each: -each.lineno)}
+    used = {each.id for each in stores if liveness.is_live[each]}
+
+    def is_default(target: ast.Name) -> bool:
+        return target is first[target.id] and target.id in used
+
+    return [each for each in dead if each.id not in captured and not is_default(each)]
+
+
+class _Liveness:
+    """Live-variable analysis of one function.  When in doubt, a variable is live."""
+
+    def __init__(self) -> None:
+        self.is_live: dict[ast.Name, bool] = {}
+        """Whether the target of each assignment is live after it."""
+
+    def block(self, body: Sequence[ast.stmt], live: _Names, at_jump: _Names) -> _Names:
+        """Return what is live before `body`, given what is live after it and after a jump."""
+        for statement in reversed(body):
+            live = self._statement(statement, live, at_jump)
+        return live
+
+    def _statement(self, statement: ast.stmt, live: _Names, at_jump: _Names) -> _Names:
+        match statement:
+            case (
+                ast.Assign(targets=[ast.Name() as target], value=value)
+                | ast.AnnAssign(target=ast.Name() as target, value=ast.expr() as value)
+            ):
+                self.is_live[target] = target.id in live
+                return (live - {target.id}) | _reads(value)
+            case ast.AugAssign(target=ast.Name() as target, value=value):
+                self.is_live[target] = target.id in live
+                return live | {target.id} | _reads(value)
+            case ast.If(test=test, body=body, orelse=orelse):
+                branches = self.block(body, live, at_jump) | self.block(orelse, live, at_jump)
+                return branches | _reads(test)
+            case ast.Match(subject=subject, cases=cases):
+                before = live | _reads(subject)
+                for case in cases:
+                    before |= self.block(case.body, live, at_jump) | _reads(case.guard)
+                return before
+            case ast.For(target=target, iter=iterable, body=body, orelse=orelse):
+                bound = {each.id for each in ast.walk(target) if isinstance(each, ast.Name)}
+                head = live | self.block(orelse, live, at_jump)
+                while not (entry := self.block(body, head, head) - bound) <= head:
+                    head |= entry
+                return head | _reads(iterable)
+            case ast.Break() | ast.Continue():
+                return at_jump
+            case ast.Return(value=value):
+                return _reads(value)
+            case _:
+                return live | _reads(statement)
