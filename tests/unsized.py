@@ -7,27 +7,28 @@ members: so nothing is left to find out but what the spec leaves open.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
-from functools import cached_property
+from functools import partial
 from itertools import product
 from pathlib import Path
 from typing import Final, TypeAlias
 
 from agreement import DisagreementError
-from formulas import visited
-from reached import states_after
+from reached import Reachable, states_after
 
 from modelcheck.frontend.loading import open_spec
 from modelcheck.frontend.lower import lower
 from modelcheck.frontend.open_sorts import open_sorts
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.module import Module
-from modelcheck.ir.types import MapType, RecordType, SetType, Type, UnionType
+from modelcheck.ir.expr import Expr, ListOf, MapOf, OneOf, Quantified, SetOf
+from modelcheck.ir.module import Bind, Module, NormalClaim, NormalStep
+from modelcheck.ir.types import MapType, RecordType, SetType, StreamType, Type, UnionType
 from modelcheck.ir.values import Atom, MapValue, Record, show
 from modelcheck.ir.values import Value as Known
+from modelcheck.ir.walk import Node, walk
+from modelcheck.passes.facts import is_total
 from modelcheck.passes.normalise import normalise
 from modelcheck.semantics.env import Disabled, EvaluationError
-from modelcheck.semantics.interpret import claim_holds, initial_states
+from modelcheck.semantics.interpret import claim_holds
 from modelcheck.semantics.membership import all_values, is_instance
 from modelcheck.semantics.trace import State, Step
 from modelcheck.symbolic.terms import (
@@ -44,7 +45,7 @@ from modelcheck.symbolic.terms import (
 )
 from modelcheck.symbolic.unsized.laws import is_size
 from modelcheck.symbolic.unsized.scope import Counted
-from modelcheck.symbolic.unsized.system import Claimed, Taken, Unsized
+from modelcheck.symbolic.unsized.system import Claimed, Moment, Taken, Unsized
 from modelcheck.symbolic.unsized.values import (
     NOTHING,
     Cases,
@@ -68,17 +69,21 @@ SOONEST: Final = 12
 def unsized(path: Path, name: str | None, sorts: Mapping[str, int]) -> Small:
     """Give a spec whose `sorts` may have any size, to be looked at where they have these."""
     loaded = open_spec(path, {sort: str(size) for sort, size in sorts.items()})
-    module = lower(loaded, name or loaded.main().name).module
+    lowered = lower(loaded, name or loaded.main().name)
+    module = lowered.module
     opened = open_sorts(loaded, module, tuple(sorts))
     spec = Unsized.of(normalise(module), opened.sorts, opened.integers, opened.definitions)
-    return Small(spec, sorts)
+    return Small(spec, sorts, Reachable(lowered))
 
 
 class Small:
     """A spec whose sorts may have any size, where they have a few elements."""
 
-    def __init__(self, spec: Unsized, sizes: Mapping[str, int]) -> None:
+    def __init__(self, spec: Unsized, sizes: Mapping[str, int], explorer: Reachable) -> None:
         self.spec = spec
+        self.explorer = explorer
+        self._is_exact = True
+        self._claims: dict[Moment, Sequence[tuple[NormalClaim, Claimed]]] = {}
         self._known: dict[int, tuple[Term, Sequence[Term]]] = {}
         self._ground: Grounded = {}
         self._solver = z3.SimpleSolver()
@@ -93,77 +98,102 @@ class Small:
     def module(self) -> Module:
         return self.spec.normal.module
 
-    @cached_property
-    def claims(self) -> Sequence[tuple[str, Claimed]]:
-        """What is said of any state."""
-        kinds = (ClaimKind.INVARIANT, ClaimKind.ASSUME)
-        claims = [each for kind in kinds for each in self.spec.of_kind(kind)]
-        return [(each.name, self.spec.claimed(each, self.spec.now)) for each in claims]
+    def claims(self, moment: Moment) -> Sequence[tuple[NormalClaim, Claimed]]:
+        """Return the claims about a state, and those about the step to it if there is one."""
+        if moment not in self._claims:
+            kinds = [ClaimKind.INVARIANT, ClaimKind.ASSUME]
+            kinds += [ClaimKind.STEP_INVARIANT] if moment.before else []
+            claims = [each for kind in kinds for each in self.spec.of_kind(kind)]
+            self._claims[moment] = [(each, self.spec.claimed(each, moment)) for each in claims]
+        return self._claims[moment]
 
-    # Comparisons with the interpreter
+    # Comparisons with the explorer
 
-    def agree(self, most: int) -> int:
+    def agree(self, most: int, *, is_exact: bool = True) -> int:
         """Compare what is said of some states, and of the steps out of them; give how many.
 
+        Unless `is_exact`, the formulas may have additional failures and steps where these depend
+        on the iteration order.  They may never have fewer.
         Raises: `DisagreementError` for the first of the things that differ.
         """
-        self._agree_on_steps(self.spec.start, list(initial_states(self.module)), None, "@init")
-        every = visited(self.module, SOONEST * most)
+        self._is_exact = is_exact
+        spec, now = self.spec, self.spec.now
+        self._agree_on_steps(spec.normal.init, spec.start, self.explorer.initial, None, "@init")
+        every = self.explorer.nearest(SOONEST * most)
         chosen = every[:: max(1, len(every) // most)][:most]
-        for state, steps in chosen:
-            self._agree_at(state, steps)
+        for each in chosen:
+            where, pinned = self._shown(each.state), self._pinned(spec.fields, each.state)
+            _make_sure(self._can_be({}, pinned, spec.domain()), f"there is no such state: {where}")
+            self._agree_on_claims(now, {}, (pinned,), (each.state, None), f"in {where}")
+            for action, taken in zip(spec.normal.actions, spec.steps, strict=True):
+                steps = [step for step in each.steps if step.action == taken.action]
+                self._agree_on_steps(action, taken, steps, each.state, f"{action.name} in {where}")
         return len(chosen)
 
-    def _agree_at(self, state: State, steps: Sequence[Step]) -> None:
-        where = self._shown(state)
-        pinned = self._pinned(self.spec.fields, state)
-        _make_sure(self._can_be({}, pinned, self.spec.domain()), f"there is no such state: {where}")
-        for name, said in self.claims:
-            is_assumed = self.spec.claim(name).kind is ClaimKind.ASSUME
-            wanted = self._holds(name, () if is_assumed else state)
-            self._agree_on(said, (pinned,), wanted, f"{name} in {where}")
-        for taken in self.spec.steps:
-            mine = [each for each in steps if each.action == taken.action]
-            self._agree_on_steps(taken, mine, state, f"{taken.action} in {where}")
-
-    def _agree_on(self, said: Claimed, given: Sequence[Formula], wanted: bool, where: str) -> None:
-        there = (*given, said.defined)
-        _make_sure(self._can_be(said.counted, *there), f"nothing is what is described: {where}")
-        other = neg(said.holds) if wanted else said.holds
-        _make_sure(not self._can_be(said.counted, *there, other), f"it is {wanted}: {where}")
-
     def _agree_on_steps(
-        self, taken: Taken, steps: Sequence[Step], before: State | None, where: str
+        self,
+        action: NormalStep,
+        taken: Taken,
+        steps: Sequence[Step],
+        before: State | None,
+        where: str,
     ) -> None:
+        can_be = partial(self._can_be, taken.counted)
         pinned = True if before is None else self._pinned(self.spec.fields, before)
+        _make_sure(can_be(pinned, taken.axioms), f"the side axioms are contradictory: {where}")
         given = (pinned, taken.enabled)
         states = states_after(steps)
         after = [self._pinned(taken.after.fields, each) for each in states]
         for each, state in zip(after, states, strict=True):
-            shown = f"no step to {self._shown(state)}\nby {where}"
-            _make_sure(self._can_be(taken.counted, *given, each), shown)
-            for claim in self.spec.of_kind(ClaimKind.STEP_INVARIANT) if before else ():
-                said = self.spec.claimed(claim, taken.after)
-                both = replace(said, counted={**taken.counted, **said.counted})
-                wanted = self._holds(claim.name, state, before)
-                self._agree_on(both, (*given, each), wanted, f"{claim.name} after {where}")
-        raises = any(each.error is not None for each in steps)
-        found = self._can_be(taken.counted, pinned, taken.raises)
-        _make_sure(found is raises, f"it is {raises} that it raises: {where}")
-        others = (*given, neg(disj_all(after)))
-        _make_sure(raises or not self._can_be(taken.counted, *others), f"other steps: {where}")
+            shown = f"{self._shown(state)}\nby {where}"
+            _make_sure(can_be(*given, each), f"no step to {shown}")
+            # Claims are encoded anew for the terms that each action assigns.
+            there = (*given, each)
+            self._agree_on_claims(taken.after, taken.counted, there, (state, before), f"in {shown}")
+        parts = [each.value if isinstance(each, Bind) else each.test for each in action.clauses]
+        parts += [value for _, value in action.updates]
+        if any(each.error is not None for each in steps):
+            _make_sure(can_be(pinned, taken.raises), f"a failure is missing: {where}")
+        elif self._is_exact or not _may_fail_in_some_order(parts):
+            _make_sure(not can_be(pinned, taken.raises), f"a spurious failure: {where}")
+        if self._is_exact or not _chooses_lazily(parts):
+            others = (*given, neg(taken.raises), neg(disj_all(after)))
+            _make_sure(not can_be(*others), f"other steps: {where}")
 
-    def _holds(self, name: str, state: State, old: State | None = None) -> bool:
-        claim = self.spec.claim(name)
+    def _agree_on_claims(
+        self,
+        moment: Moment,
+        counted: Mapping[str, Counted],
+        given: Sequence[Formula],
+        states: tuple[State, State | None],
+        place: str,
+    ) -> None:
+        for claim, said in self.claims(moment):
+            where = f"{claim.name} {place}"
+            can_be = partial(self._can_be, {**counted, **said.counted}, *given, said.defined)
+            _make_sure(can_be(), f"the side axioms are contradictory: {where}")
+            wanted = self._holds(claim, *states)
+            if wanted is None:
+                _make_sure(not can_be(neg(said.raises)), f"a failure is missing: {where}")
+            is_exact = self._is_exact or not _may_fail_in_some_order([claim.condition])
+            other = conj(neg(said.holds), is_exact or neg(said.raises)) if wanted else said.holds
+            _make_sure(not can_be(other), f"it is {wanted}: {where}")
+
+    def _holds(self, normal: NormalClaim, state: State, old: State | None) -> bool | None:
+        """Return whether a claim holds for all of its arguments, or `None` if it raises."""
+        claim = self.spec.claim(normal.name)
+        state = () if claim.kind is ClaimKind.ASSUME else state
+        old = old if claim.over_steps else None
         ways = product(*(all_values(each.type) for each in claim.function.parameters))
         names = [each.name for each in claim.function.parameters]
         try:
-            return all(
+            values = [
                 claim_holds(self.module, claim, tuple(zip(names, each, strict=True)), state, old)
                 for each in ways
-            )
+            ]
         except (EvaluationError, Disabled):
-            return False
+            return None
+        return all(values)
 
     def _shown(self, state: State) -> str:
         pairs = zip(self.module.fields, state, strict=True)
@@ -316,6 +346,30 @@ def _grounded(formula: Term, elements: Mapping[str, Sequence[Term]], known: Grou
     parts = formula.children()
     found = [grounded(each, elements, known) for each in parts]
     return formula if all(map(z3.eq, parts, found)) else formula.decl()(*found)
+
+
+def _may_fail_in_some_order(parts: Sequence[Expr]) -> bool:
+    """Check for a partial operation that a short circuit or a choice without options may skip."""
+    return any(
+        not is_total(node) if _is_lazy(node) else _chooses(node)
+        for part in parts
+        for node in walk(part)
+        if isinstance(node, Quantified | ListOf | SetOf | MapOf)
+    )
+
+
+def _chooses_lazily(parts: Sequence[Expr]) -> bool:
+    return any(_is_lazy(node) and _chooses(node) for part in parts for node in walk(part))
+
+
+def _is_lazy(node: Node) -> bool:
+    return isinstance(node, Quantified) or (
+        isinstance(node, ListOf) and isinstance(node.type, StreamType)
+    )
+
+
+def _chooses(node: Node) -> bool:
+    return any(isinstance(each, OneOf) for each in walk(node))
 
 
 def _make_sure(agrees: bool, message: str) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import combinations
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from modelcheck.ir.expr import (
     And,
@@ -67,9 +67,8 @@ from modelcheck.ir.expr import (
     Updated,
 )
 from modelcheck.ir.text import show_expr
-from modelcheck.ir.type_relations.bounds import without_bounds
 from modelcheck.ir.type_relations.joins import hull
-from modelcheck.ir.types import MapType, SetType, Type
+from modelcheck.ir.types import MapType, NeverType, SetType, StreamType, Type
 from modelcheck.ir.values import tuple_name
 from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
@@ -89,6 +88,7 @@ from modelcheck.symbolic.unsized import comparing, counting
 from modelcheck.symbolic.unsized.kinds import belongs, stretched
 from modelcheck.symbolic.unsized.scope import Scope, unless
 from modelcheck.symbolic.unsized.values import (
+    UNDEFINED,
     Members,
     Number,
     Round,
@@ -103,6 +103,8 @@ from modelcheck.symbolic.unsized.values import (
     whether,
 )
 from modelcheck.symbolic.unsized.world import World, exists, forall, matched
+
+_EMPTY: Final = Members(NeverType(), lambda _: False)
 
 
 def evaluate(expr: Expr, scope: Scope) -> Value:  # noqa: PLR0915  # a case per node
@@ -173,18 +175,18 @@ def evaluate(expr: Expr, scope: Scope) -> Value:  # noqa: PLR0915  # a case per 
             held, under = table(operand, scope), evaluate(key, scope)
             return whether(held.has(under), held.at(under), evaluate(default, scope))
         case SetDisplay(elements, type_):
-            found = _all(elements, scope)
-            of = stretched(type_.element, found)
-            return Members(of, lambda e: disj_all(world.equal(e, x) for x in found))
+            return world.set_of(_all(elements, scope), type_.element)
         case ListDisplay(elements):
             return Stream(tuple(Round((), True, each) for each in _all(elements, scope)))
         case MapDisplay(items, type_):
             listed = [(evaluate(key, scope), evaluate(value, scope)) for key, value in items]
-            return world.table_of(listed, stretched(type_.key, [key for key, _ in listed]))
+            return world.table_of(listed, type_.key)
         case SetOf(element, generators, type_):
-            return _gathered(_elements(element, generators, scope), type_.element, world)
+            rounds = _elements(element, _turns(generators, scope))
+            return _gathered(rounds, type_.element, world)
         case ListOf(element, generators):
-            return Stream(_elements(element, generators, scope))
+            is_lazy = isinstance(expr.type, StreamType)
+            return Stream(_elements(element, _turns(generators, scope, is_lazy=is_lazy)))
         case MapOf(key, value, generators, type_):
             return _map_of(key, value, generators, type_, scope)
         case Quantified(quantifier, body, generators):
@@ -192,7 +194,8 @@ def evaluate(expr: Expr, scope: Scope) -> Value:  # noqa: PLR0915  # a case per 
         case Extreme(extremum, operand, default):
             return _extreme(expr, extremum, operand, default, scope)
         case The(operand, default):
-            rounds = each_of(iterated(operand, scope), world)
+            of = iterated(operand, scope)
+            rounds = each_of(of, world)
             several = disj_all(
                 exists((*one.bound, *other.bound), one.given, other.given, neg(is_same))
                 for one in rounds
@@ -200,7 +203,7 @@ def evaluate(expr: Expr, scope: Scope) -> Value:  # noqa: PLR0915  # a case per 
                 for is_same in [world.equal(one.value, other.value)]
             )
             scope.raises(several)
-            return _described(expr, rounds, default, scope, None)
+            return _described(expr, of, default, scope, None)
         case Keys(operand):
             held = table(operand, scope)
             return Members(held.key, held.has)
@@ -271,6 +274,8 @@ def evaluate(expr: Expr, scope: Scope) -> Value:  # noqa: PLR0915  # a case per 
 def truth(expr: Expr, scope: Scope) -> Formula:
     """Give what a Boolean expression says."""
     value = evaluate(expr, scope)
+    if value is UNDEFINED:
+        return False
     if not isinstance(value, Truth):
         raise BeyondError(f"`{show_expr(expr)}` as a condition")  # noqa: EM102, TRY003  # short
     return value.formula
@@ -279,6 +284,8 @@ def truth(expr: Expr, scope: Scope) -> Formula:
 def number(expr: Expr, scope: Scope) -> Term:
     """Give the integer that an expression is: Python's where it is known."""
     value = evaluate(expr, scope)
+    if value is UNDEFINED:
+        return 0
     if not isinstance(value, Number):
         raise BeyondError(f"`{show_expr(expr)}` as a number")  # noqa: EM102, TRY003  # short
     return value.value
@@ -287,6 +294,8 @@ def number(expr: Expr, scope: Scope) -> Term:
 def members(expr: Expr, scope: Scope) -> Members:
     """Give the set that an expression is."""
     value = evaluate(expr, scope)
+    if value is UNDEFINED:
+        return _EMPTY
     if not isinstance(value, Members):
         raise BeyondError(f"`{show_expr(expr)}` as a set")  # noqa: EM102, TRY003  # short
     return value
@@ -295,6 +304,8 @@ def members(expr: Expr, scope: Scope) -> Members:
 def table(expr: Expr, scope: Scope) -> Table:
     """Give the dict that an expression is."""
     value = evaluate(expr, scope)
+    if value is UNDEFINED:
+        return Table(_EMPTY.of, _EMPTY.has, lambda _: UNDEFINED)
     if not isinstance(value, Table):
         raise BeyondError(f"`{show_expr(expr)}` as a dict")  # noqa: EM102, TRY003  # short
     return value
@@ -310,6 +321,8 @@ def iterated(expr: Expr, scope: Scope) -> Iterated:
             return found
         case Table(key, has):
             return Members(key, has)
+        case value if value is UNDEFINED:
+            return _EMPTY
         case _:
             raise BeyondError(f"the elements of `{show_expr(expr)}`")  # noqa: EM102, TRY003  # short
 
@@ -425,16 +438,22 @@ class _Turn:
     scope: Scope
 
 
-def _turns(generators: Sequence[Generator], scope: Scope) -> list[_Turn]:
-    turns = [_Turn((), True, scope)]
-    for each in generators:
-        turns = [longer for turn in turns for longer in _longer(turn, each)]
+def _turns(generators: Sequence[Generator], scope: Scope, *, is_lazy: bool = False) -> list[_Turn]:
+    first, *others = generators
+    of = iterated(first.iterable, scope)  # as in CPython, at once even in a generator expression
+    turns = _longer(_Turn((), True, scope.in_loop(is_lazy=is_lazy)), first, of)
+    for each in others:
+        turns = [
+            longer
+            for turn in turns
+            for longer in _longer(turn, each, iterated(each.iterable, turn.scope))
+        ]
     return turns
 
 
-def _longer(turn: _Turn, generator: Generator) -> list[_Turn]:
+def _longer(turn: _Turn, generator: Generator, of: Iterated) -> list[_Turn]:
     found: list[_Turn] = []
-    for each in each_of(iterated(generator.iterable, turn.scope), turn.scope.world):
+    for each in each_of(of, turn.scope.world):
         scope = turn.scope.within(each.bound).under(each.given)
         scope = scope.assigned(generator.targets, each.value, unpack=generator.unpack)
         given = conj(turn.given, each.given)
@@ -446,11 +465,8 @@ def _longer(turn: _Turn, generator: Generator) -> list[_Turn]:
     return found
 
 
-def _elements(element: Expr, generators: Sequence[Generator], scope: Scope) -> tuple[Round, ...]:
-    return tuple(
-        Round(each.bound, each.given, evaluate(element, each.scope))
-        for each in _turns(generators, scope)
-    )
+def _elements(element: Expr, turns: Sequence[_Turn]) -> tuple[Round, ...]:
+    return tuple(Round(each.bound, each.given, evaluate(element, each.scope)) for each in turns)
 
 
 def _number_of(generator: Generator, name: str, scope: Scope) -> Term:
@@ -475,7 +491,7 @@ def _as_set(of: Iterated, element: Type, world: World) -> Members:
 def _quantified(
     quantifier: Quantifier, body: Expr, generators: Sequence[Generator], scope: Scope
 ) -> Formula:
-    found = [(each, truth(body, each.scope)) for each in _turns(generators, scope)]
+    found = [(each, truth(body, each.scope)) for each in _turns(generators, scope, is_lazy=True)]
     if quantifier is Quantifier.ALL:
         return conj_all(forall(each.bound, each.given, test) for each, test in found)
     return disj_all(exists(each.bound, each.given, test) for each, test in found)
@@ -520,29 +536,46 @@ def _updated(held: Table, under: Value, value: Value, key: Type, world: World) -
 
 def _one_of(options_: Expr, type_: Type, scope: Scope) -> Value:
     """Give a choice: a value of which no more is known than that it is among the options."""
-    world = scope.world
-    name = world.unique("choice")
-    found = world.symbol(without_bounds(type_), name, scope.bound)
-    if isinstance(options_, Subsets):
-        of = iterated(options_.operand, scope)
-        if not isinstance(found, Members):
-            raise BeyondError("a choice among subsets")  # noqa: EM101, TRY003  # short
-        within = world.all_of((found.of,), lambda e: unless(found.has(e), holds(of, e, world)))
-        least, size = number(options_.minimum, scope), 0
-        is_any = isinstance(least, int) and least <= 0 and options_.maximum is None
-        if not is_any:
-            size = counting.size(found, scope)
-        most = None if options_.maximum is None else number(options_.maximum, scope)
-        enough = is_any or counting.size(of, scope) >= least
-        scope.chooses(
-            conj(within, size >= least, most is None or size <= most),
-            conj(enough, most is None or conj(most >= least, most >= 0)),
-        )
-        return found
-    of = iterated(options_, scope)
-    there = disj_all(exists(each.bound, each.given) for each in each_of(of, world))
-    scope.chooses(holds(of, found, world), there)
+    if isinstance(options_, Subsets) and isinstance(type_, SetType):
+        return _subset(options_, type_.element, scope)
+    found, is_option, there = _arbitrary(iterated(options_, scope), type_, "choice", scope)
+    scope.chooses(is_option, there)
     return found
+
+
+def _subset(subsets: Subsets, element: Type, scope: Scope) -> Members:
+    """Return a choice among subsets: the intersection of the set with a fresh predicate."""
+    world = scope.world
+    of = _as_set(iterated(subsets.operand, scope), element, world)
+    fresh = world.predicate(of.of, world.unique("choice"), scope.bound)
+    found = Members(of.of, lambda e: conj(of.has(e), fresh.has(e)))
+    least, size = number(subsets.minimum, scope), 0
+    is_any = isinstance(least, int) and least <= 0 and subsets.maximum is None
+    if not is_any:
+        size = counting.size(found, scope)
+    most = None if subsets.maximum is None else number(subsets.maximum, scope)
+    enough = is_any or counting.size(of, scope) >= least
+    scope.chooses(
+        conj(size >= least, most is None or size <= most),
+        conj(enough, most is None or conj(most >= least, most >= 0)),
+    )
+    return found
+
+
+def _arbitrary(
+    of: Iterated, type_: Type, wish: str, scope: Scope
+) -> tuple[Value, Formula, Formula]:
+    """Return a fresh value, that it is an element, and that any element exists.
+
+    Some value satisfies the first formula wherever the second holds, also after a fault.
+    """
+    world = scope.world
+    name, rounds = world.unique(wish), each_of(of, world)
+    there = disj_all(exists(each.bound, each.given) for each in rounds)
+    if isinstance(of, Members) and rounds:
+        found = world.symbol(type_, name, scope.bound)  # fewer terms than `pick` needs
+        return found, of.has(found), there
+    return (*world.pick(rounds, name, scope.bound), there)
 
 
 def _extreme(
@@ -552,28 +585,26 @@ def _extreme(
     rounds = each_of(of, world)
     is_least = extremum is Extremum.MIN
     if rounds and all(not each.bound and each.given is True for each in rounds):
+        if default is not None:
+            evaluate(default, scope)  # it may raise, although it is not used
         (best, *rest) = (each.value for each in rounds)
         for each in rest:
             ahead = world.less(each, best) if is_least else world.less(best, each)
             best = whether(ahead, each, best)
         return best
-    return _described(expr, rounds, default, scope, is_least)
+    return _described(expr, of, default, scope, is_least)
 
 
 def _described(
     expr: Expr,
-    rounds: Sequence[Round],
+    of: Iterated,
     default: Expr | None,
     scope: Scope,
     is_least: bool | None,  # `None`: it is the only one
 ) -> Value:
     """Give one of the elements: the least, the greatest, or the only one."""
     world = scope.world
-    found = world.symbol(without_bounds(expr.type), world.unique("the"), scope.bound)
-    there = disj_all(exists(each.bound, each.given) for each in rounds)
-    among = disj_all(
-        exists(each.bound, each.given, world.equal(each.value, found)) for each in rounds
-    )
+    found, among, there = _arbitrary(of, expr.type, "the", scope)
     first: Formula = True
     if is_least is not None:
         first = conj_all(
@@ -582,7 +613,7 @@ def _described(
                 each.given,
                 neg(world.less(each.value, found) if is_least else world.less(found, each.value)),
             )
-            for each in rounds
+            for each in each_of(of, world)
         )
     scope.define(unless(there, conj(among, first)))
     if default is None:

@@ -7,8 +7,8 @@ from dataclasses import field, replace
 
 from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.terms import Formula, Term, conj, conj_all, disj, disj_all, neg
-from modelcheck.symbolic.unsized.values import Struct, Value
+from modelcheck.symbolic.terms import Formula, Term, conj, disj, disj_all, neg
+from modelcheck.symbolic.unsized.values import UNDEFINED, Struct, Value
 from modelcheck.symbolic.unsized.world import World, applied, exists, forall
 
 
@@ -29,29 +29,17 @@ class Counted:
 class Notes:
     """What the evaluation of one body has met; each formula is closed.
 
-    `faults` say when CPython raises; `limits` are true of every choice that can be made;
-    `definitions` say what a term is that stands for a described value.
+    `faults` say when CPython raises.  `limits` are guards: a step exists only if they hold.
+    `definitions` are side axioms for auxiliary terms.  They are asserted even where a fault
+    occurs, so they must be satisfiable in every state: a contradiction would prove everything.
     """
 
     faults: list[Formula] = field(default_factory=list[Formula])
-    _sooner: list[Formula] = field(default_factory=list[Formula])
-    """What is true of the choices that were made before something can raise."""
     limits: list[Formula] = field(default_factory=list[Formula])
     definitions: list[Formula] = field(default_factory=list[Formula])
     possible: list[Formula] = field(default_factory=list[Formula])
     """For each choice, that there is something to choose."""
     counted: dict[str, Counted] = field(default_factory=dict[str, Counted])
-
-    def raises(self, fault: Formula) -> None:
-        """Note a fault: a choice that comes later, and has no options, does not avert it."""
-        if fault is not False:
-            self.faults.append(conj_all((*self._sooner, fault)))
-
-    def chooses(self, limit: Formula, *, possible: Formula, sooner: Formula) -> None:
-        """Note what is true of a choice, that there is one, and what is known where it raises."""
-        self.limits.append(limit)
-        self.possible.append(possible)
-        self._sooner.append(sooner)
 
     @property
     def fault(self) -> Formula:
@@ -76,6 +64,10 @@ class Scope:
     """The constants that an action's parameters are."""
     guesses: bool = False
     """Whether truths and numbers that no formula gives may be any: then only faults are asked."""
+    limits_before_loop: tuple[Formula, ...] | None = None
+    """The guards noted before the outermost enclosing comprehension; `None` outside of one."""
+    is_lazy: bool = False
+    """Whether this is inside a generator expression, whose consumer may stop early."""
 
     def anything(self, sort: Term) -> Term:
         """Give a term of which nothing is known, another one for all values of `bound`."""
@@ -89,6 +81,16 @@ class Scope:
         """Give the moment for all values of further constants."""
         return replace(self, bound=(*self.bound, *bound)) if bound else self
 
+    def in_loop(self, *, is_lazy: bool) -> Scope:
+        """Return the scope of a comprehension's iterations, which run in an unknown order."""
+        return replace(self, limits_before_loop=self._passed, is_lazy=self.is_lazy or is_lazy)
+
+    @property
+    def _passed(self) -> tuple[Formula, ...]:
+        """The guards that hold whenever CPython gets here, in any iteration order."""
+        before = self.limits_before_loop
+        return tuple(self.notes.limits) if before is None else before
+
     def with_local(self, name: str, value: Value) -> Scope:
         """Give the moment after `name = value`."""
         return replace(self, locals={**self.locals, name: value})
@@ -101,25 +103,31 @@ class Scope:
         """Give the moment after `targets` got the element, taken apart if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
+        if element is UNDEFINED:
+            return self.with_locals(targets, [UNDEFINED] * len(targets))
         if not isinstance(element, Struct):
             raise BeyondError("taking apart one of several records")  # noqa: EM101, TRY003  # short
         return self.with_locals(targets, element.parts)
 
     def raises(self, test: Formula) -> None:
         """Note that CPython raises here where `test` is true."""
-        self.notes.raises(exists(self.bound, self.path, test))
+        # A choice without options averts the fault only if it is certainly made first.
+        self.notes.faults.append(conj(*self._passed, exists(self.bound, self.path, test)))
 
     def chooses(self, test: Formula, possible: Formula) -> None:
-        """Note that a choice made here is one for which `test` is true, if one is `possible`."""
-        # What is chosen for one element may raise before another one has nothing to choose from.
-        sooner = unless(possible, test) if self.bound else test
-        limit, there, known = (
-            forall(self.bound, self.path, each) for each in (test, possible, sooner)
-        )
-        self.notes.chooses(limit, possible=there, sooner=known)
+        """Note that a choice made here satisfies `test`, and that there is no step otherwise.
+
+        Requires: where `possible` holds, some value of the choice satisfies `test`.
+        """
+        self.notes.possible.append(forall(self.bound, self.path, possible))
+        if self.limits_before_loop is not None:
+            self.define(unless(possible, test))
+        # A short circuit may skip the choice, so its lack of options must not disable the step.
+        if not self.is_lazy:
+            self.notes.limits.append(forall(self.bound, self.path, test))
 
     def define(self, test: Formula) -> None:
-        """Note what a term is that was made up here."""
+        """Note a side axiom, which some value of a fresh term must satisfy in every state."""
         self.notes.definitions.append(forall(self.bound, True, test))
 
 

@@ -19,9 +19,10 @@ from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import Formula, Term, as_term, conj, conj_all, disj, neg, z3
 from modelcheck.symbolic.unsized.kinds import is_of, within
-from modelcheck.symbolic.unsized.meaning import evaluate, truth
+from modelcheck.symbolic.unsized.meaning import evaluate, holds, iterated, truth
 from modelcheck.symbolic.unsized.scope import Counted, Notes, Scope, unless
 from modelcheck.symbolic.unsized.values import (
+    Cases,
     Members,
     Number,
     Struct,
@@ -46,6 +47,7 @@ class Taken:
     """A step of an action, or of `@init` with `action` being `None`, from any state.
 
     `enabled` says that there is one; `raises`, that there is one which is an evaluation error.
+    Both over-approximate where the outcome depends on the order of an iteration.
     """
 
     action: str | None
@@ -148,12 +150,10 @@ class Unsized:
         for each in step.parameters:
             given = self.world.symbol(each.type, self.world.unique(each.name))
             scope = replace(scope, free=(*scope.free, *_constants(given)))
-            fitting = fits(each.type, given, self.world)
-            notes.chooses(fitting, possible=True, sooner=fitting)
-            if each.domain is not None:
-                container = evaluate(each.domain, scope)
-                has = container.has(given) if isinstance(container, Members) else True
-                scope = scope.under(has)
+            if each.domain is None:
+                notes.limits.append(fits(each.type, given, self.world))
+            else:  # the members of a domain need not be within the bounds of their type
+                scope = scope.under(holds(iterated(each.domain, scope), given, self.world))
             scope = scope.with_local(each.name, given)
         for clause in step.clauses:
             match clause:
@@ -197,8 +197,11 @@ class Unsized:
             inner = scope.within(bound).under(given)
             inner = inner.with_locals(names, [each.value for each in chosen])
             found.append(forall(bound, given, truth(claim.condition, inner)))
-        holds = conj(conj_all(found), neg(notes.fault))
-        return Claimed(holds, notes.fault, conj_all(notes.definitions), notes.counted)
+        # Faults are over-approximated.  That is sound for a claim that is proved before it is
+        # used, but would strengthen an assumption.
+        excluded = False if claim.kind is ClaimKind.ASSUME else notes.fault
+        said = conj(conj_all(found), neg(excluded))
+        return Claimed(said, notes.fault, conj_all(notes.definitions), notes.counted)
 
     def of_kind(self, kind: ClaimKind) -> tuple[NormalClaim, ...]:
         """Give the claims of a kind, in the order of the source."""
@@ -250,6 +253,9 @@ def fits(type_: Type, value: Value, world: World) -> Formula:
 def incomplete(type_: Type, name: str, value: Value, world: World) -> Iterator[str]:
     """Give the names of the dicts in a value that may lack a key, as `World.symbol` calls them."""
     match type_, value:
+        case _, Cases(of):
+            for _, each in of:
+                yield from incomplete(type_, name, each, world)
         case MapType(key, held), Table():
             for each in world.each(key):
                 if not _is_same(value.has(each.value), each.given):
@@ -261,9 +267,8 @@ def incomplete(type_: Type, name: str, value: Value, world: World) -> Iterator[s
                 yield from incomplete(of, f"{name}.{part}", each, world)
         case UnionType(kinds), _:
             for at, kind in enumerate(kinds):
-                for _, each in options(value):
-                    if is_of(each, kind):
-                        yield from incomplete(kind, f"{name}:{at}", each, world)
+                if is_of(value, kind):
+                    yield from incomplete(kind, f"{name}:{at}", value, world)
         case _:
             return
 

@@ -122,6 +122,8 @@ Value: TypeAlias = (
 )
 
 NOTHING: Final = Nothing()
+UNDEFINED: Final = Cases(())
+"""The result of an operation that raises or is not reached; it vanishes from a case split."""
 
 
 def options(value: Value) -> tuple[tuple[Formula, Value], ...]:
@@ -146,7 +148,7 @@ def cases(found: Iterable[tuple[Formula, Value]]) -> Value:
     if len(flat) == 1:
         return flat[0][1]
     if not flat:
-        return NOTHING  # no guard is ever true: nothing comes of it
+        return UNDEFINED
     first = flat[0][1]
     if isinstance(first, Truth) and all(isinstance(each, Truth) for _, each in flat):
         truths = ((guard, each) for guard, each in flat if isinstance(each, Truth))

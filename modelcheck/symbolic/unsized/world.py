@@ -40,7 +40,7 @@ from modelcheck.symbolic.terms import (
     same,
     z3,
 )
-from modelcheck.symbolic.unsized.kinds import belongs, within
+from modelcheck.symbolic.unsized.kinds import belongs, stretched, within
 from modelcheck.symbolic.unsized.values import (
     NOTHING,
     Cases,
@@ -57,6 +57,7 @@ from modelcheck.symbolic.unsized.values import (
     cases,
     options,
     plainly_equal,
+    put,
     spread,
 )
 
@@ -153,13 +154,18 @@ class World:
                 types = (of for _, of in fields)
                 return Struct(name, names, tuple(map(self.lift, values, types)))
             case frozenset(), SetType(element):
-                held = [self.lift(each, element) for each in value]
-                return Members(element, lambda e: disj_all(self.equal(e, x) for x in held))
+                return self.set_of([self.lift(each, element) for each in value], element)
             case MapValue(items), MapType(key, held):
                 listed = [(self.lift(at, key), self.lift(each, held)) for at, each in items]
                 return self.table_of(listed, key)
             case _:
                 raise BeyondError("lists and Counters")  # noqa: EM101, TRY003  # short
+
+    def set_of(self, elements: Sequence[Value], of: Type) -> Members:
+        """Return the set of these elements, which may exceed the bounds of their type."""
+        return Members(
+            stretched(of, elements), lambda e: disj_all(self.equal(e, x) for x in elements)
+        )
 
     def table_of(self, items: Sequence[tuple[Value, Value]], key: Type) -> Table:
         """Give the dict of these items; of several with one key the last counts."""
@@ -173,7 +179,26 @@ class World:
                 later = disj(later, is_it)
             return cases(found)
 
-        return Table(key, lambda k: disj_all(self.equal(k, each) for each, _ in items), at)
+        keys = self.set_of([each for each, _ in items], key)
+        return Table(keys.of, keys.has, at)
+
+    def pick(
+        self, rounds: Sequence[Round], name: str, of: tuple[Term, ...]
+    ) -> tuple[Value, Formula]:
+        """Return an arbitrary element for each tuple `of`, and the condition that it is present.
+
+        The element is built from Skolem terms for the bound constants, not from its declared
+        type, so the condition is satisfiable whenever there is any element.
+        """
+        found: list[tuple[Formula, Value]] = []
+        present: list[Formula] = []
+        for is_it, each in zip(_selectors(name, of, len(rounds)), rounds, strict=True):
+            sorts = [term.sort() for term in each.bound]
+            witnesses = [applied(f"{name}.{s}{at}", of, s) for at, s in enumerate(sorts)]
+            into = Substitution(tuple(zip(each.bound, witnesses, strict=True)))
+            found.append((is_it, put(each.value, into)))
+            present.append(conj(is_it, _put(into, each.given)))
+        return cases(found), disj_all(present)
 
     def facts(self) -> Iterator[Formula]:
         """Give what is true of the sorts: named elements differ, and an order is total."""
@@ -254,7 +279,7 @@ class World:
                 parts = [self.symbol(kind, f"{name}:{at}", of) for at, kind in enumerate(kinds)]
                 return _one_of(name, of, parts)
             case SetType(element):
-                return Members(element, lambda e: _asked(name, of, element, e))
+                return self.predicate(element, name, of)
             case MapType(key, held):
                 return Table(
                     key,
@@ -267,6 +292,10 @@ class World:
                 )
             case _:
                 raise BeyondError("lists and Counters")  # noqa: EM101, TRY003  # short
+
+    def predicate(self, element: Type, name: str, of: tuple[Term, ...]) -> Members:
+        """Return an arbitrary set of values within the bounds of `element`, for each tuple `of`."""
+        return Members(element, lambda e: _asked(name, of, element, e))
 
     def _has_every_key(self, name: str) -> bool:
         return _MADE_UP not in name and name not in self.partial
@@ -383,13 +412,16 @@ def _asked(name: str, of: tuple[Term, ...], type_: Type, value: Value) -> Formul
 
 def _one_of(name: str, of: tuple[Term, ...], found: Sequence[Value]) -> Value:
     """Give one of several values: it is the first whose question is answered with yes."""
-    options_: list[tuple[Formula, Value]] = []
+    return cases(zip(_selectors(name, of, len(found)), found, strict=True))
+
+
+def _selectors(name: str, of: tuple[Term, ...], many: int) -> Iterator[Formula]:
+    """Yield `many` formulas over fresh predicates, exactly one of which is true."""
     rest: Formula = True
-    for at, each in enumerate(found):
-        is_it = True if at == len(found) - 1 else applied(f"{name}={at}", of, z3.BoolSort())
-        options_.append((conj(rest, is_it), each))
+    for at in range(many):
+        is_it = True if at == many - 1 else applied(f"{name}={at}", of, z3.BoolSort())
+        yield conj(rest, is_it)
         rest = conj(rest, neg(is_it))
-    return cases(options_)
 
 
 # Quantifiers
