@@ -5,6 +5,7 @@ ones as well: the explorer has no say in that.  Then it looks for runs that brea
 that the proof is about, or at all small ones where it is about every size.  Of some specs lemmas
 are found first, and pasted into the class.  The same seed gives the same specs on every machine.
 
+With `--for-all`, only proofs for every size are compared; they have a record of their own.
 With `--kept FILE`, what is found is kept there, and a call that was ended goes on where it was.
 With `--write`, the record in `reports/` is written.  The exit code is 1 if a proof is refuted.
 """
@@ -24,7 +25,7 @@ from textwrap import indent
 from typing import Final
 
 import methods
-from made_up import counted, protocols, ranks, specs
+from made_up import counted, partiality, protocols, ranks, specs
 from made_up.pen import Pen, roll_of
 from tabulate import tabulate
 
@@ -46,7 +47,7 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.induction import EVALUATION
 from modelcheck.symbolic.unsized import proving
 
-RECORD: Final = Path(__file__).parents[1] / "reports" / "made_up_proofs.md"
+REPORTS: Final = Path(__file__).parents[1] / "reports"
 STATES: Final = 500
 """How many states the explorer looks at, of each size."""
 FOUND: Final = 3
@@ -107,22 +108,79 @@ FAMILIES: Final = (
         ("Proc", "Rank", "QUORUM"),
         finds_for_all=False,
     ),
+    Family(
+        "protocols with partial operations, proved for every number of processes",
+        partiality.partial_protocol,
+        tuple((("Proc", str(size)),) for size in range(1, 4)),
+        ("Proc",),
+        finds_for_all=False,
+    ),
 )
-_TURNS: Final = (1, 0, 2, 3, 0)
-"""Which family a spec is of, in turn."""
 
 
-def compared(family: Family, made: specs.MadeUp, folder: Path, number: int) -> Counter[str]:
+@dataclass(frozen=True)
+class Suite:
+    """A mix of families, and the page of `reports/` that records its results."""
+
+    turns: tuple[int, ...]
+    """The indexes of the families that specs are drawn from, in turn."""
+    page: str
+    title: str
+    option: str
+    notes: str
+    finds_lemmas: bool
+
+    def family(self, number: int) -> Family:
+        """Return the family of the spec with this number."""
+        return FAMILIES[self.turns[number % len(self.turns)]]
+
+    @property
+    def names(self) -> list[str]:
+        """The names of its families."""
+        return [FAMILIES[at].name for at in sorted(set(self.turns))]
+
+
+MIXED: Final = Suite(
+    (1, 0, 2, 3, 0),
+    "made_up_proofs.md",
+    "Proofs of made-up specs, and what the explorer says of them",
+    "",
+    f"""\
+- Of one spec in {FOUND} lemmas are searched for, as `mc prove --find` does, and pasted into the
+  class. Every claim is then proved again from the text.
+
+In made-up protocols a step mostly asks for what another one has done, so that many claims are true
+only because of what was so before. Their fields are sets, dicts, records, lists, counters and
+options; some steps choose, and some raise or leave a bound. `tests/made_up` makes them.
+""",
+    finds_lemmas=True,
+)
+FOR_ALL: Final = Suite(
+    (*[4] * 47, 1, 1, 3),
+    "for_all_proofs.md",
+    "`mc prove --for-all` against the explorer, on generated specs",
+    " --for-all",
+    """\
+- An internal error, such as a failed cross-check, counts as a refuted proof.
+
+Protocols with partial operations have nested and emptied dicts, optional records, records beyond
+their bounds, and choices inside short circuits. `tests/made_up/partiality.py` generates them.
+""",
+    finds_lemmas=False,
+)
+
+
+def compared(suite: Suite, made: specs.MadeUp, folder: Path, number: int) -> Counter[str]:
     """Prove the claims of a spec, and look for runs that break them; count what came of it.
 
     Raises: `AssertionError` where a run breaks what is proved.
     """
-    path = folder / "made_up.py"
+    family, path = suite.family(number), folder / "made_up.py"
     path.write_text(made.text, encoding="utf-8")
     spec = f"{path}::{made.name}"
-    size = () if family.for_all else family.sizes[number // len(_TURNS) % len(family.sizes)]
+    size = () if family.for_all else family.sizes[number // len(suite.turns) % len(family.sizes)]
     told, found = Counter({"specs": 1}), frozenset[str]()
-    if number % FOUND == 1:
+    if suite.finds_lemmas and number % FOUND == 1:
         of = family.for_all if family.finds_for_all else ()
         (outcome,) = prove_all(ProveRequest(spec, size, for_all=of, find=True))
         if isinstance(outcome, Outcome):
@@ -194,23 +252,24 @@ def _broken(result: Result) -> frozenset[str]:
 # The record
 
 
-def record(seed: int, tallies: Mapping[str, Counter[str]]) -> str:
+def record(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) -> str:
     """Give the record of all that was compared, by the names of the families."""
     total = sum(tallies.values(), Counter[str]())
-    names = [each.name for each in FAMILIES]
+    names = suite.names
     rows = [
         (what, *(f"{tallies[name][what]:,}" for name in names), f"{total[what]:,}")
         for what in _TOLD
+        if suite.finds_lemmas or "lemmas" not in what
     ]
     table = tabulate(rows, ("", *names, "all"), "github", disable_numparse=True)
     return _RECORD.format(
+        suite=suite,
         seed=seed,
         count=total["specs"],
         specs=f"{total['specs']:,}",
         proved=f"{total['claims proved']:,}",
         refuted=f"{total[WRONG]:,}" if total[WRONG] else "none",
         states=f"{STATES:,}",
-        found=FOUND,
         table=table,
     )
 
@@ -231,10 +290,10 @@ _TOLD: Final = (
     WRONG,
 )
 _RECORD: Final = """\
-# Proofs of made-up specs, and what the explorer says of them
+# {suite.title}
 
 ```console
-$ python tests/compare_proofs.py --seed {seed} --specs {count} --write
+$ python tests/compare_proofs.py --seed {seed} --specs {count}{suite.option} --write
 ```
 
 **{specs} made-up specs, {proved} claims proved: of these the explorer refutes {refuted}.**
@@ -246,13 +305,7 @@ $ python tests/compare_proofs.py --seed {seed} --specs {count} --write
 - The explorer runs the class in CPython, and looks at up to {states} states of a size. What is
   proved for every N and F is looked at for N up to 3, with every F; what is proved for every
   number of processes and ranks, for up to 3 of each, with every quorum.
-- Of one spec in {found} lemmas are searched for, as `mc prove --find` does, and pasted into the
-  class. Every claim is then proved again from the text.
-
-In made-up protocols a step mostly asks for what another one has done, so that many claims are true
-only because of what was so before. Their fields are sets, dicts, records, lists, counters and
-options; some steps choose, and some raise or leave a bound. `tests/made_up` makes them.
-"""
+{suite.notes}"""
 
 
 def main(arguments: list[str]) -> int:
@@ -261,29 +314,33 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--seed", type=int, required=True, help="which specs to make up")
     parser.add_argument("--specs", type=int, default=2000, help="how many (default: 2000)")
     parser.add_argument("--kept", type=Path, help="a file to go on from, and to keep what is found")
-    parser.add_argument("--write", action="store_true", help=f"write {RECORD.name}")
+    parser.add_argument("--write", action="store_true", help="write the record in reports/")
+    parser.add_argument("--for-all", action="store_true", help="only proofs for every size")
     given = parser.parse_args(arguments)
-    tallies = compare_all(given.seed, given.specs, given.kept)
-    text = record(given.seed, tallies)
+    suite = FOR_ALL if given.for_all else MIXED
+    tallies = compare_all(given.seed, given.specs, given.kept, suite)
+    text = record(suite, given.seed, tallies)
     sys.stdout.write(text)
     if given.write:
-        RECORD.write_text(text, encoding="utf-8")
+        (REPORTS / suite.page).write_text(text, encoding="utf-8")
     return 1 if any(each[WRONG] for each in tallies.values()) else 0
 
 
-def compare_all(seed: int, count: int, kept: Path | None = None) -> dict[str, Counter[str]]:
+def compare_all(
+    seed: int, count: int, kept: Path | None = None, suite: Suite = MIXED
+) -> dict[str, Counter[str]]:
     """Compare so many specs; give what came of each family."""
-    tallies = {each.name: Counter[str]() for each in FAMILIES}
+    tallies = {name: Counter[str]() for name in suite.names}
     known = _known(kept)
     with methods.limited_z3(), _short_searches(), TemporaryDirectory() as folder:
         for number in range(count):
             told = known.get(number)
             if told is None:
-                told = told_of(seed, number, Path(folder))
+                told = told_of(seed, number, Path(folder), suite)
                 if kept is not None:
                     with kept.open("a", encoding="utf-8") as file:
                         file.write(f"{json.dumps([number, told])}\n")
-            tallies[_family(number).name] += told
+            tallies[suite.family(number).name] += told
     return tallies
 
 
@@ -305,16 +362,11 @@ def _known(kept: Path | None) -> dict[int, Counter[str]]:
     return {number: Counter(told) for number, told in map(json.loads, lines)}
 
 
-def _family(number: int) -> Family:
-    return FAMILIES[_TURNS[number % len(_TURNS)]]
-
-
-def told_of(seed: int, number: int, folder: Path) -> Counter[str]:
+def told_of(seed: int, number: int, folder: Path, suite: Suite = MIXED) -> Counter[str]:
     """Compare one spec; one that differs is printed."""
-    family = _family(number)
-    made = family.make(Pen(roll_of(seed, number), is_brief=True))
+    made = suite.family(number).make(Pen(roll_of(seed, number), is_brief=True))
     try:
-        return compared(family, made, folder, number)
+        return compared(suite, made, folder, number)
     except Exception as error:  # noqa: BLE001  # whatever it is, it is to be looked at
         sys.stdout.write(f"{made.text}\nseed {seed}, spec {number}: {error!r}\n\n")
         return Counter({"specs": 1, WRONG: 1})
