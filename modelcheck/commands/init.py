@@ -55,7 +55,7 @@ def _is_name(text: str) -> bool:
 
 
 def _class_name(module: str, taken: set[str]) -> str:
-    """Give `TwoPhaseCommit` for `two_phase_commit`."""
+    """Return `TwoPhaseCommit` for `two_phase_commit`."""
     name = "".join(part[:1].upper() + part[1:] for part in module.split("_"))
     name = normalize("NFKC", name)  # as Python does with identifiers
     if not name.isidentifier():

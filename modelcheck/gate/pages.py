@@ -39,6 +39,8 @@ def pages(
 
     specs = tuple(_verified(declared.folder, runs))
     stem = declared.folder / declared.pages
+    if not stem.name:  # `.` takes no suffix
+        stem = stem.absolute()
     return (
         (stem.with_suffix(".md"), verified_page(specs)),
         (stem.with_suffix(".html"), f"{verified_document(specs)}\n"),

@@ -100,7 +100,9 @@ def _update_table(
             else:
                 _update_table(old, value, (*path, key), headers)
         elif old != value:
-            table[key] = _new_item(value, (*path, key), headers)
+            table[key] = item = _new_item(value, (*path, key), headers)
+            if isinstance(item, Table):
+                item.trivia.indent = ""  # tomlkit adds a blank line for each level of nesting
 
 
 def _delete_other_keys(container: Container, data: Mapping[str, Toml]) -> None:

@@ -308,3 +308,10 @@ def test_dropping_a_violated_claim_from_a_brief_manifest_gives_a_warning(
     said = capsys.readouterr().err
     assert "violates `one_lamp`, and it is not a variant: the gate keeps failing" in said
     assert gate(path) == 14
+
+
+def test_a_new_table_has_one_blank_line_above_it(tmp_path: Path) -> None:
+    path = write_room(tmp_path, manifest=None)
+    assert write(path, "--yes") == 0
+    text = path.with_suffix(".toml").read_text(encoding="utf-8")
+    assert (text.count("\n\n["), text.count("\n\n\n")) == (2, 0)

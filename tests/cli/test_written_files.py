@@ -104,6 +104,15 @@ def test_pages_do_not_replace_a_handwritten_file(name, capsys) -> None:
     assert {each: each.read_bytes() for each in Path().glob("*.*")} == before
 
 
+def test_pages_named_after_their_folder_are_found_from_inside_it(monkeypatch) -> None:
+    Path("house").mkdir()
+    write_room(Path("house"))
+    Path("house/modelcheck.toml").write_text('[folder]\npages = "."\n', encoding="utf-8")
+    assert mc("gate house --workers 1 --write --yes") == 0
+    monkeypatch.chdir("house")
+    assert mc("gate . --workers 1") == 0
+
+
 RELEASED_ABOUT = "Each claim was looked at in every reachable state of each model, or in all runs"
 RELEASED_PAGES = {
     "out/all.md": f"# What holds\n\n{RELEASED_ABOUT} of it.\n\n`mc gate` makes this page, and\n",
@@ -152,22 +161,22 @@ def test_a_derived_path_is_replaced_only_if_mc_generated_it(
     assert "one_lamp" in Path(name).read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("twin", ["Bright", "BRIGHT"])
-def test_classes_of_one_name_are_exported_to_different_files(twin, capsys) -> None:
-    other = SPEC.replace("Room", "Yard").replace("Bright", twin).replace("self.on", "self.lit")
+@pytest.mark.parametrize("variant", ["Bright", "BRIGHT"])
+def test_classes_of_one_name_are_exported_to_different_files(variant, capsys) -> None:
+    other = SPEC.replace("Room", "Yard").replace("Bright", variant).replace("self.on", "self.lit")
     Path("yard.py").write_text(changed(other, "    on: ", "    lit: "), encoding="utf-8")
     for _ in range(2):
         assert mc("export . -o tla --variant all") == 0
-        assert names("tla") == ["Bright.tla", "Room.tla", "Yard.tla", f"yard/{twin}.tla"]
-    assert f"module in {Path('tla', 'yard', twin)}.tla" in capsys.readouterr().out
+        assert names("tla") == ["Bright.tla", "Room.tla", "Yard.tla", f"yard/{variant}.tla"]
+    assert f"module in {Path('tla', 'yard', variant)}.tla" in capsys.readouterr().out
     assert "lit'" not in Path("tla/Bright.tla").read_text(encoding="utf-8")
-    assert "lit'" in Path(f"tla/yard/{twin}.tla").read_text(encoding="utf-8")
+    assert "lit'" in Path(f"tla/yard/{variant}.tla").read_text(encoding="utf-8")
 
 
 def test_an_exported_variant_stays_beside_the_module_that_it_extends() -> None:
     head = SPEC[: SPEC.index("@variant(")].replace("Room", "Yard")
-    twin = '@variant(breaks="one_lamp", parameters={"Lamp": 3})\nclass Bright(Yard):\n    pass\n'
-    Path("yard.py").write_text(head + twin, encoding="utf-8")
+    variant = '@variant(breaks="one_lamp", parameters={"Lamp": 3})\nclass Bright(Yard):\n    pass\n'
+    Path("yard.py").write_text(head + variant, encoding="utf-8")
     assert mc("export . -o tla --variant all") == 0
     assert "EXTENDS Yard" in Path("tla/yard/Bright.tla").read_text(encoding="utf-8")
     assert Path("tla/yard/Yard.tla").read_bytes() == Path("tla/Yard.tla").read_bytes()
