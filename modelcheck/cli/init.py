@@ -8,7 +8,6 @@ import shlex
 import click
 
 from modelcheck.cli.output import emit, make_folder, write_file
-from modelcheck.commands.init import new_files
 from modelcheck.source.exits import Exit
 
 _EPILOG = """\b
@@ -22,6 +21,8 @@ Examples:
 @click.argument("name", metavar="NAME")
 def command(*, name: str) -> int:
     """Write a spec that checks, with a broken twin and a manifest, to change into your own."""
+    from modelcheck.commands.init import new_files  # slow to load
+
     try:
         texts = new_files(name)
     except ValueError as error:

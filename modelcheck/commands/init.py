@@ -10,6 +10,9 @@ from pathlib import Path
 from typing import Final
 from unicodedata import normalize
 
+from modelcheck.frontend.loading import open_spec
+from modelcheck.source.diagnostic import SpecError
+
 _FILE: Final = "once"
 _CLASS: Final = re.compile(r"\bOnce\b")
 
@@ -28,7 +31,13 @@ def new_files(name: str) -> dict[Path, str]:
     _check_path(path, {str(each.module).partition(".")[0] for each in imports})
     taken = {each.name for each in nodes if isinstance(each, ast.alias | ast.ClassDef)}
     class_name = _class_name(path.stem, {each for each in taken if not _CLASS.fullmatch(each)})
-    return {path: _CLASS.sub(class_name, spec), path.with_suffix(".toml"): manifest}
+    spec = _CLASS.sub(class_name, spec)
+    try:  # the name may also shadow a module that the checker needs, such as `warnings`
+        open_spec(path, {}, text=spec)
+    except (SpecError, RuntimeError) as error:  # `Path.resolve` raises the latter for a link loop
+        message = f"a spec cannot be loaded from `{path}` ({error}); use another name or folder"
+        raise ValueError(message) from error
+    return {path: spec, path.with_suffix(".toml"): manifest}
 
 
 def _check_path(path: Path, imported: set[str]) -> None:

@@ -80,12 +80,21 @@ def test_an_unusable_folder_or_file_name_is_refused(name, folder, capsys) -> Non
 
 
 @pytest.mark.skipif(os.name != "posix", reason="needs symbolic links")
-def test_nothing_is_written_through_a_dangling_link(folder) -> None:
+def test_nothing_is_written_through_a_broken_link(folder) -> None:
     (folder / "lease.py").symlink_to("elsewhere.py")
     assert run(["init", "lease"]) == 2
     assert not (folder / "elsewhere.py").exists()
+    (folder / "loop").symlink_to("loop")
+    assert run(["init", "loop/lease"]) == 2
 
 
 def test_the_suggested_command_works_for_a_folder_that_looks_like_an_option(capsys) -> None:
     assert run(["init", "./-specs/lease"]) == 0
     assert run(shlex.split(capsys.readouterr().out.partition("now: mc ")[2])) == 0
+
+
+def test_a_name_that_shadows_a_module_of_the_checker_is_refused_or_checks(folder) -> None:
+    if run(["init", "warnings"]) == 0:
+        assert run(["check", "warnings.py"]) == 0
+    else:
+        assert list(folder.iterdir()) == []
