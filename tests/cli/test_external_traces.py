@@ -279,7 +279,7 @@ def test_an_omitted_field_may_have_any_value_that_fits_the_whole_trace(capsys) -
         ("Counting", 20, "inconclusive"),
     ],
 )
-def test_the_loop_must_repeat_for_ever_in_the_omitted_fields_too(
+def test_the_loop_must_repeat_forever_in_the_omitted_fields_too(
     spec: str, code: int, said: str, capsys
 ) -> None:
     assert replay(spec, itf(0, 1, loop=0)) == code

@@ -84,7 +84,7 @@ def retrace(
     """Return an execution that matches `states`, or the first state that no execution reaches.
 
     Consecutive states are one step apart, or equal: TLA+ allows stuttering. If `loop` is given,
-    `states[loop:]` repeats for ever. Fairness is not checked.
+    `states[loop:]` repeats forever. Fairness is not checked.
     Requires: `states` is not empty, and `loop` is one of its indexes.
     """
     numbers = chain(range(len(states)), () if loop is None else cycle(range(loop, len(states))))
