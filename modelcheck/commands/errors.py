@@ -82,7 +82,10 @@ class UnreadableTrace(Diagnostic):
 
     code: ClassVar[str] = "MC307"
     says: ClassVar[str] = "`{path}` cannot be read: {why}"
-    advises: ClassVar[str] = "name a file that `mc check SPEC --report json -o FILE` wrote"
+    advises: ClassVar[str] = (
+        "name a complete file that `mc check SPEC --report json -o FILE` wrote; "
+        "`mc replay` also reads TLC and ITF traces"
+    )
 
     path: str
     why: str

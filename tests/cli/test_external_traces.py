@@ -114,6 +114,26 @@ class Phase(Enum):
     BUSY = 2
 
 
+class Mood(Enum):
+    IDLE = 1
+
+
+class Ambiguous(Spec):
+    x: Phase | Mood
+
+    @init
+    def start(self) -> None:
+        self.x = Mood.IDLE
+
+    @action
+    def work(self) -> None:
+        self.x = Phase.IDLE
+
+    @invariant
+    def is_mood(self) -> bool:
+        return isinstance(self.x, Mood)
+
+
 class Ask(NamedTuple):
     node: Node
 
@@ -264,6 +284,11 @@ def test_a_trace_saved_on_windows_has_the_same_verdict(form: str, encoding: str)
     assert replay("Live", LASSOS[form].replace("\n", " \r\n"), encoding) == 12
 
 
+@pytest.mark.parametrize("back", ["Back\N{NO-BREAK SPACE}to state", "\x1b[31mBack to state"])
+def test_a_trace_copied_from_a_terminal_or_a_page_keeps_its_loop(back: str) -> None:
+    assert replay("Live", TLC_TEXT.replace("Back to state", back)) == 12
+
+
 def test_an_omitted_field_may_have_any_value_that_fits_the_whole_trace(capsys) -> None:
     assert replay("Hidden", itf(0, 2)) == 0
     assert "omits `coin`" in capsys.readouterr().err
@@ -365,6 +390,12 @@ def test_itf_output_has_bigints_and_a_type_for_each_variable() -> None:
     assert replay("Rich", text) == 0
 
 
+def test_itf_output_tells_apart_enum_members_of_the_same_name() -> None:
+    text = saved("Ambiguous", "itf")
+    assert json.loads(text)["states"][0]["x"] == variant("Mood", "IDLE")
+    assert replay("Ambiguous", text) == 0
+
+
 def test_itf_output_of_earlier_versions_still_loads() -> None:
     states = [
         {"net": {"#set": []}, "last": "None"},
@@ -409,6 +440,8 @@ MALFORMED: Final = {
     "stuttering only": "State 1: Stuttering\n",
     "state missing": TLC_TEXT.replace("State 2", "State 4"),
     "back too far": TLC_TEXT.replace("to state 2", "to state 4"),
+    "back is quoted": TLC_TEXT.replace("Back", "> Back"),
+    "state is quoted": TLC_TEXT.partition("Back")[0].replace("State 3", "> State 3"),
     "back to 0": TLC_TEXT.replace("to state 2", "to state 0"),
     "back cut off": TLC_TEXT.partition(" 2: <back")[0],
     "value cut off": "State 1: <Initial predicate>\nx = <<1,",

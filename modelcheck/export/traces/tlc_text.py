@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
     from modelcheck.export.traces.told import Raw
 
+_ANSI_COLOR: Final = re.compile(r"\x1b\[[\d;]*m")
 _TOOL_MARKER: Final = re.compile(r"^@!@!@(?:START|END)MSG .*$", re.MULTILINE)
 _HEADER: Final = re.compile(
     r"""^(?: State\ (?P<number>\d{1,9}):
@@ -25,6 +26,7 @@ _HEADER: Final = re.compile(
          )\ ?(?P<label>.*)$""",
     re.MULTILINE | re.VERBOSE,
 )
+_HEADER_WORDS: Final = re.compile(r"\bState \d+:|Back to state")
 _BACK: Final = re.compile(r"Back to state:? ?(\d{1,9})?")
 _INITIAL: Final = re.compile(r"is violated by the initial state:$", re.MULTILINE)
 _VARIABLE: Final = re.compile(r"^(?:/\\ )?(\w+) = ", re.MULTILINE)
@@ -36,7 +38,8 @@ def parse_tlc_text(output: str) -> Told | None:
 
     Raises: `UnreadableError` if it is from TLC, and has no well-formed trace.
     """
-    text = _TOOL_MARKER.sub("", "\n".join(line.strip() for line in output.split("\n")))
+    lines = [" ".join(line.split()) for line in _ANSI_COLOR.sub("", output).split("\n")]
+    text = _TOOL_MARKER.sub("", "\n".join(lines))
     headers = list(_HEADER.finditer(text))
     if not headers:
         if initial := _INITIAL.search(text):
@@ -45,6 +48,11 @@ def parse_tlc_text(output: str) -> Told | None:
             message = "this output of TLC has no trace"
             raise UnreadableError(message)
         return None
+    for at, line in enumerate(lines, 1):
+        # Skipping such a line would silently shorten the trace.
+        if _HEADER_WORDS.search(line) and not _HEADER.match(line):
+            message = f"line {at} has text before `State` or `Back to state`"
+            raise UnreadableError(message)
     states: list[Mapping[str, Raw]] = []
     actions: list[str | None] = []
     ends = [*(each.start() for each in headers[1:]), len(text)]

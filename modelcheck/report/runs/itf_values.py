@@ -25,8 +25,8 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple, ordered
-from modelcheck.semantics.membership import fits, is_instance
+from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple, ordered, show
+from modelcheck.semantics.membership import all_values, fits, is_instance
 
 if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
@@ -116,8 +116,10 @@ def _union_value(value: Value, union: UnionType) -> Json:
 
 
 def _variant_tags(union: UnionType) -> dict[Type, str]:
-    """Return the tag of each option, or nothing if all options have the same ITF type."""
-    if len(set(map(itf_type, union.options))) == 1:
+    """Return the tag of each option, or nothing if the values need none to be told apart."""
+    named = [each for each in union.options if isinstance(each, EnumType | SortType)]
+    names = [show(value) for each in named for value in all_values(each)]
+    if len(set(map(itf_type, union.options))) == 1 and len(set(names)) == len(names):
         return {}
     others = [each for each in union.options if not isinstance(each, NoneType)]
 
