@@ -25,7 +25,6 @@ from modelcheck.frontend.errors.runs import RUNS
 from modelcheck.frontend.errors.typing import TYPING
 from modelcheck.frontend.errors.unknowns import UNKNOWNS
 from modelcheck.manifests.errors import MANIFEST
-from modelcheck.report.dead_stores import DeadStore
 from modelcheck.report.errors import REPORT
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
@@ -52,7 +51,6 @@ ALL: tuple[type[Diagnostic], ...] = (
     *CERTIFICATES,
     *SEARCHING,
     *REPORT,
-    DeadStore,
     *EXPORTING,
 )
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import ast
 import warnings
-from typing import TYPE_CHECKING, ClassVar, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.expr import Call
 from modelcheck.ir.walk import walk
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.report.errors import DeadStore
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -22,20 +22,6 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 _Names: TypeAlias = frozenset[str]
-
-
-class DeadStore(Diagnostic):
-    """A local is assigned a value that is never read."""
-
-    code: ClassVar[str] = "MC296"
-    severity: ClassVar[str] = "warning"
-    says: ClassVar[str] = "the value assigned to `{name}` is never read"
-    advises: ClassVar[str] = (
-        "assigning a local does not change the state: store the value in a field, as in "
-        "`self.table[key] = {name}`; if it is not needed, remove the assignment or assign to `_`"
-    )
-
-    name: str
 
 
 def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:

@@ -104,6 +104,20 @@ class NoResult(Diagnostic):
     advice: str
 
 
+class DeadStore(Diagnostic):
+    """A local is assigned a value that is never read."""
+
+    code: ClassVar[str] = "MC296"
+    severity: ClassVar[str] = "warning"
+    says: ClassVar[str] = "the value assigned to `{name}` is never read"
+    advises: ClassVar[str] = (
+        "assigning a local does not change the state: store the value in a field, as in "
+        "`self.table[key] = {name}`; if it is not needed, remove the assignment or assign to `_`"
+    )
+
+    name: str
+
+
 REPORT: tuple[type[Diagnostic], ...] = (
     BrokenJson,
     NotAReport,
@@ -113,4 +127,5 @@ REPORT: tuple[type[Diagnostic], ...] = (
     NoTrace,
     NoSuchTrace,
     NoResult,
+    DeadStore,
 )
