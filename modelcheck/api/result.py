@@ -125,7 +125,8 @@ class CheckResult:
     `claims` and `covers` are found by their names.  `reason` says why the verdict is inconclusive,
     or why `holds` is not enough.  Of a broken twin that was checked as declared, `breaks` has the
     claims that it declares.  `complete` says whether every reachable state was seen, and `untested`
-    of which claims none of them says anything.
+    of which claims none of them says anything.  `vacuous` has those lines of `untested` that are
+    about fairness: no fair behaviour exercises the claim, or fairness forces a fault.
     """
 
     spec: str
@@ -145,6 +146,7 @@ class CheckResult:
     twins: tuple[CheckResult, ...]
     seconds: float = field(compare=False)
     _outcome: bytes = field(compare=False, repr=False)
+    vacuous: tuple[str, ...] = ()
 
     def __bool__(self) -> bool:
         """Tell whether all is well, with the spec and the twins that were checked beside it."""

@@ -34,6 +34,7 @@ def told(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
     """Give the result of a spec, with those of the twins that were checked beside it."""
     result, module = outcome.result, outcome.module
     figures = result.figures
+    vacuous = (each for each in result.untested if each.is_vacuous_liveness)
     return CheckResult(
         spec=outcome.spec,
         parameters=_binding(module.parameters),
@@ -55,6 +56,7 @@ def told(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
         twins=tuple(told(each) for each in twins),
         seconds=outcome.seconds.total,
         _outcome=pickle.dumps(outcome),
+        vacuous=tuple(untested_line(each, module, outcome.sources) for each in vacuous),
     )
 
 

@@ -157,7 +157,7 @@ def _explored(spec: Ready, options: Options, pace: _Pace) -> tuple[Explored, Rea
 
 def _whole_runs(
     spec: Ready, options: Options, pace: _Pace, found: Explored, steps: ReachableSteps | None
-) -> tuple[PropertyResult, ...]:
+) -> Judged:
     """Look for whole runs, unless the search before ended for good."""
     if (
         steps is None
@@ -165,7 +165,7 @@ def _whole_runs(
         or found.stopped not in {None, Reason.DEPTH, Reason.CONSTRAINT}
     ):
         reason = Reason.EVALUATION if found.is_empty else found.stopped or Reason.STOPPED
-        return open_runs(spec.loaded.module, options.properties, reason)
+        return Judged(open_runs(spec.loaded.module, options.properties, reason))
     most = LONGEST if options.limits.depth is None else options.limits.depth
     with at_work(pace.is_full), pace.interrupts.held():
         return whole_runs(spec, steps, options, most, pace.clock, pace.observe)
@@ -185,9 +185,7 @@ def _nothing(reason: Reason) -> Explored:
     )
 
 
-def _result(
-    spec: Ready, options: Options, found: Explored, runs: tuple[PropertyResult, ...]
-) -> Result:
+def _result(spec: Ready, options: Options, found: Explored, runs: Judged) -> Result:
     program, module, names = spec.program, spec.loaded.module, options.properties
     findings: Findings[Trace] = Findings()
     for broken in found.broken:
@@ -215,7 +213,7 @@ def _result(
         engine="z3",
         note=_note(spec, found),
     )
-    return joined(explored, Judged(runs))
+    return joined(explored, runs)
 
 
 def _of_states_only(found: PropertyResult) -> PropertyResult:

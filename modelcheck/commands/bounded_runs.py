@@ -1,20 +1,24 @@
 """Claims about whole runs, for `mc bmc`: z3 finds runs that repeat or end, the class judges them.
 
 Fairness is asked for as it is needed.  Where a set of steps objects to a run, the next ones are
-fair to it.
+fair to it.  A bad prefix is reported for a claim that has no lasso within the bound.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
+from modelcheck.commands.bounded_vacuity import vacuous_claims
 from modelcheck.commands.opening import Ready
+from modelcheck.explicit.judged import Judged
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.reference.formulas import ConditionRaises
-from modelcheck.explicit.reference.given import judged_run
+from modelcheck.explicit.reference.given import confirmed_prefix, judged_run
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.untested import Untested
 from modelcheck.semantics.verdict import (
     Completeness,
+    Holds,
     Inconclusive,
     Method,
     PropertyResult,
@@ -37,7 +41,7 @@ def whole_runs(
     depth: int,
     clock: Clock,
     observe: Callable[[int], None],
-) -> tuple[PropertyResult, ...]:
+) -> Judged:
     """Give what runs of up to `depth` steps say of the claims about whole runs.
 
     `steps` are those of the spec.  `observe` is told each length before runs of it are looked at.
@@ -45,11 +49,17 @@ def whole_runs(
     module, names = spec.loaded.module, options.properties
     asked = [each.name for each in module.temporal if names is None or each.name in names]
     if not asked:
-        return ()
+        return Judged(())
     found: dict[str, Verdict] = {}
+    prefixes: dict[str, Violated] = {}
+    untested: tuple[Untested, ...] = ()
     try:
         lassos = Lassos(steps, module, names, clock)
-        otherwise = _judged(spec, options, lassos, depth, observe, found)
+        otherwise = _judged(spec, options, lassos, depth, observe, found, prefixes)
+        if isinstance(otherwise, Holds) or otherwise == Inconclusive(Reason.CONSTRAINT):
+            left = {*asked} - {*found, *prefixes}
+            claims = [each for each in module.temporal if each.name in left]
+            untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.is_cut)
     except (BeyondError, TooWideError):
         otherwise = Inconclusive(Reason.BEYOND)
     except StoppedError as error:
@@ -63,10 +73,11 @@ def whole_runs(
         for name, verdict in found.items()
         if name not in asked
     ]
+    known = prefixes | found
     judged = (
-        PropertyResult(each, ClaimKind.TEMPORAL, found.get(each, otherwise)) for each in asked
+        PropertyResult(each, ClaimKind.TEMPORAL, known.get(each, otherwise)) for each in asked
     )
-    return *judged, *raising
+    return Judged((*judged, *raising), untested)
 
 
 def _judged(
@@ -76,11 +87,18 @@ def _judged(
     depth: int,
     observe: Callable[[int], None],
     found: dict[str, Verdict],
+    prefixes: dict[str, Violated],
 ) -> Verdict:
-    """Add verdicts to `found`; give that on all other claims."""
+    """Add verdicts to `found`, and bad prefixes to `prefixes`; give that on all other claims."""
     questions: tuple[Question, ...] = lassos.questions
     for length in range(depth + 1):
         observe(length)
+        goes_on = _add_bad_prefixes(spec, lassos, questions, prefixes) or lassos.stay_within()
+        if isinstance(goes_on, Unknown):
+            return Inconclusive(goes_on.reason)
+        if not goes_on:
+            cutoff = Reason.CONSTRAINT if lassos.is_cut else None
+            return Completeness(Method.BOUNDED, cutoff).verdict()
         while questions:
             candidate = lassos.find(questions) or lassos.find_raising(questions)
             if candidate is None:
@@ -105,10 +123,17 @@ def _judged(
         if not questions:
             break
         if length < depth:
-            goes_on = lassos.go_on()
-            if isinstance(goes_on, Unknown):
-                return Inconclusive(goes_on.reason)
-            if not goes_on:
-                cutoff = Reason.CONSTRAINT if lassos.is_cut else None
-                return Completeness(Method.BOUNDED, cutoff).verdict()
+            lassos.extend()
     return Inconclusive(Reason.DEPTH)
+
+
+def _add_bad_prefixes(
+    spec: Ready, lassos: Lassos, questions: tuple[Question, ...], prefixes: dict[str, Violated]
+) -> Unknown | None:
+    """Add a bad prefix of the current length for each claim that has none yet."""
+    while True:
+        found = lassos.find_bad_prefix([each for each in questions if each.name not in prefixes])
+        if found is None or isinstance(found, Unknown):
+            return found
+        name = found.name
+        prefixes[name] = confirmed_prefix(spec.program, name, found.binding, found.trace)

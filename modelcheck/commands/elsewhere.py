@@ -103,6 +103,9 @@ def _standing(made: Ready, saved: SavedRun, attempted: Attempted) -> Standing:
         states = [machine.instances.packed(each.state or ()) for each in steps]
         loop, binding = saved.loop, shown_by(saved, module).binding
         fits = isinstance(claim, Refinement) or len(binding) == len(claim.parameters)
+        if loop is None and fits:
+            is_broken = Repeating(machine, claim, binding).bad_prefix_length(states) is not None
+            return Standing.BROKEN if is_broken else Standing.HOLDS
         if loop is None or states[-1] != states[loop] or not fits:
             return Standing.HOLDS
         run = states if loop == len(states) - 1 else states[:-1]

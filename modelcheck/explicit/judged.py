@@ -41,10 +41,12 @@ def joined(result: Result, runs: Judged) -> Result:
     known = {each.name for each in properties}
     found = {each.name: each for each in reversed(runs.properties) if each.name not in known}
     added = (each for each in runs.properties if found.get(each.name) is each)
+    # A refinement may be violated by a step although its fairness holds vacuously.
+    violated = {each.name for each in properties if isinstance(each.verdict, Violated)}
     return replace(
         result,
         properties=(*properties, *added),
-        untested=(*result.untested, *runs.untested),
+        untested=(*result.untested, *(e for e in runs.untested if e.name not in violated)),
         states_for_runs=runs.states,
         note=result.note or runs.note,
         liveness_cutoff=runs.cutoff,

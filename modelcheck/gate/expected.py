@@ -18,6 +18,7 @@ from modelcheck.manifests.errors import (
     UnknownName,
 )
 from modelcheck.manifests.manifest import LOOP, Expectation, Length, ResultKind
+from modelcheck.report.untested import untested_message
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exits import Exit
 from modelcheck.source.quick import dataclass
@@ -25,6 +26,7 @@ from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
+    from modelcheck.report.outcome import Outcome
     from modelcheck.semantics.verdict import Result
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
@@ -140,6 +142,7 @@ def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic
         ("unreachable", "cover", expected.unreachable, [*covers, *mapped]),
         ("dead", "action", expected.dead, [each.name for each in module.actions]),
         ("untested", "claim", expected.untested or (), [*claims, *finals, *fair, "deadlock"]),
+        ("vacuous", "claim", expected.vacuous or (), claims),
         ("within", "constraint", expected.within, constraints),
         ("proved", "claim", expected.proved, [*claims, ClaimKind.EVALUATION.value]),
     )
@@ -226,31 +229,70 @@ def _named(expected: Expectation, result: Result, look: str) -> Iterator[Diagnos
             yield DoesNotHappen("unreachable", name, what, look, span=place)
     yield from _matched(expected, result, look)
     yield from _untested(expected, result, look)
+    yield from _vacuous(expected, result, look)
 
 
 def _untested(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
     """Give the differences in what no state puts to the test, where the manifest speaks of it."""
     if expected.untested is None:
         return
-    found = _names_untested(result)
+    found = untested_names(result)
     for name in found:
         if name not in expected.untested:
             what, line = f"no state puts `{name}` to the test", f'untested = ["{name}"]'
             yield Undeclared(what, line, look, span=expected.place("untested"))
     for name in expected.untested:
-        if name not in found:
+        if name not in (*found, *vacuous_names(result)):
             place = expected.place("untested", name)
             yield DoesNotHappen("untested", name, "it is put to the test", look, span=place)
 
 
-def _names_untested(result: Result) -> tuple[str, ...]:
-    """Give the names of what no state puts to the test, each once."""
-    return tuple(dict.fromkeys(each.name for each in result.untested))
+def _vacuous(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
+    """Yield the differences in vacuous liveness, if the manifest opts in."""
+    if expected.vacuous is None:
+        return
+    for name in _undeclared_vacuous(expected, result):
+        what, line = f"the claim `{name}` holds vacuously", f'vacuous = ["{name}"]'
+        yield Undeclared(what, line, look, span=expected.place("vacuous"))
+    for name in expected.vacuous:
+        if name not in vacuous_names(result):
+            place = expected.place("vacuous", name)
+            yield DoesNotHappen("vacuous", name, "it is put to the test", look, span=place)
+
+
+def untested_names(result: Result) -> tuple[str, ...]:
+    """Return what a manifest lists under `untested`, each name once."""
+    return tuple(dict.fromkeys(e.name for e in result.untested if not e.is_vacuous_liveness))
+
+
+def vacuous_names(result: Result) -> tuple[str, ...]:
+    """Return what a manifest lists under `vacuous`."""
+    return tuple(each.name for each in result.untested if each.is_vacuous_liveness)
+
+
+def _undeclared_vacuous(expected: Expectation, result: Result) -> list[str]:
+    # Reports label these lines `untested`, so that key declares them too.
+    declared = (*(expected.vacuous or ()), *(expected.untested or ()))
+    return [name for name in vacuous_names(result) if name not in declared]
+
+
+def vacuity_notes(expected: Expectation, explored: Outcome) -> tuple[str, ...]:
+    """Return a note for each vacuous liveness claim of a model that does not opt in."""
+    names = _undeclared_vacuous(expected, explored.result)
+    if expected.vacuous is not None or expected.holds is None:
+        return ()
+    listed = ", ".join(f'"{each}"' for each in names)
+    advice = f"if that is known, add `vacuous = [{listed}]` to {expected.place('').path}"
+    return tuple(
+        f"{untested_message(each, explored.module, explored.sources)}: {advice}"
+        for each in explored.result.untested
+        if each.name in names
+    )
 
 
 def unsaid(expected: Expectation, result: Result) -> tuple[str, ...]:
     """Say what a model has untested, if it does not speak of that; nothing of a twin."""
-    names = _names_untested(result)
+    names = untested_names(result)
     if expected.untested is not None or expected.holds is None or not names:
         return ()
     which, listed = ", ".join(f"`{each}`" for each in names), ", ".join(f'"{n}"' for n in names)

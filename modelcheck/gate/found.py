@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.gate.expected import kind_of, length_of
+from modelcheck.gate.expected import kind_of, length_of, untested_names, vacuous_names
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
@@ -47,5 +47,7 @@ def entries_of(explored: Explored, *, is_twin: bool) -> dict[str, Toml]:
         listed["within"] = list(explored.constraints)
     found |= {key: value for key, value in listed.items() if value}
     if not is_twin:
-        found["untested"] = list(dict.fromkeys(each.name for each in result.untested))
+        found["untested"] = list(untested_names(result))
+        if explored.module.speaks_of_runs(None):
+            found["vacuous"] = list(vacuous_names(result))
     return found

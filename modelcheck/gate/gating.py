@@ -24,7 +24,7 @@ from modelcheck.commands.workers import Lost, side_by_side
 from modelcheck.explicit.native.memory import Budget
 from modelcheck.explicit.native.symmetry.group import symmetry_group
 from modelcheck.explicit.options import Options
-from modelcheck.gate.expected import Explored, cut_off, differences, kind_of, unsaid
+from modelcheck.gate.expected import Explored, cut_off, differences, kind_of, unsaid, vacuity_notes
 from modelcheck.gate.found import entries_of
 from modelcheck.gate.inductive import not_proved
 from modelcheck.gate.job import Job
@@ -151,7 +151,11 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> Row:
         findings=findings,
         exit_code=Exit.INCONCLUSIVE if stopped is not None else code,
         stopped=stopped,
-        notes=(*notes, *unsaid(job.expected, every_state.result)),
+        notes=(
+            *notes,
+            *unsaid(expected, every_state.result),
+            *vacuity_notes(expected, every_state),
+        ),
         found=_entries(job, found),
         says=tuple(_said(every_state)),
         lemmas=tuple(each.name for each in every_state.module.claims if each.lemma),

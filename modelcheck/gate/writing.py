@@ -265,4 +265,4 @@ def _updated(
 
 def _says(expected: Expectation, key: str) -> bool:
     """Tell whether a manifest that said this much has the key."""
-    return key in expected.places or not (expected.is_brief or key == "untested")
+    return key in expected.places or not (expected.is_brief or key in {"untested", "vacuous"})

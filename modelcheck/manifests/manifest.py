@@ -84,6 +84,8 @@ class Expectation:
     """The claims that are inductive with the lemmas of the spec."""
     for_all: tuple[str, ...] = ()
     """The constants of which they are so whatever their values."""
+    vacuous: tuple[str, ...] | None = None
+    """The liveness claims that hold vacuously; `None` where the manifest does not opt in."""
 
     @property
     def is_brief(self) -> bool:

@@ -41,12 +41,23 @@ EXPECTED: Final = (
     "unreachable",
     "dead",
     "untested",
+    "vacuous",
     "within",
 )
 _FULL: Final = ("result", "distinctStates", "totalStates", "stateDepth", "orbits", "violated")
 """The keys that stand in a model together; a brief one has none of them."""
 _HOLDS: Final = "holds"
-_SHORT: Final = (_HOLDS, "covers", "unreachable", "dead", "untested", "within", "proved", "forAll")
+_SHORT: Final = (
+    _HOLDS,
+    "covers",
+    "unreachable",
+    "dead",
+    "untested",
+    "vacuous",
+    "within",
+    "proved",
+    "forAll",
+)
 """The keys of a brief model that may stand alone in a manifest: it is `default`."""
 _PROVED, _FOR_ALL = "proved", "forAll"
 _MODEL: Final = ("time", "parameters", "mode", _HOLDS, *EXPECTED, _PROVED, _FOR_ALL, "twins")
@@ -234,6 +245,7 @@ def _expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | N
     unreachable = table.names("unreachable")
     dead = table.names("dead")
     untested = table.names("untested") if "untested" in table.entries else None
+    vacuous = table.names("vacuous") if "vacuous" in table.entries else None
     within = table.names("within")
     if result is None or (None in {distinct, generated, depth} and not is_brief):
         return None
@@ -259,9 +271,11 @@ def _expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | N
                 "unreachable": unreachable,
                 "dead": dead,
                 "untested": untested or (),
+                "vacuous": vacuous or (),
                 "within": within,
             },
         ),
+        vacuous=vacuous,
     )
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import show
 from modelcheck.report.written import shortened, written
+from modelcheck.semantics.bad_prefix import is_refuted
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.formula import (
     AllOf,
@@ -40,14 +41,13 @@ def broken_lines(
 ) -> list[str]:
     """Give the lines that say why the claim `name` is false of a run."""
     (claim,) = [each for each in module.temporal if each.name == name]
-    if violated.loop is None:
-        return []
-    ground = grounded(claim, violated.binding)
+    ground, loop = grounded(claim, violated.binding), violated.loop
+    start = violated.trace.depth if loop is None else loop.start
     try:
-        lasso = lasso_of(module, ground, violated.trace, violated.loop.start)
+        lasso = lasso_of(module, ground, violated.trace, start)
     except EvaluationError:
         return []
-    teller = _Teller(sources, ground, lasso, violated.binding)
+    teller = _Teller(sources, ground, lasso, violated.binding, is_prefix=loop is None)
     given = ", ".join(f"{each} = {show(value)}" for each, value in violated.binding)
     first, *others = teller.why_false(ground.formula, 0)
     return [f"with {given}, {first}" if given else first, *others]
@@ -61,6 +61,8 @@ class _Teller:
     ground: Ground
     lasso: Lasso
     binding: Binding
+    is_prefix: bool
+    """Whether the trace is a bad prefix, so that nothing follows from its last position."""
 
     def why_false(self, formula: Formula, at: int) -> Iterator[str]:
         """Give what makes a formula false at a moment."""
@@ -69,7 +71,7 @@ class _Teller:
                 yield f"{self._when(at)}this is false:"
                 yield from self._text(formula)
             case Always(of=of):
-                yield from self.why_false(of, self._first(of, at, wanted=False))
+                yield from self.why_false(of, self._first_false(of, at))
             case Eventually(of=Always(of=Condition() as of)):
                 yield "this is false again and again:"
                 yield from self._text(of)
@@ -83,7 +85,7 @@ class _Teller:
                 yield f"and {next(inner)}"
                 yield from inner
             case AllOf(of=parts):
-                part = next(each for each in parts if not is_true(each, self.lasso, at))
+                part = next(each for each in parts if self._is_false(each, at))
                 yield from self.why_false(part, at)
             case AnyOf(of=parts):
                 if not parts:
@@ -93,10 +95,15 @@ class _Teller:
                     yield f"{'and ' if number else ''}{next(inner)}"
                     yield from inner
 
-    def _first(self, formula: Formula, at: int, *, wanted: bool) -> int:
-        """Give the first moment from here on at which a formula is as wanted."""
+    def _is_false(self, formula: Formula, at: int) -> bool:
+        if self.is_prefix:
+            return is_refuted(formula, [each.truths for each in self.lasso.moments[:-1]], at)
+        return not is_true(formula, self.lasso, at)
+
+    def _first_false(self, formula: Formula, at: int) -> int:
+        """Give the first moment from here on at which a formula is false."""
         later = [*range(at, len(self.lasso.moments)), *range(self.lasso.loop, at)]
-        return next(each for each in later if is_true(formula, self.lasso, each) is wanted)
+        return next(each for each in later if self._is_false(formula, each))
 
     def _when(self, at: int) -> str:
         return f"after step {self._step(at)} " if at else "at the start "

@@ -169,7 +169,7 @@ def _decided(rows: Rows, outcome: Outcome, page: Page) -> None:
 def _needs(rows: Rows, outcome: Outcome) -> None:
     """Add which fairness each claim needs, where that was asked."""
     for each in outcome.result.properties:
-        if isinstance(each.verdict, Holds) and each.verdict.needs:
+        if not isinstance(each.verdict, Violated) and each.verdict.needs:
             from modelcheck.report.endless import need_lines  # see `text_report`
 
             for line in need_lines(each.name, each.verdict):

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Trace
-    from modelcheck.semantics.verdict import FairTo, Holds, Violated
+    from modelcheck.semantics.verdict import FairTo, Holds, Inconclusive, Violated
 
 _MOST: Final = 4
 """How many actions of a loop are named."""
@@ -41,7 +41,7 @@ def fair_lines(module: Module, loop: Loop, trace: Trace) -> Iterator[str]:
         )
 
 
-def need_lines(name: str, holds: Holds) -> Iterator[str]:
+def need_lines(name: str, holds: Holds | Inconclusive) -> Iterator[str]:
     """Say which fairness a claim needs, each with what would be taken for ever without it."""
     for each in holds.needs:
         yield f"{name} needs {each.name} to be {each.kind}ly fair: else {_forever(each.broken)}"
@@ -52,6 +52,8 @@ def missing_text(loop: Loop) -> str:
     if loop.is_lost:
         return "no fairness of actions would help"
     wanted = " and ".join(f"{name} were {kind}ly fair" for name, kind in loop.missing)
+    if loop.is_missing_vacuous:
+        return f"if {wanted}, no fair behaviour within the constraints would test it"
     return f"it would hold if {wanted}"
 
 

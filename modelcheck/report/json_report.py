@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.report.findings_json import json_line
 from modelcheck.report.json_values import Json, encode
-from modelcheck.report.untested import untested_json
+from modelcheck.report.untested import run_to, untested_json
 from modelcheck.semantics.verdict import Holds, Inconclusive, Method, Symmetry, Violated
 
 if TYPE_CHECKING:
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from modelcheck.report.outcome import Declared, Outcome
     from modelcheck.semantics.proof import Need
     from modelcheck.semantics.trace import Binding, State, Step, Trace
+    from modelcheck.semantics.untested import Untested
     from modelcheck.semantics.verdict import (
         ActionCount,
         CoverResult,
@@ -68,10 +69,8 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
     if module.fixed:
         report["constants"] = _binding(module.fixed)
     report |= _extras(result, outcome.declared)
-    if result.complete and result.method is Method.EXHAUSTIVE:
-        report["untested"] = [
-            untested_json(each, module, outcome.sources) for each in result.untested
-        ]
+    if result.untested or (result.complete and result.method is Method.EXHAUSTIVE):
+        report["untested"] = [_untested(each, outcome) for each in result.untested]
     if outcome.not_proved:
         report["not_proved"] = list(outcome.not_proved)
     if result.lemmas:
@@ -91,6 +90,11 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         "total": round(outcome.seconds.total, 3),
     }
     return report
+
+
+def _untested(found: Untested, outcome: Outcome) -> Json:
+    entry, trace = untested_json(found, outcome.module, outcome.sources), run_to(found)
+    return entry if trace is None else entry | {"trace": trace_json(trace, outcome.module)}
 
 
 def _actions(counts: Iterable[ActionCount], module: Module) -> list[Json]:
@@ -149,8 +153,11 @@ def _property(found: PropertyResult, module: Typed) -> dict[str, Json]:
             needed: dict[str, Json] = {"needs": [_fair_need(each, module) for each in needs]}
             named: dict[str, Json] = {"fair": dict[str, Json](fair)}
             return entry | held | (named if fair else {}) | (needed if needs else {})
-        case Inconclusive(reason):
-            return entry | {"verdict": "inconclusive", "reason": reason.value}
+        case Inconclusive(reason, _, needs):
+            entry |= {"verdict": "inconclusive", "reason": reason.value}
+            if needs:
+                entry["needs"] = [_fair_need(each, module) for each in needs]
+            return entry
         case Violated(trace, binding, message, raiser, unmatched, loop):
             shown: dict[str, Json] = {
                 "verdict": "violated",
@@ -163,6 +170,8 @@ def _property(found: PropertyResult, module: Typed) -> dict[str, Json]:
                 said |= {"loop": loop.start, "fair": [_fair(each) for each in loop.fair]}
                 if loop.missing or loop.is_lost:
                     said["missing"] = None if loop.is_lost else dict(loop.missing)
+                if loop.is_missing_vacuous:
+                    said["missing_is_vacuous"] = True
             if unmatched is not None:
                 said |= _unmatched(unmatched, module.refinement(found.name).abstract)
             return entry | shown | said | ({} if raiser is None else {"claim": raiser})

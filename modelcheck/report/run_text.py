@@ -12,7 +12,7 @@ from modelcheck.report.rows import Page, Rows
 from modelcheck.report.sentences import own_sentence
 from modelcheck.report.steps import step_table
 from modelcheck.report.style import Tone
-from modelcheck.report.untested import run_to, untested_line
+from modelcheck.report.untested import cut_text, run_to, untested_line
 from modelcheck.semantics.verdict import Loop, Violated
 from modelcheck.source.quick import dataclass
 from modelcheck.source.visible import visible
@@ -32,6 +32,7 @@ class _Run:
     head: Rows
     trace: Trace
     loop: Loop | None = None
+    ends_at_cut: bool = False
 
     def is_as(self, other: _Run) -> bool:
         """Whether both take the same steps, and the same of them for ever."""
@@ -43,6 +44,8 @@ class _Run:
 
     def length(self, outcome: Outcome) -> str:
         """Say how long it is."""
+        if self.ends_at_cut:
+            return cut_text(self.trace)
         if self._start is None:
             return length_text(outcome, self.trace)
         return endless_text(self.trace, self._start)
@@ -108,7 +111,7 @@ def _untested(outcome: Outcome, page: Page) -> Iterator[_Run]:
             head = Rows(page)
             line = untested_line(each, outcome.module, outcome.sources)
             head.wrapped("untested", line, Tone.OPEN)
-            yield _Run(each.name, head, trace)
+            yield _Run(each.name, head, trace, ends_at_cut=each.is_vacuous_liveness)
 
 
 def _fairness(outcome: Outcome, loop: Loop, trace: Trace, page: Page) -> str:

@@ -5,21 +5,25 @@ all_shipped: `self.quiet()` is never true (line 33)
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, assert_never
+from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.expr import Expr, Not
 from modelcheck.report.json_values import Json
+from modelcheck.report.phrases import steps_text
 from modelcheck.report.written import shortened, written
 from modelcheck.semantics.untested import (
     Decided,
+    ForcedFault,
     Hidden,
     Left,
     NeverFinal,
+    NoFairBehaviour,
     NoStep,
     Nothing,
     Since,
     Unasked,
     Unread,
+    UnsatisfiedPremise,
     Untested,
 )
 
@@ -28,12 +32,27 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Trace
+    from modelcheck.semantics.untested import Vacuity
     from modelcheck.source.span import SourceFile, Span
+
+_VACUITY_KINDS: Final[Mapping[type, str]] = {
+    NoFairBehaviour: "no fair behaviour",
+    UnsatisfiedPremise: "unsatisfied premise",
+    ForcedFault: "forced fault",
+}
 
 
 def run_to(found: Untested) -> Trace | None:
     """Give the run that shows it, if one does."""
-    return found.why.trace if isinstance(found.why, Hidden) else None
+    why = found.why
+    return why.trace if isinstance(why, Hidden | NoFairBehaviour | UnsatisfiedPremise) else None
+
+
+def cut_text(trace: Trace) -> str:
+    """Describe a trace that follows a fair schedule until it leaves the constraints."""
+    if not trace.depth:
+        return "an initial state outside of the constraints"
+    return f"{steps_text(trace.depth)}, of which the last leaves the constraints"
 
 
 def untested_line(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
@@ -43,24 +62,37 @@ def untested_line(found: Untested, module: Module, sources: Mapping[str, SourceF
     return f"{found.name}: {_says(found, sources)} ({place})"
 
 
+def untested_message(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
+    """Return `untested_line` with a lead-in, for reports that have no label column."""
+    lead = "vacuous liveness" if found.is_vacuous_liveness else "no state puts this to the test"
+    return f"{lead}: {untested_line(found, module, sources)}"
+
+
 def untested_json(
     found: Untested, module: Module, sources: Mapping[str, SourceFile]
 ) -> dict[str, Json]:
     """Give the same for machines; `clause` is the one that is never asked, if it is that."""
     span = untested_place(found, module)
     clause = written(found.why.clause, sources) if isinstance(found.why, Unasked) else None
-    return {
+    entry: dict[str, Json] = {
         "name": found.name,
         "says": _says(found, sources),
         "clause": clause,
         "place": f"{span.path}:{span.line}",
     }
+    if found.is_vacuous_liveness:
+        entry["vacuous"] = _VACUITY_KINDS[type(found.why)]
+    if isinstance(found.why, ForcedFault):
+        entry["faults"] = list(found.why.faults)
+    return entry
 
 
 def untested_place(found: Untested, module: Module) -> Span:
     """Give the place of the clause that is never asked, or of what has no such clause."""
     if isinstance(found.why, Unasked) and found.why.clause.span.line:
         return found.why.clause.span
+    if isinstance(found.why, UnsatisfiedPremise) and found.why.condition.span.line:
+        return found.why.condition.span
     if isinstance(found.why, Hidden):
         return module.action(found.why.actions[0]).function.span
     return module.judged()[found.name].span
@@ -77,12 +109,36 @@ def _says(found: Untested, sources: Mapping[str, SourceFile]) -> str:
         case NoStep():
             return "no step is in this set, so it makes no difference"
         case Hidden(_, actions):
-            listed = " and ".join(f"`{each}`" for each in actions)
+            listed = _quoted(actions, "and")
             one = len(actions) == 1
             verb, them = ("is", "it") if one else ("are", "them")
             return f"after this run only {listed} {verb} possible: without {them}, a deadlock"
+        case NoFairBehaviour() | UnsatisfiedPremise() | ForcedFault():
+            return _vacuity_text(found.why)
         case _:
             assert_never(found.why)
+
+
+def _vacuity_text(why: Vacuity) -> str:
+    match why:
+        case NoFairBehaviour(constraints):
+            return f"no fair behaviour stays within {_constraints(constraints)}"
+        case UnsatisfiedPremise(_, constraints):
+            within = f" and stays within {_constraints(constraints)}" if constraints else ""
+            return f"no fair behaviour satisfies the premise{within}"
+        case ForcedFault(faults, fairness):
+            forcing, forced = _quoted(fairness, "and"), _quoted(faults, "or")
+            return f"holds only because the fairness of {forcing} forces the fault {forced}"
+        case _:
+            assert_never(why)
+
+
+def _constraints(names: tuple[str, ...]) -> str:
+    return f"the constraint{'s' if len(names) > 1 else ''} {_quoted(names, 'and')}"
+
+
+def _quoted(names: tuple[str, ...], conjunction: str) -> str:
+    return f" {conjunction} ".join(f"`{each}`" for each in names)
 
 
 def _reason(since: Since, sources: Mapping[str, SourceFile]) -> str:

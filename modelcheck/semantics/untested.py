@@ -76,7 +76,37 @@ class Hidden:
     actions: tuple[str, ...]
 
 
-Why: TypeAlias = Unasked | Unread | NeverFinal | NoStep | Hidden
+@dataclass(frozen=True, slots=True)
+class NoFairBehaviour:
+    """Every fair behaviour leaves the `constraints`; `trace` is one of them, up to the cut."""
+
+    constraints: tuple[str, ...]
+    trace: Trace | None
+
+
+@dataclass(frozen=True, slots=True)
+class UnsatisfiedPremise:
+    """No fair behaviour within the `constraints` satisfies the premise that has this `condition`.
+
+    `trace` satisfies the premise and then follows a fair schedule up to the cut.
+    """
+
+    condition: Expr
+    constraints: tuple[str, ...]
+    trace: Trace | None
+
+
+@dataclass(frozen=True, slots=True)
+class ForcedFault:
+    """The claim is violated unless the sets in `fairness` force a step of one of the `faults`."""
+
+    faults: tuple[str, ...]
+    fairness: tuple[str, ...]
+
+
+Vacuity: TypeAlias = NoFairBehaviour | UnsatisfiedPremise | ForcedFault
+
+Why: TypeAlias = Unasked | Unread | NeverFinal | NoStep | Hidden | Vacuity
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,3 +115,8 @@ class Untested:
 
     name: str
     why: Why
+
+    @property
+    def is_vacuous_liveness(self) -> bool:
+        """Whether it is of a kind that manifests list under `vacuous`, and never fails pytest."""
+        return isinstance(self.why, Vacuity)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -82,6 +82,8 @@ class Completeness:
         self, fair: tuple[tuple[str, FairKind], ...] = (), needs: tuple[FairNeed, ...] = ()
     ) -> Holds | Inconclusive:
         """Return the verdict on a claim for which no counterexample was found."""
+        if self.cutoff is Reason.CONSTRAINT:
+            return Inconclusive(self.cutoff, fair, needs)
         return Holds(self, fair, needs) if self.cutoff is None else Inconclusive(self.cutoff)
 
 
@@ -155,13 +157,15 @@ class Loop:
 
     Where that is the last step itself, the run has ended.  `fair` has the sets of steps that
     could object.  If it was asked, `missing` has the least fairness of actions by which the claim
-    would hold; none is enough where `is_lost`.
+    would hold; none is enough where `is_lost`.  With `is_missing_vacuous`, the claim would hold
+    only because no fair behaviour within the constraints would exercise it.
     """
 
     start: int
     fair: tuple[FairTo, ...] = ()
     missing: tuple[tuple[str, FairKind], ...] = ()
     is_lost: bool = False
+    is_missing_vacuous: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,8 +175,8 @@ class Violated:
     Of an exhaustive search it is a shortest one.  `message` says what was raised, where the
     claim is `evaluation`; `raiser` is then the claim of the spec that did, if it was not a step.
     `unmatched` is the last step, where the claim is that every step is one of another spec.
-    `loop` is how the run goes on, where the claim is about whole runs.  After the step `lost` every
-    way on breaks the claim, and not before, if that was asked for.
+    `loop` is how the run goes on, where the claim is about whole runs; a bad prefix has none.
+    After the step `lost` every way on breaks the claim, and not before, if that was asked for.
     """
 
     trace: Trace
@@ -186,9 +190,14 @@ class Violated:
 
 @dataclass(frozen=True, slots=True)
 class Inconclusive:
-    """Neither a violation was found, nor everything seen."""
+    """Neither a violation was found, nor everything seen.
+
+    If a constraint is the reason, `fair` and `needs` are those of `Holds` within it.
+    """
 
     reason: Reason
+    fair: tuple[tuple[str, FairKind], ...] = field(default=(), compare=False)
+    needs: tuple[FairNeed, ...] = field(default=(), compare=False)
 
 
 Verdict: TypeAlias = Holds | Violated | Inconclusive

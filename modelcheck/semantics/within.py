@@ -30,9 +30,11 @@ def answered_within(result: Result, module: Module, asked: Iterable[str]) -> Res
     known = {*asked, *(each.name for each in constraints if each.within)}
     if result.stopped is not Reason.CONSTRAINT or not known.issuperset(names):
         return result
-    cut = Inconclusive(Reason.CONSTRAINT)
-    holds = Holds(Completeness(result.method, result.stopped), within=names)
+    completeness = Completeness(result.method, result.stopped)
     properties = tuple(
-        replace(each, verdict=holds) if each.verdict == cut else each for each in result.properties
+        replace(each, verdict=Holds(completeness, cut.fair, cut.needs, names))
+        if isinstance(cut := each.verdict, Inconclusive) and cut.reason is Reason.CONSTRAINT
+        else each
+        for each in result.properties
     )
     return replace(result, properties=properties, within=names)

@@ -20,6 +20,7 @@ from modelcheck.ir.values import Value
 from modelcheck.passes.moments import conditions, fair_sets
 from modelcheck.passes.normalise import normalise
 from modelcheck.semantics import formula as said
+from modelcheck.semantics.bad_prefix import has_bad_prefix, refuted_positions
 from modelcheck.semantics.env import Env
 from modelcheck.semantics.grounding import grounded
 from modelcheck.semantics.interpret import Unbounded, bindings
@@ -83,11 +84,17 @@ class Lassos:
     """The runs of a system that repeat or end, the short ones first."""
 
     def __init__(
-        self, steps: ReachableSteps, module: Module, names: frozenset[str] | None, clock: Clock
+        self,
+        steps: ReachableSteps,
+        module: Module,
+        names: frozenset[str] | None,
+        clock: Clock,
+        *,
+        excludes_faults: bool = False,
     ) -> None:
         """Begin with those without a step; `names` are the claims that are asked for, or all.
 
-        `steps` are those of `module`.
+        `steps` are those of `module`.  With `excludes_faults`, no `@fair` set has a fault step.
         Raises: `BeyondError` and `TooWideError` for what no formula is made of; what `clock` does.
         """
         bounds = module.of_kind(ClaimKind.CONSTRAINT)
@@ -131,7 +138,11 @@ class Lassos:
         self._length = 0
         self.is_cut = conj(system.constraint, system.keeps_step) is not True
         """Whether runs leave a constraint, as far as anybody knows."""
-        solver.add(self._unrolling.at(conj(system.begins, system.constraint), 0))
+        solver.add(self._unrolling.at(system.begins, 0))
+        self._may_be_fair: Formula = True
+        if excludes_faults and methods:
+            others = (each.name for each in module.actions if not each.fault)
+            self._may_be_fair = disj_all(self._steps.happened(each, ()) for each in others)
 
     def heed(self, sets: Iterable[SetOfSteps]) -> None:
         """Look only for runs that are fair to these sets, too."""
@@ -142,6 +153,7 @@ class Lassos:
     def _terms_of(self, name: str, arguments: tuple[Value, ...]) -> FairTerms:
         taken = self._methods.get((name, arguments))
         if taken is not None:
+            taken = conj(taken, self._may_be_fair)
             return FairTerms(self._kinds[name], taken, self._steps.begins(taken))
         given = tuple(map(lift, arguments))
         return FairTerms(
@@ -151,7 +163,10 @@ class Lassos:
         )
 
     def find(self, questions: Sequence[Question]) -> Candidate | Unknown | None:
-        """Give a run of the length at hand that breaks one of these, if there is one."""
+        """Give a run of the length at hand that breaks one of these, if there is one.
+
+        Requires: `stay_within` was called at this length.
+        """
         ways = [
             (each, loop, conj(self._fairly(loop), self._broken(each, loop)))
             for loop in range(self._length + 1)
@@ -181,23 +196,35 @@ class Lassos:
             )
             for each in questions
         ]
+        return self._find_finite(ways)
+
+    def find_bad_prefix(self, questions: Sequence[Question]) -> Candidate | Unknown | None:
+        """Return a trace of the current length of which every continuation violates a claim."""
+        refutable = (each for each in questions if has_bad_prefix(each.formula))
+        return self._find_finite([(each, self._refuted(each)) for each in refutable])
+
+    def _find_finite(self, ways: Sequence[tuple[Question, Formula]]) -> Candidate | Unknown | None:
         answer = self._solver.ask(disj_all(way for _, way in ways))
         if isinstance(answer, Unknown):
             return answer
         if not isinstance(answer, Satisfied):
             return None
         question, _ = next(each for each in ways if is_true_in(answer.model, each[1]))
-        return Candidate(
-            question.name, question.binding, self._unrolling.trace(answer.model, last), last
-        )
+        trace = self._unrolling.trace(answer.model, self._length)
+        return Candidate(question.name, question.binding, trace, self._length)
 
-    def go_on(self) -> Unknown | bool:
-        """Look at runs that are longer by a step, which changes something; tell if there is one."""
-        system, at, place = self._system, self._unrolling.at, self._length
-        step = conj(system.step, system.changes, system.keeps_step)
+    def extend(self) -> None:
+        """Add a step that changes the state.  Until `stay_within`, it may leave the constraints."""
+        system = self._system
+        self._solver.add(self._unrolling.at(conj(system.step, system.changes), self._length))
         self._length += 1
-        within = at(system.constraint, self._length)
-        self._solver.add(at(step, place), within)
+
+    def stay_within(self) -> Unknown | bool:
+        """Keep the last step and state within the constraints; return whether a trace is left."""
+        system, at, last = self._system, self._unrolling.at, self._length
+        self._solver.add(at(system.constraint, last))
+        if last:
+            self._solver.add(at(system.keeps_step, last - 1))
         answer = self._solver.ask()
         return answer if isinstance(answer, Unknown) else isinstance(answer, Satisfied)
 
@@ -212,18 +239,35 @@ class Lassos:
 
     def _broken(self, question: Question, loop: int) -> Formula:
         """Give that the run is false to a claim, and that nothing of it raises."""
+        truths, raises = self._labels(question, has_ended=loop == self._length)
+        many = self._length + 1 + (loop == self._length)
+        is_true = where_true(question.formula, truths, many, loop + 1)[0]
+        return conj(self._closed(loop), neg(is_true), neg(raises))
+
+    def _refuted(self, question: Question) -> Formula:
+        """Encode that the trace is a bad prefix on which no condition raises."""
+        truths, raises = self._labels(question, has_ended=False)
+
+        def literal(number: int, at: int, value: bool) -> Formula:
+            return truths[number][at] if value else neg(truths[number][at])
+
+        refuted = refuted_positions(question.formula, self._length + 1, literal, conj_all, disj_all)
+        return conj(refuted[0], neg(raises))
+
+    def _labels(
+        self, question: Question, *, has_ended: bool
+    ) -> tuple[list[list[Formula]], Formula]:
+        """Encode each condition at each position, and that one of them raises."""
         truths: list[list[Formula]] = []
         raises: list[Formula] = []
         first = 0 if self._looks_back else 1  # these speak of the step from a state, or of one
         for still, moved in zip(question.still, question.moved, strict=True):
             at_steps = [(moved, first + place) for place in range(self._length)]
-            ended = [(still, self._length)] if loop == self._length else []
+            ended = [(still, self._length)] if has_ended else []
             moments = [(still, 0), *at_steps, *ended]
             truths.append([self._unrolling.at(each.holds, place) for each, place in moments])
             raises += [self._unrolling.at(each.raises, place) for each, place in moments]
-        many = self._length + 1 + (loop == self._length)
-        is_true = where_true(question.formula, truths, many, loop + 1)[0]
-        return conj(self._closed(loop), neg(is_true), neg(disj_all(raises)))
+        return truths, disj_all(raises)
 
     def _fairly(self, loop: int) -> Formula:
         """Give that the run is fair to all sets that are heeded."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import warnings
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -103,7 +104,10 @@ class SpecTest(pytest.Item):
             # A variant is broken on purpose, so a vacuous clause says nothing about the spec.
             if self.twin is None and result.breaks is None:
                 for each in result.untested:
-                    self.warn(UntestedWarning(f"no state puts this to the test: {each}"))
+                    if each in result.vacuous:
+                        self._warn_without_failing(UntestedWarning(f"vacuous liveness: {each}"))
+                    else:
+                        self.warn(UntestedWarning(f"no state puts this to the test: {each}"))
             if not result:
                 apart = (
                     set[str]()
@@ -116,6 +120,14 @@ class SpecTest(pytest.Item):
             raise NotWell(message)
         elif result.claims[self.claim].verdict not in {"holds", "holds within"}:
             raise NotWell(result.report(only={self.claim}))
+
+    def _warn_without_failing(self, warning: Warning) -> None:
+        """Issue a warning that filters may hide, but cannot turn into an error."""
+        try:
+            self.warn(warning)
+        except type(warning):
+            with warnings.catch_warnings(action="always"):
+                self.warn(warning)
 
     def _beside(self) -> list[SpecTest]:
         """Give the other tests in this run of the spec and its claims, under its parameters."""

@@ -299,3 +299,35 @@ def test_a_dead_store_fails_no_test(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     (tmp_path / "room.py").write_text(spec)
     monkeypatch.chdir(tmp_path)
     assert run(tmp_path, "room.py::Room", "-W", "error").passed == ["room.py::Room[Lamp=3]"]
+
+
+FORCED_FAULT = """
+from modelcheck.lang import Formula, Spec, action, eventually, init, temporal
+
+
+class Fuse(Spec):
+    blown: bool
+
+    @init
+    def start(self) -> None:
+        self.blown = False
+
+    @action(fault=True, fair="weak")
+    def blow(self) -> None:
+        self.blown = not self.blown
+
+    @temporal
+    def blows(self) -> Formula:
+        return eventually(lambda: self.blown)
+"""
+
+
+def test_vacuous_liveness_is_a_warning_even_where_warnings_are_errors(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
+) -> None:
+    (tmp_path / "fuse.py").write_text(FORCED_FAULT)
+    monkeypatch.chdir(tmp_path)
+    heard = run(tmp_path, "fuse.py::Fuse", "-W", "error")
+    assert (heard.passed, len(asked)) == (["fuse.py::Fuse"], 1)
+    (warned,) = heard.warned
+    assert "blows: holds only because the fairness of `blow` forces the fault `blow`" in warned

@@ -44,12 +44,14 @@ def compare(question: Question, folder: Path) -> bool:
     )
     assert found.properties == expected.properties, f"{text}\n\n{found}\n\n{expected}"
     run = find_lasso(question.formula, question.kinds, question.graph)
-    assert _is_violated(found) == (run is not None), f"{text}\n\n{found}\n\n{run}"
+    assert _has_lasso(found) == (run is not None), f"{text}\n\n{found}\n\n{run}"
     return run is not None
 
 
-def _is_violated(result: Result) -> bool:
-    return any(isinstance(each.verdict, Violated) for each in result.properties)
+def _has_lasso(result: Result) -> bool:
+    """Bad prefixes are compared in `test_bad_prefixes_and_vacuity.py`."""
+    verdicts = (each.verdict for each in result.properties)
+    return any(isinstance(each, Violated) and each.loop is not None for each in verdicts)
 
 
 def compare_bounded(question: Question, folder: Path) -> bool:

@@ -81,6 +81,10 @@ class Automaton:
             self._rests[key] = known
         return known
 
+    def is_universal(self, state: int) -> bool:
+        """Return whether a state has no obligations left, and so accepts every continuation."""
+        return not self._owed[state]
+
     def _number(self, owed: _Owed) -> int:
         number = self._numbers.setdefault(owed, len(self._owed))
         if number == len(self._owed):

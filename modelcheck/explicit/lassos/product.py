@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, cached_property, partial
+from itertools import chain
 
 from modelcheck.explicit.lassos.automaton import Automaton
 from modelcheck.explicit.lassos.connected import connected_parts
@@ -76,6 +77,25 @@ class Product:
             self._explore(node)
             if is_accepted:
                 yield node
+
+    def universal_stem(self, cut_labels: Callable[[int], Iterable[int]]) -> list[int] | None:
+        """Return the states of a shortest stem that is at most one step from a universal node.
+
+        `cut_labels` returns the labels of the steps from a state that leave the graph.
+        """
+        for _ in self.ends():
+            pass
+        automaton, owed, nodes = self._automaton, self._owed, range(len(self._states))
+
+        def is_one_step_away(node: int) -> bool:
+            state = self._states[node]
+            labels = chain((label for _, label in self._steps(state)), cut_labels(state))
+            after = (way for label in labels for way in automaton.transitions(owed[node], label))
+            return any(automaton.is_universal(way.target) for way in after)
+
+        initial = (n for n in nodes if self._parents[n] < 0 and automaton.is_universal(owed[n]))
+        node = next(chain(initial, filter(is_one_step_away, nodes)), None)
+        return None if node is None else [self._states[each] for each in self.stem(node)]
 
     @cached_property
     def parts(self) -> Sequence[Sequence[int]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from modelcheck.explicit.lassos.around import run_in
 from modelcheck.explicit.lassos.automaton import Automaton
@@ -46,6 +46,10 @@ class Search:
             return Run(tuple(map(product.state, stem)), len(stem) - 1, tuple(ends))
         found = nearest_fair_part(product, fair)
         return None if found is None else run_in(product, fair, *found)
+
+    def bad_prefix(self, cut_labels: Callable[[int], Iterable[int]]) -> list[int] | None:
+        """Return a shortest bad prefix but for its last step: see `Product.universal_stem`."""
+        return self._product.universal_stem(cut_labels)
 
     def way_in(self, run: Run, is_fault: Callable[[int, int], bool]) -> WayIn:
         """Give the ways into the loop of a run, or to its end; `is_fault` as for `way_in`."""

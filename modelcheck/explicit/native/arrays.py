@@ -225,13 +225,14 @@ class Arrays:
 
     def starts(self) -> list[int]:
         """Give the numbers of the initial states that are within the constraints."""
-        found: list[int] = []
+        return [at for at in self.initial() if not self.is_outside(at)]
+
+    def initial(self) -> Iterator[int]:
+        """Yield the ids of all initial states, including those outside of a constraint."""
         for at in range(self.stored):  # they come first
             if self._parent(at) % self.indexes.outside != self.indexes.no_parent:
-                break
-            if not self.is_outside(at):
-                found.append(at)
-        return found
+                return
+            yield at
 
     def _parent(self, index: int) -> int:
         address = self._parents.address + index * self.indexes.bytes

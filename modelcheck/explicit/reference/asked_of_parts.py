@@ -85,6 +85,32 @@ class OfSteps:
         return ()
 
 
+class OfPrefixes:
+    """Checks whether a finite trace has a bad prefix of a temporal claim."""
+
+    prospects: Prospects | None = None
+    """There are none: a point of no return would depend on the behaviours beyond the cut."""
+
+    def __init__(self, machine: Machine, claim: Temporal, binding: Binding) -> None:
+        """Prepare to check the claim for one binding."""
+        self._repeating = Repeating(machine, claim, binding)
+        self._name, self._binding = claim.name, binding
+
+    def shown(self, part: Part) -> Part | None:
+        """Return the shortest bad prefix of the part, if it has one."""
+        states = [each[3] for each in part.taken if not isinstance(each[3], Raised)]
+        length = self._repeating.bad_prefix_length(states) if states else None
+        return None if length is None else part.until(length)
+
+    def found(self, part: Part, trace: Trace) -> PropertyResult:
+        """Return the violation that the part shows."""
+        return PropertyResult(self._name, ClaimKind.TEMPORAL, Violated(trace, self._binding))
+
+    def idle(self, part: Part) -> tuple[Idle, ...]:
+        """Return nothing: a prefix has no cycle."""
+        return ()
+
+
 class OfRuns:
     """Asks whether a run breaks a claim that goes on for ever, or has ended."""
 

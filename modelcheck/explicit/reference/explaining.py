@@ -5,12 +5,13 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.reference.asked_of_parts import Asked, OfRuns, OfSteps
+from modelcheck.explicit.reference.asked_of_parts import Asked, OfPrefixes, OfRuns, OfSteps
 from modelcheck.explicit.reference.needed import Leaving, Part
 from modelcheck.explicit.reference.running import running
 from modelcheck.explicit.reference.steps import Machine
 from modelcheck.explicit.reference.turning import NotKnown, Turning, turn_of, turning
 from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
+from modelcheck.ir.temporal import Temporal
 from modelcheck.semantics.explained import Explained, Kept, Lost
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.quick import dataclass
@@ -75,6 +76,8 @@ def _asked(machine: Machine, name: str, binding: Binding, most: int, *, is_endle
     claim = next((each for each in runs if each.name == name), None)
     if claim is None:
         return OfSteps(machine, name, most)
+    if isinstance(claim, Temporal) and not is_endless:
+        return OfPrefixes(machine, claim, binding)
     return OfRuns(machine, claim, binding, most)
 
 

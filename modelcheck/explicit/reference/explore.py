@@ -122,6 +122,7 @@ class _Search:
         self._index: dict[Packed, int] = {}
         self._states: list[Packed] = []
         self._parents: list[int] = []
+        self._initial: list[Packed] = []
         self._outside: set[Packed] = set()
         self._cut: set[Packed] = set()
         """What steps lead to that a constraint leaves out: reached otherwise, it is explored."""
@@ -210,6 +211,8 @@ class _Search:
             self._parents.append(at)
             self._index[after] = len(self._states)
             self._states.append(after)
+        if at == INIT:
+            self._initial.append(after)
         hits = hits + self._judge.of_state(after)
         self._ask_final(after)
         self._note(hits + self._judge.of_start(after) if at == INIT else hits, at, taken)
@@ -250,7 +253,8 @@ class _Search:
         reached = Explored(
             self._states, numbers, starts, self._path, self.machine.ways, self._judge.cuts
         )
-        return judged_runs(self.machine, reached, self._options, stopped, self._watch)
+        cut = [each for each in self._initial if each not in numbers]
+        return judged_runs(self.machine, reached, lambda: cut, self._options, stopped, self._watch)
 
     def result(self, stopped: Reason | None, runs: Judged) -> Result:
         """Give what is known, with every run replayed, and of whole `runs`.

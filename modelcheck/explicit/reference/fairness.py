@@ -51,15 +51,22 @@ class Fairness:
     """
 
     def __init__(
-        self, machine: Machine, ways: Ways, kinds: Mapping[str, FairKind] | None = None
+        self,
+        machine: Machine,
+        ways: Ways,
+        kinds: Mapping[str, FairKind] | None = None,
+        *,
+        excludes_faults: bool = False,
     ) -> None:
         """Prepare to ask the class; `ways` tell the steps from a state.
 
         `kinds` has the methods and actions to whose steps runs are fair: without it, what the spec
-        says.
+        says.  With `excludes_faults`, a step that only faults can take is in no `@fair` set.
         """
         self._machine = machine
         self._ways = ways
+        self.excludes_faults = excludes_faults
+        self._faults = {each.name for each in machine.program.module.actions if each.fault}
         self.kinds = machine.program.module.fairness() if kinds is None else kinds
         self._actions = [
             each.name for each in machine.program.module.actions if each.name in self.kinds
@@ -73,6 +80,11 @@ class Fairness:
     def only(self, kinds: Mapping[str, FairKind]) -> Fairness:
         """Give the fairness of these methods and actions."""
         return Fairness(self._machine, self._ways, kinds)
+
+    def without_faults(self) -> Fairness:
+        """Return the same fairness with the fault steps taken out of every set."""
+        kinds = {name: kind for name, kind in self.kinds.items() if name not in self._faults}
+        return Fairness(self._machine, self._ways, kinds, excludes_faults=True)
 
     def like(self, steps: Steps) -> list[Steps]:
         """Give the sets of the same method or action, if they are few, which mostly object too."""
@@ -103,6 +115,8 @@ class Fairness:
         found = self._methods.get(steps.name)
         if found is None:
             return (steps.arguments, after) in self._ways.of(before).get(steps.name, ())
+        if self.excludes_faults and self._is_fault(before, after):
+            return False
         run, over = self._machine.run, self._machine.instances.over
         run.previous = over(before)
         try:
@@ -114,6 +128,10 @@ class Fairness:
             raise ConditionRaises(steps.name, before, after, message) from None
         finally:
             run.previous = None
+
+    def _is_fault(self, before: Packed, after: Packed) -> bool:
+        others = (each for name, each in self._ways.of(before).items() if name not in self._faults)
+        return not any(end == after for steps in others for _, end in steps)
 
     def is_possible(self, steps: Steps, state: Packed) -> bool:
         """Tell whether a step of the set begins in the state."""

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.reference.raised import describe
 from modelcheck.lang.formulas import Formula as Word
+from modelcheck.passes.premises import witness_claim
+from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.formula import (
     AllOf,
     Always,
@@ -15,6 +17,7 @@ from modelcheck.semantics.formula import (
     Formula,
     Implies,
 )
+from modelcheck.semantics.grounding import grounded, holds_at
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -46,6 +49,9 @@ class Asked:
     Requires: the machine's run is the current one, here and below.
     """
 
+    premise: int | None = None
+    """Which premise of the claim is negated instead, as for `witness_claim`."""
+
     def __init__(
         self, machine: Machine, claim: Temporal, arguments: Arguments, start: Packed
     ) -> None:
@@ -75,6 +81,32 @@ class Asked:
             raise ConditionRaises(self.name, before, after, message) from None
         finally:
             run.previous, run.is_still = None, False
+
+
+class WitnessQuery(Asked):
+    """A `witness_claim` for one binding.  The class has no method for it, so it is interpreted."""
+
+    def __init__(
+        self, machine: Machine, claim: Temporal, premise: int | None, arguments: Arguments
+    ) -> None:
+        """Ground the negated premise."""
+        self.name, self.premise, self.arguments = claim.name, premise, arguments
+        self._machine = machine
+        binding = machine.binding(claim.parameters, arguments)
+        self._ground = grounded(witness_claim(claim, premise), binding)
+        self.formula = self._ground.formula
+
+    def truths(self, before: Packed, after: Packed) -> int:
+        """Return a bit for each condition that is true after a step.  Raises: `ConditionRaises`."""
+        conditions = self._ground.conditions
+        if not conditions:
+            return 0
+        module, state = self._machine.program.module, self._machine.instances.state
+        step = None if before == after else state(before), state(after)
+        try:
+            return sum(holds_at(module, each, *step) << n for n, each in enumerate(conditions))
+        except EvaluationError as error:
+            raise ConditionRaises(self.name, before, after, str(error)) from None
 
 
 def _numbered(claim: Live, conditions: list[Callable[[], bool]]) -> Formula:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.lassos.graph import Run, moments_of
+from modelcheck.explicit.reference.bad_prefix import is_bad_prefix
 from modelcheck.explicit.reference.domains import listed
-from modelcheck.explicit.reference.endless import broken_by
+from modelcheck.explicit.reference.endless import broken_by, trace_of
 from modelcheck.explicit.reference.fairness import Fairness
 from modelcheck.explicit.reference.formulas import Asked
 from modelcheck.explicit.reference.looking import Moments
@@ -14,6 +15,7 @@ from modelcheck.explicit.reference.mirror import value_of
 from modelcheck.explicit.reference.running import running
 from modelcheck.explicit.reference.steps import Machine
 from modelcheck.semantics.lasso import is_true
+from modelcheck.semantics.verdict import Violated
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
@@ -23,7 +25,6 @@ if TYPE_CHECKING:
     from modelcheck.explicit.reference.running import Packed
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, Trace
-    from modelcheck.semantics.verdict import Violated
 
     SetOfSteps = tuple[str, tuple[Value, ...]]
     """A set of steps that runs are fair to, by the values of its parameters."""
@@ -66,23 +67,50 @@ def judged_run(
     Raises: `InternalError` if it does not break the claim; `ConditionRaises`.
     """
     machine = Machine(program)
-    (claim,) = [each for each in program.module.temporal if each.name == name]
     with running(machine.run):
-        states = [machine.instances.packed(each.state or ()) for each in trace.steps]
+        states = states_of(machine, trace)
         if loop < trace.depth:
             states.pop()
         fairness = Fairness(machine, machine.ways)
-        wanted = tuple(value for _, value in binding)
-        (arguments,) = [
-            each
-            for each in listed(claim.head, program.classes)
-            if tuple(map(value_of, each)) == wanted
-        ]
-        if not breaks(Asked(machine, claim, arguments, states[0]), states, loop, fairness):
+        if not breaks(_asked(machine, name, binding, states[0]), states, loop, fairness):
             message = f"a run for {name} does not show it when it is judged"
             raise InternalError(message)
-        objecting = fairness.objections(states, loop)
-        if not objecting:
-            return broken_by(machine, fairness, states, loop, binding)
-        like = (other for each in objecting for other in fairness.like(each))
-        return tuple((each.name, tuple(map(value_of, each.arguments))) for each in like)
+        violated = violated_sets(fairness, states, loop)
+        return violated or broken_by(machine, fairness, states, loop, binding)
+
+
+def confirmed_prefix(program: Program, name: str, binding: Binding, trace: Trace) -> Violated:
+    """Return the violation that a bad prefix shows, with its steps taken by the spec's class.
+
+    Raises: `InternalError` if the class does not take these steps, or they refute nothing.
+    """
+    machine = Machine(program)
+    with running(machine.run):
+        states = states_of(machine, trace)
+        if not is_bad_prefix(_asked(machine, name, binding, states[0]), states):
+            message = f"the spec's class does not confirm a bad prefix of {name}"
+            raise InternalError(message)
+        return Violated(trace_of(machine, states), binding)
+
+
+def states_of(machine: Machine, trace: Trace) -> list[Packed]:
+    """Return the states of a trace in which every step completes."""
+    return [machine.instances.packed(each.state or ()) for each in trace.steps]
+
+
+def violated_sets(
+    fairness: Fairness, states: Sequence[Packed], loop: int
+) -> tuple[SetOfSteps, ...]:
+    """Return the fairness sets that a lasso violates, with those that `Fairness.like` adds."""
+    like = (other for each in fairness.objections(states, loop) for other in fairness.like(each))
+    return tuple((each.name, tuple(map(value_of, each.arguments))) for each in like)
+
+
+def _asked(machine: Machine, name: str, binding: Binding, start: Packed) -> Asked:
+    program = machine.program
+    (claim,) = [each for each in program.module.temporal if each.name == name]
+    wanted = tuple(value for _, value in binding)
+    (arguments,) = [
+        each for each in listed(claim.head, program.classes) if tuple(map(value_of, each)) == wanted
+    ]
+    return Asked(machine, claim, arguments, start)

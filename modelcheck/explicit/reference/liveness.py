@@ -12,17 +12,20 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.judged import Judged
 from modelcheck.explicit.lassos.graph import Run, moments_of
+from modelcheck.explicit.reference.bad_prefix import shortest_bad_prefix
 from modelcheck.explicit.reference.domains import listed
 from modelcheck.explicit.reference.endless import trace_of
-from modelcheck.explicit.reference.fair_there import FairThere, fairness_compared
+from modelcheck.explicit.reference.fair_there import AskedThere, FairThere, fairness_compared
+from modelcheck.explicit.reference.fair_vacuity import VacuityCheck
 from modelcheck.explicit.reference.fairness import Fairness, Steps
-from modelcheck.explicit.reference.formulas import Asked, ConditionRaises
+from modelcheck.explicit.reference.formulas import Asked, ConditionRaises, WitnessQuery
 from modelcheck.explicit.reference.looking import Looking, Moments, Searching
 from modelcheck.explicit.reference.needs import NoLasso, missing, with_needs
 from modelcheck.explicit.reference.steps import Machine
 from modelcheck.explicit.reference.vacuous import idle, unmet
 from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.temporal import Temporal
 from modelcheck.semantics.lasso import is_fair, is_true
 from modelcheck.semantics.untested import Untested
 from modelcheck.semantics.verdict import (
@@ -37,13 +40,14 @@ from modelcheck.semantics.verdict import (
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from modelcheck.explicit.options import Options
     from modelcheck.explicit.reference.looking import Finder, Reached
+    from modelcheck.explicit.reference.running import Packed
     from modelcheck.explicit.reference.whole_run import Broken
     from modelcheck.ir.module import Module, Refinement
-    from modelcheck.ir.temporal import FairKind, Temporal
+    from modelcheck.ir.temporal import FairKind
 
 
 _MOST: Final = 40
@@ -56,6 +60,7 @@ GOES_ON: Final = frozenset({Reason.CONSTRAINT, Reason.STATES, Reason.DEPTH})
 def judged_runs(
     machine: Machine,
     reached: Reached,
+    cut_starts: Callable[[], Sequence[Packed]],
     options: Options,
     stopped: Reason | None,
     watch: Watch,
@@ -63,7 +68,7 @@ def judged_runs(
 ) -> Judged:
     """Give the verdicts on the claims about whole runs that are asked for.
 
-    Without a `finder`, runs are looked for by asking the class.
+    Without a `finder`, runs are looked for by asking the class.  For `cut_starts`, see `Looking`.
 
     Where a condition of theirs raises, there is one on `evaluation`, too.  `stopped` is why not
     all was seen, if there is a reason: what no run breaks is then inconclusive.
@@ -73,23 +78,23 @@ def judged_runs(
     claims, refinements = asked_of_runs(module, names), fairness_compared(module, names)
     if not claims and not refinements:
         return Judged(())
-    if (stopped is not None and stopped not in GOES_ON) or not reached.starts:
+    if (stopped is not None and stopped not in GOES_ON) or not (reached.starts or cut_starts()):
         return unchecked(module, names, stopped or Reason.EVALUATION)
     completeness = Completeness(Method.EXHAUSTIVE, stopped)
     found: list[PropertyResult] = []
     untested: list[Untested] = []
     try:
         fairness = Fairness(machine, machine.ways)
-        looking = Looking(
-            machine, reached, fairness, finder or Searching(machine, reached, fairness)
-        )
+        finder = finder or Searching(machine, reached, fairness)
+        looking = Looking(machine, reached, fairness, finder, cut_starts)
+        vacuity = _vacuity_check(looking, completeness)
 
         def judge() -> None:
-            for each in _judged(looking, claims, options, completeness, untested):
+            for each in _judged(looking, claims, options, completeness, vacuity, untested):
                 is_better = bool(found) and found[-1].name == each.name
                 found[len(found) - is_better :] = [each]  # at once: anything may end this
             for refinement in refinements:
-                found.extend(_judged_there(looking, refinement, completeness))
+                found.extend(_judged_there(looking, refinement, completeness, vacuity, untested))
             if claims and stopped is None:
                 try:
                     untested.extend(idle(looking))
@@ -134,6 +139,7 @@ def _judged(
     claims: list[Temporal],
     options: Options,
     completeness: Completeness,
+    vacuity: VacuityCheck | None,
     untested: list[Untested],
 ) -> Iterator[PropertyResult]:
     """Give the verdicts one by one; add to `untested` what of them was not put to the test.
@@ -142,42 +148,67 @@ def _judged(
     """
     for claim in claims:
         try:
-            found = _judgement(looking, claim)
-            if not isinstance(found, NoLasso):
+            found = _judgement(looking, claim, find_prefix=completeness.cutoff is not None)
+            if not isinstance(found, NoLasso | Violated):
                 yield _result(claim, found.told(looking))
                 found = found.best(looking)
             if options.needs_fairness:
-                found = _explained(looking, claim, found)
+                found = _explained(looking, claim, found, completeness)
         except ConditionRaises as raised:
             yield _result(claim, Inconclusive(Reason.EVALUATION))
             yield _raising(looking.machine, looking.reached, raised)
         else:
             if isinstance(found, NoLasso):
-                untested += unmet(looking, claim) if completeness.cutoff is None else ()
+                is_complete = completeness.cutoff is None
+                notes = [*unmet(looking, claim)] if is_complete else []
+                if vacuity is not None and not notes:
+                    why = vacuity.explain(claim, dict(found.fair), skip_reachability=is_complete)
+                    notes += [] if why is None else [Untested(claim.name, why)]
+                untested += notes
                 found = completeness.verdict(found.fair, found.needs)
             yield _result(claim, found)
 
 
 def _judged_there(
-    looking: Looking, refinement: Refinement, completeness: Completeness
+    looking: Looking,
+    refinement: Refinement,
+    completeness: Completeness,
+    vacuity: VacuityCheck | None,
+    untested: list[Untested],
 ) -> Iterator[PropertyResult]:
     """Tell whether fair runs are fair runs of the abstract spec; a run that is not comes last."""
-    machine, reached, fairness = looking.machine, looking.reached, looking.fairness
-    looking = replace(looking, finder=Searching(machine, reached, fairness))
-    sets: list[Steps] = []
+    looking, asking = _in_python(looking), set[str]()
     verdict: Verdict = completeness.verdict()
     try:
-        for asked in FairThere(machine, refinement).asked(reached):
-            run = _fair_run(looking, asked, sets, set())
-            if run is not None:
-                from modelcheck.explicit.reference.whole_run import Broken  # slow to load
+        unfair = _unfair_there(looking, refinement, asking)
+        if unfair is not None:
+            from modelcheck.explicit.reference.whole_run import Broken  # slow to load
 
-                found = Broken(asked, run, asked.binding()).best(looking)
-                verdict = replace(found, message=asked.told(run.loop))
-                break
+            asked, run = unfair
+            found = Broken(asked, run, asked.binding()).best(looking)
+            verdict = replace(found, message=asked.told(run.loop))
+        elif vacuity is not None and asking:
+            why = vacuity.explain(refinement, asking)
+            untested += [] if why is None else [Untested(refinement.name, why)]
     except ConditionRaises:  # which was found as an evaluation error
         verdict = Inconclusive(Reason.EVALUATION)
     yield _compared(refinement, verdict)
+
+
+def _in_python(looking: Looking) -> Looking:
+    return replace(looking, finder=Searching(looking.machine, looking.reached, looking.fairness))
+
+
+def _unfair_there(
+    looking: Looking, refinement: Refinement, asking: set[str]
+) -> tuple[AskedThere, Run] | None:
+    """Return a fair lasso that violates the abstract fairness; `asking` as in `_fair_run`."""
+    sets: list[Steps] = []
+    for asked in FairThere(looking.machine, refinement).asked(looking.reached):
+        run = _fair_run(looking, asked, sets, asking)
+        if run is not None:
+            return asked, run
+    return None
 
 
 def _compared(refinement: Refinement, verdict: Verdict) -> PropertyResult:
@@ -198,13 +229,17 @@ def _result(claim: Temporal, verdict: Verdict) -> PropertyResult:
     return PropertyResult(claim.name, ClaimKind.TEMPORAL, verdict)
 
 
-def _explained(looking: Looking, claim: Temporal, found: Violated | NoLasso) -> Violated | NoLasso:
+def _explained(
+    looking: Looking, claim: Temporal, found: Violated | NoLasso, completeness: Completeness
+) -> Violated | NoLasso:
     """Give a verdict with the fairness that it rests on, or that it would need."""
 
     def judge(kinds: Mapping[str, FairKind]) -> Violated | NoLasso:
         other = replace(looking, fairness=looking.fairness.only(kinds))
-        found = _judgement(other, claim)
-        return found if isinstance(found, NoLasso) else found.told(other)
+        # If a claim holds under some fairness, it has no bad prefix.
+        find_prefix = completeness.cutoff is not None and isinstance(found, Violated)
+        again = _judgement(other, claim, find_prefix=find_prefix)
+        return again if isinstance(again, NoLasso | Violated) else again.told(other)
 
     if isinstance(found, NoLasso):
         return with_needs(found, judge)
@@ -212,13 +247,24 @@ def _explained(looking: Looking, claim: Temporal, found: Violated | NoLasso) -> 
         return found
     wanted = missing(looking.machine.program.module, looking.fairness.kinds, judge)
     loop = replace(found.loop, missing=wanted or (), is_lost=wanted is None)
+    if wanted and completeness.cutoff is Reason.CONSTRAINT:
+        fairness = looking.fairness.only({**looking.fairness.kinds, **dict(wanted)})
+        vacuity = _vacuity_check(replace(looking, fairness=fairness), completeness)
+        is_vacuous = vacuity is not None and vacuity.explain(claim, ()) is not None
+        loop = replace(loop, is_missing_vacuous=is_vacuous)
     return replace(found, loop=loop)
 
 
-def _judgement(looking: Looking, claim: Temporal) -> Broken | NoLasso:
-    """Give a run that breaks the claim for some binding, or by whose fairness there is none."""
-    machine, reached = looking.machine, looking.reached
-    start = reached.state(reached.starts[0])
+def _judgement(
+    looking: Looking, claim: Temporal, *, find_prefix: bool = False
+) -> Broken | Violated | NoLasso:
+    """Give a run that breaks the claim for some binding, or by whose fairness there is none.
+
+    With `find_prefix`, return a shortest bad prefix if no binding has a lasso.  A complete graph
+    does not need that: there every bad prefix extends to a fair lasso.
+    """
+    machine, start = looking.machine, looking.start
+    shortest: Violated | None = None
     every, asking = listed(claim.head, machine.program.classes), set[str]()
     sets: list[Steps] = []
     for arguments in filter(looking.finder.is_needed, every):
@@ -229,7 +275,11 @@ def _judgement(looking: Looking, claim: Temporal) -> Broken | NoLasso:
             from modelcheck.explicit.reference.whole_run import Broken  # slow to load
 
             return Broken(asked, run, machine.binding(claim.parameters, arguments))
-    return NoLasso(looking.fairness.named(asking))
+        prefix = shortest_bad_prefix(looking, asked) if find_prefix else None
+        if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):
+            binding = machine.binding(claim.parameters, arguments)
+            shortest = Violated(trace_of(machine, prefix), binding)
+    return shortest or NoLasso(looking.fairness.named(asking))
 
 
 def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str]) -> Run | None:
@@ -261,3 +311,44 @@ def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str
         asking |= {each.name for each in objecting}
         like = (other for each in objecting for other in fairness.like(each))
         sets += [each for each in dict.fromkeys(like) if each not in sets]
+
+
+def _vacuity_check(looking: Looking, completeness: Completeness) -> VacuityCheck | None:
+    """Return `None` if a limit cut the search, since a witness may lie beyond it."""
+    is_cut = completeness.cutoff is Reason.CONSTRAINT
+    if completeness.cutoff is not None and not is_cut:
+        return None
+    behaviours = _ExploredBehaviours(looking)
+    return VacuityCheck(looking.machine, looking.fairness, behaviours, is_cut=is_cut)
+
+
+class _ExploredBehaviours:
+    """Implements `Behaviours` by searching the explored graph."""
+
+    def __init__(self, looking: Looking) -> None:
+        self._looking = looking
+
+    def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
+        queries = self._queries(claim, premise)
+        return any(_fair_run(self._looking, each, [], set()) is not None for each in queries)
+
+    def witness_prefix(self, claim: Temporal, premise: int | None) -> Sequence[Packed] | None:
+        found = (shortest_bad_prefix(self._looking, each) for each in self._queries(claim, premise))
+        return next(filter(None, found), None)
+
+    def violating_cycle(
+        self, claim: Temporal | Refinement, fairness: Fairness
+    ) -> Sequence[Packed] | None:
+        looking = replace(self._looking, fairness=fairness)
+        if isinstance(claim, Temporal):
+            found = _judgement(looking, claim)
+            run = None if isinstance(found, NoLasso | Violated) else found.run
+        else:
+            unfair = _unfair_there(_in_python(looking), claim, set())
+            run = None if unfair is None else unfair[1]
+        return None if run is None else [*map(looking.reached.state, run.states[run.loop :])]
+
+    def _queries(self, claim: Temporal, premise: int | None) -> Iterator[WitnessQuery]:
+        machine, finder = self._looking.machine, self._looking.finder
+        bindings = filter(finder.is_needed, listed(claim.head, machine.program.classes))
+        return (WitnessQuery(machine, claim, premise, each) for each in bindings)

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
 
 from modelcheck.explicit.lassos.heeded import heeded
 from modelcheck.explicit.lassos.search import Search
+from modelcheck.explicit.reference.formulas import ConditionRaises
 from modelcheck.semantics.grounding import Ground, holds_at
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from modelcheck.explicit.lassos.graph import Run
     from modelcheck.explicit.lassos.way_in import WayIn
@@ -71,6 +73,13 @@ class Finder(Protocol):
         """
         ...
 
+    def bad_prefix(self, asked: Asked, /) -> list[int] | None:
+        """Return a shortest bad prefix without its last step, which may lead beyond a cut.
+
+        A bad prefix of no steps is returned whole.
+        """
+        ...
+
     def way_in(self, run: Run, /) -> WayIn:
         """Give the shortest ways into the loop of the run that was found last, or to its end."""
         ...
@@ -104,8 +113,6 @@ class Searching:
     def find(self, asked: Asked, sets: Sequence[Steps], fairness: Fairness) -> Answer:
         """Give a run: see `Finder`."""
         moments = Moments(self._reached, asked, fairness, sets)
-        if self._now is None or self._now[0] is not asked:
-            self._now = asked, Search(asked.formula, moments)
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
         state, blocking = self._reached.state, set[str]()
 
@@ -115,8 +122,30 @@ class Searching:
                 blocking.add(first)
             return first is None
 
-        run = self._now[1].fair_run(heeded(kinds, moments), cache(rests))
+        run = self._search(asked).fair_run(heeded(kinds, moments), cache(rests))
         return Answer(run, frozenset(blocking))
+
+    def _search(self, asked: Asked) -> Search:
+        if self._now is None or self._now[0] is not asked:
+            moments = Moments(self._reached, asked, self._fairness, ())
+            self._now = asked, Search(asked.formula, moments)
+        return self._now[1]
+
+    def bad_prefix(self, asked: Asked) -> list[int] | None:
+        """Return a shortest bad prefix without its last step: see `Finder`."""
+        reached = self._reached
+
+        @cache
+        def cut_labels(number: int) -> list[int]:
+            here, explored = reached.state(number), set(map(reached.state, reached.ways(number)))
+            labels: list[int] = []
+            for end in self._fairness.ends(here):
+                if end not in explored:
+                    with suppress(ConditionRaises):  # a cut may be there to keep it from raising
+                        labels.append(asked.truths(here, end))
+            return labels
+
+        return self._search(asked).bad_prefix(cut_labels)
 
     def way_in(self, run: Run) -> WayIn:
         """Give the ways into a loop, or to an end: see `Finder`."""
@@ -209,3 +238,11 @@ class Looking:
     reached: Reached
     fairness: Fairness
     finder: Finder
+    cut_starts: Callable[[], Sequence[Packed]] = tuple
+    """Returns the initial states that a constraint or a limit kept from being expanded."""
+
+    @property
+    def start(self) -> Packed:
+        """An initial state."""
+        starts = self.reached.starts
+        return self.reached.state(starts[0]) if starts else self.cut_starts()[0]

@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.reference.bad_prefix import is_bad_prefix
 from modelcheck.explicit.reference.endless import broken_by
 from modelcheck.explicit.reference.fair_there import AskedThere, FairThere
 from modelcheck.explicit.reference.fairness import Fairness
@@ -61,6 +62,12 @@ class Repeating:
         except ConditionRaises:
             pass
         return None
+
+    def bad_prefix_length(self, states: Sequence[Packed]) -> int | None:
+        """Return the number of steps of the shortest bad prefix of a trace, if it has one."""
+        (asked,) = self._all_asked(states)
+        lengths = (n for n in range(len(states)) if is_bad_prefix(asked, states[: n + 1]))
+        return next(lengths, None)
 
     def _all_asked(self, states: Sequence[Packed]) -> Sequence[Asked]:
         claim, machine = self._claim, self._machine

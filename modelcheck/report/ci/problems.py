@@ -12,7 +12,7 @@ from modelcheck.report.dead_stores import dead_stores
 from modelcheck.report.phrases import steps_text, what_is_broken, why_open
 from modelcheck.report.sentences import first_sentence, own_sentence, what_is_claimed
 from modelcheck.report.steps import step_words
-from modelcheck.report.untested import untested_line, untested_place
+from modelcheck.report.untested import untested_message, untested_place
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.quick import dataclass
 
@@ -96,9 +96,8 @@ def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
 
 def _untested(outcome: Outcome) -> Iterator[Problem]:
     for each in outcome.result.untested:
-        line = untested_line(each, outcome.module, outcome.sources)
         place = untested_place(each, outcome.module)
-        message = f"no state puts this to the test: {line}"
+        message = untested_message(each, outcome.module, outcome.sources)
         yield Problem(outcome.spec, "untested", each.name, message, place, is_open=True)
 
 

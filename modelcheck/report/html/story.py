@@ -26,6 +26,7 @@ from modelcheck.report.phrases import (
 from modelcheck.report.prove_text import need_text, proved_model, values_text
 from modelcheck.report.rows import Page, Rows
 from modelcheck.report.sentences import first_sentence, sentence_of, what_is_claimed
+from modelcheck.report.untested import cut_text, run_to, untested_line
 from modelcheck.semantics.verdict import Holds, Inconclusive, Method, Violated
 
 if TYPE_CHECKING:
@@ -73,8 +74,8 @@ def chapter(outcome: Outcome, text: str) -> Chapter:
         verdict=outcome.verdict.value,
         reason=outcome.reason or "",
         model=proved_model(outcome),
-        known=(*_known(outcome), *_lemmas(outcome)),
-        findings=broken or tuple(reached),
+        known=(*_known(outcome), *_untested(outcome), *_lemmas(outcome)),
+        findings=(*(broken or reached), *_cuts(outcome)),
         figures=figures.text(),
         text=text,
         is_proof=is_proof,
@@ -114,6 +115,38 @@ def _known(outcome: Outcome) -> Iterator[Known]:
             yield Known("reached", cover.name, says, f"after {steps_text(cover.witness.depth)}")
         elif outcome.result.is_answered:
             yield Known("unreached", cover.name, says, "so the claims may be vacuous")
+
+
+def _untested(outcome: Outcome) -> Iterator[Known]:
+    for each in outcome.result.untested:
+        line = untested_line(each, outcome.module, outcome.sources)
+        yield Known("untested", each.name, "", line.removeprefix(f"{each.name}: "))
+
+
+def _cuts(outcome: Outcome) -> Iterator[Finding]:
+    """Yield each distinct trace to the cut that makes a liveness claim vacuous."""
+    module, sources, shown = outcome.module, outcome.sources, set["Trace"]()
+    for each in outcome.result.untested:
+        trace = run_to(each)
+        if trace is None or trace in shown or not each.is_vacuous_liveness:
+            continue
+        shown.add(trace)
+        about = About(_functions(outcome, each.name), (), truths(module, sources, trace, None), ())
+        span = module.judged()[each.name].span
+        yield Finding(
+            is_broken=False,
+            name=f"the cut ({each.name})",
+            sentence=untested_line(each, module, sources),
+            happened="",
+            place=f"{span.path}:{span.line}",
+            length=cut_text(trace),
+            model=model_text(outcome),
+            because=(),
+            waiting=(),
+            notes=(),
+            look=(),
+            run=run(module, sources, trace, about),
+        )
 
 
 def _proved(outcome: Outcome, name: str, says: str, word: str) -> Known:

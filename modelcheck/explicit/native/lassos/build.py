@@ -5,6 +5,7 @@
     i64 @survey(i64* places, i64* web, i64 from, i64 until)   what is true of any of them
     i64 @enter(i64* web, i64 state, i64 owed, i64 parent)     a node in which runs begin
     i64 @roam(i64* places, i64* web)                          all nodes
+    i64 @predecessor(i64* places, i64* web, i64 target)       the end of a bad prefix
     i64 @approach(i64* places, i64* web, i64 from, i64 until) the faults on shortest ways
     i64 @begin(i64* web)                                      before parts are looked for
     i64 @end(i64* places, i64* web, i64 from)                 one in which a run may end
@@ -47,6 +48,7 @@ from modelcheck.explicit.native.lassos.nodes import (
     define_begin,
     define_end,
     define_enter,
+    define_predecessor,
     define_roam,
 )
 from modelcheck.explicit.native.lassos.parts import define_split, define_strike, define_weigh
@@ -70,6 +72,7 @@ def lassos_module(words: int, indexes: Indexes) -> Native:
     define_survey(module)
     define_enter(module)
     define_roam(module, indexes)
+    define_predecessor(module, indexes)
     define_end(module)
     define_approach(module, words, indexes)
     define_begin(module)

@@ -135,6 +135,8 @@ class Web(IntEnum):
     BEGIN = auto()
     """The nodes that the next step of a shortest way may lead to."""
     END = auto()
+    FAULT_EDGES = auto()
+    """For each edge whether its action is a fault; null unless faults are in no fairness set."""
 
 
 WEB: Final = 64

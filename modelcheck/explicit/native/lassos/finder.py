@@ -15,6 +15,7 @@ from modelcheck.explicit.native.symmetry.permutations import is_first
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.looking import Answer
 from modelcheck.explicit.reference.mirror import value_of
+from modelcheck.passes.premises import ANY_BEHAVIOUR, witness_claim
 from modelcheck.semantics.grounding import Ground, grounded
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.quick import dataclass
@@ -47,6 +48,7 @@ class _Explored:
     """The nodes of what is asked."""
 
     name: str
+    premise: int | None
     arguments: Arguments
     nodes: Nodes
 
@@ -71,13 +73,16 @@ class CompiledFinder:
         self._starts, self._call = starts, call
         self._group = symmetry_group(module, of_runs=True)
         self._links = Links(found)
-        self._links.write(functions, call)
+        # Without `@fair` methods, dropping the fault actions is enough to exclude faults.
+        is_fault = [each.fault for each in module.actions] if module.fair else []
+        self._links.write(functions, call, is_fault)
         self._now: _Explored | None = None
 
     def find(self, asked: Asked, sets: Sequence[Steps], fairness: Fairness) -> Answer:
         """Give a run that breaks what is asked, if there is one: see `Finder`."""
         nodes = self._nodes(asked)
-        self._links.heed(self._entries(sets), self._bits(fairness.kinds))
+        names = self._bits(fairness.kinds)
+        self._links.heed(self._entries(sets), names, excludes_faults=fairness.excludes_faults)
         steps = CompiledSteps(self._links, self._functions)
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
         run = nodes.find(heeded(kinds, steps), self._functions, self._call)
@@ -85,6 +90,10 @@ class CompiledFinder:
         blocking = self._links.web[Web.BLOCKING] if run is None else 0
         named = (name for n, name in enumerate(self._judges.names) if blocking >> n & 1)
         return Answer(run, frozenset(named))
+
+    def bad_prefix(self, asked: Asked) -> list[int] | None:
+        """Return a shortest bad prefix without its last step: see `Finder`."""
+        return self._nodes(asked).bad_prefix(self._starts, self._functions, self._call)
 
     def way_in(self, run: Run) -> WayIn:
         """Give the shortest ways into a loop, or to an end."""
@@ -127,13 +136,14 @@ class CompiledFinder:
 
     def _nodes(self, asked: Asked) -> Nodes:
         """Give the nodes of what is asked; what is true at each moment is labelled then."""
-        now = self._now
-        if now is None or (now.name, now.arguments) != (asked.name, asked.arguments):
+        now, key = self._now, (asked.name, asked.premise, asked.arguments)
+        if now is None or (now.name, now.premise, now.arguments) != key:
             now = self._now = self._explored(asked)
         return now.nodes
 
     def _explored(self, asked: Asked) -> _Explored:
-        claim = self._judges.claims[asked.name]
+        claims = {**self._judges.claims, ANY_BEHAVIOUR.name: ANY_BEHAVIOUR}
+        claim = witness_claim(claims[asked.name], asked.premise)
         names = (each.name for each in claim.parameters)
         binding = tuple(zip(names, map(value_of, asked.arguments), strict=True))
         ground = grounded(claim, binding)
@@ -143,4 +153,4 @@ class CompiledFinder:
         self._links.label(self._functions, self._call)
         nodes = Nodes(self._links, tables, _REFINED)
         nodes.explore(self._starts, self._functions, self._call)
-        return _Explored(asked.name, asked.arguments, nodes)
+        return _Explored(asked.name, asked.premise, asked.arguments, nodes)

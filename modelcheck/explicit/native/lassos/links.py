@@ -44,6 +44,9 @@ def define_link(module: Native, words: int, indexes: Indexes) -> None:
                     loop.leave_if(target.equals(NOWHERE))
                     with code.when(target.differs(state)):
                         ways[count.get()] = target
+                        with code.when(web[Web.FAULT_EDGES].differs(0)):
+                            is_fault = web.array(Web.IS_FAULT, 8)[actions[number]]
+                            web.array(Web.FAULT_EDGES, 8)[count.get()] = is_fault
                         count.set(count.get() + 1)
             heads[state + 1] = count.get()
             at.set(state + 1)
@@ -97,6 +100,14 @@ def noted(code: Code, web: Array, bits: Number) -> Number:
     return code.call("lassos.noted", web, bits)
 
 
+def fair_bits(code: Code, web: Array, way: Number, bits: Number) -> Number:
+    """Emit the fairness bits of an edge: `bits`, or 0 for a fault while faults are excluded."""
+    result = code.variable(noted(code, web, bits))
+    with code.when(web[Web.FAULT_EDGES].differs(0)):
+        result.set(code.either(web.array(Web.FAULT_EDGES, 8)[way].differs(0), 0, result.get()))
+    return result.get()
+
+
 def define_possible(module: Native, words: int, indexes: Indexes) -> None:
     """Add `possible(places, web, state)`: the heeded sets of which a step begins there."""
 
@@ -108,7 +119,8 @@ def define_possible(module: Native, words: int, indexes: Indexes) -> None:
         with code.loop() as loop:
             way = at.get()
             loop.leave_if((way >= end) | found.get().equals(sets))
-            taken = noted(code, web, code.call("taken", web, here, store.from_(ways[way] * words)))
+            after = store.from_(ways[way] * words)
+            taken = fair_bits(code, web, way, code.call("taken", web, here, after))
             found.set(found.get() | taken & sets)
             at.set(way + 1)
         code.give(found.get())
@@ -131,7 +143,8 @@ def define_rouses(module: Native, words: int, indexes: Indexes) -> None:
         with code.loop() as loop:
             way = at.get()
             loop.leave_if((way >= end) | found.get().differs(0))
-            stirred = noted(code, web, code.call("stirred", here, store.from_(ways[way] * words)))
+            after = store.from_(ways[way] * words)
+            stirred = fair_bits(code, web, way, code.call("stirred", here, after))
             found.set(found.get() | stirred & names)
             at.set(way + 1)
         code.give(found.get())

@@ -18,6 +18,7 @@ _ARGUMENTS: Final = {
     "survey": 4,
     "enter": 4,
     "roam": 2,
+    "predecessor": 3,
     "approach": 4,
     "begin": 1,
     "end": 3,

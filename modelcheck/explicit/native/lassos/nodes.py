@@ -81,6 +81,31 @@ def define_roam(module: Native, indexes: Indexes) -> None:
     define(module, "roam", (64, 64), write, is_public=True)
 
 
+def define_predecessor(module: Native, indexes: Indexes) -> None:
+    """Add `predecessor(places, web, target)`: the first node with an edge to that Büchi state.
+
+    Edges that leave the explored graph count.  The result is `NOWHERE` if there is none.
+    """
+
+    def write(code: Code, places: Array, web: Array, target: Number) -> None:
+        state_of, owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
+        on = Ways(code, places, web, indexes)
+        with code.span(0, web[Web.NODES]) as node:
+            with code.when(places.acquire(Place.HALT).differs(0)):
+                code.give(NOWHERE)
+            state = state_of[node]
+            with code.span(on.heads[state], on.heads[state + 1]) as way:
+                row = on.row(owing[node], way, on.ways[way])
+                with (
+                    code.span(on.first[row], on.first[row + 1]) as transition,
+                    code.when(on.owes[transition].equals(target)),
+                ):
+                    code.give(node)
+        code.give(NOWHERE)
+
+    define(module, "predecessor", (64, 64, 0), write, is_public=True)
+
+
 def define_begin(module: Native) -> None:
     """Add `begin(web)`: put every node back into zone 0, or none if there is no hope for it."""
 

@@ -11,7 +11,7 @@ from modelcheck.explicit.native.kernel.code import Array, Code, Number, define
 from modelcheck.explicit.native.kernel.fields import Place
 from modelcheck.explicit.native.kernel.indexes import Indexes
 from modelcheck.explicit.native.lassos.fields import FOUND, LOST, NO_NODE, NODE, OPEN, OWED, Web
-from modelcheck.explicit.native.lassos.links import noted
+from modelcheck.explicit.native.lassos.links import fair_bits
 from modelcheck.explicit.native.lassos.nodes import Ways
 
 
@@ -204,7 +204,7 @@ def _define_look(module: Native, words: int, indexes: Indexes) -> None:
                 given = code.variable(0)
                 with code.when(sets.differs(0)):
                     taken_here = code.call("taken", web, here, store.from_(after * words))
-                    given.set(noted(code, web, taken_here) & sets)
+                    given.set(fair_bits(code, web, way, taken_here) & sets)
                 possible.set(possible.get() | given.get())
                 with code.when(on.is_within(after)):
                     row = on.row(owed, way, after)

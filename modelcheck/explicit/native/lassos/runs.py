@@ -7,6 +7,7 @@ one element is not so to another, and a run through orbits may change their plac
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cache
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.judged import Judged
@@ -109,6 +110,7 @@ def _judged(
     if found.stopped is not None and found.stopped not in GOES_ON:
         return unchecked(module, names, found.stopped)
     reached = _Stored(seen, machine)
+    cut_starts = cache(reached.cut_starts)
     with crew_of(1) as crew:
 
         def halt() -> None:
@@ -119,7 +121,7 @@ def _judged(
             return crew.call(halt, function)[0]
 
         def judge(finder: CompiledFinder | None) -> Judged:
-            return judged_runs(machine, reached, options, found.stopped, watch, finder)
+            return judged_runs(machine, reached, cut_starts, options, found.stopped, watch, finder)
 
         def finder() -> CompiledFinder:
             functions = code.functions(found)
@@ -186,6 +188,11 @@ class _Stored:
             known = self._seen.reference.known(self._seen.found.state(number))
             self._known[number] = known
         return known
+
+    def cut_starts(self) -> list[Packed]:
+        """Return the initial states that were not expanded."""
+        expanded = set(self.starts)
+        return [self.state(at) for at in self._seen.found.arrays.initial() if at not in expanded]
 
     def path(self, at: int, /) -> list[int]:
         return self._seen.found.arrays.path(at)

@@ -65,6 +65,7 @@ class Functions:
     survey: Callable[[int, int, int, int], int]
     enter: Callable[[int, int, int, int], int]
     roam: Callable[[int, int], int]
+    predecessor: Callable[[int, int, int], int]
     approach: Callable[[int, int, int, int], int]
     begin: Callable[[int], int]
     end: Callable[[int, int, int], int]
@@ -132,15 +133,28 @@ class Links:
         self.web[Web.ROOM], self.web[Web.STATES] = _ROOM, states
         self.web[Web.EXPANDED] = found.expanded
         self._table = self._asked = Column(64, 0)
+        self._generated = generated
+        self._fault_edges: Column | None = None
 
     def is_within(self, state: int) -> bool:
         """Tell whether a run may go through a state: see `Ways.is_within`."""
         return state < self._expanded and not self.arrays.is_outside(state)
 
-    def heed(self, entries: Sequence[Sequence[int]], names: int) -> None:
+    def is_excluded(self, before: int, after: int) -> bool:
+        """Return whether only faults take this step, and faults are in no fairness set."""
+        if self._fault_edges is None or not self.web[Web.FAULT_EDGES]:
+            return False
+        edges = range(self.heads[before], self.heads[before + 1])
+        return all(self._fault_edges[each] for each in edges if self.ways[each] == after)
+
+    def heed(
+        self, entries: Sequence[Sequence[int]], names: int, *, excludes_faults: bool = False
+    ) -> None:
         """Let fair sets be known by their numbers, as `taken` reads them; see `NAMES`."""
         self._table = self._listed(entries, Web.TABLE, Web.COUNT)
         self.web[Web.NAMES] = names
+        faults = self._fault_edges if excludes_faults else None
+        self.web[Web.FAULT_EDGES] = 0 if faults is None else faults.address
 
     def check(self) -> None:
         """Check that all steps were known to be fair or not.  Raises: `Unforeseen`."""
@@ -159,8 +173,17 @@ class Links:
         self.web[place], self.web[count] = table.address, len(entries)
         return table
 
-    def write(self, functions: Functions, call: Call) -> None:
-        """Write the ways.  Raises: `Unforeseen` where a state is left to the class."""
+    def write(self, functions: Functions, call: Call, is_fault: Sequence[bool] = ()) -> None:
+        """Write the ways.  Raises: `Unforeseen` where a state is left to the class.
+
+        `is_fault` has a flag for each action, if `heed` will have to exclude faults.
+        """
+        flags = Column(8, len(is_fault))
+        if any(is_fault):
+            flags.fill(is_fault)
+            self._fault_edges = Column(8, self._generated)
+            self.web[Web.IS_FAULT] = flags.address
+            self.web[Web.FAULT_EDGES] = self._fault_edges.address
         self._in_pieces(functions.link, call)
 
     def label(self, functions: Functions, call: Call) -> None:
@@ -193,7 +216,7 @@ class CompiledSteps:
 
     def __init__(self, links: Links, functions: Functions) -> None:
         """Ask these functions of the states that are linked."""
-        self._functions = functions
+        self._functions, self._links = functions, links
         self._places, self._web = links.arrays.numbers.address, links.web.address
         self._store, self._size = links.arrays.numbers[Place.STORE], links.arrays.words * 8
 
@@ -203,7 +226,7 @@ class CompiledSteps:
         taken = self._functions.taken(self._web, first, then)
         if taken >> RAISED:
             raise Unforeseen
-        return taken
+        return 0 if self._links.is_excluded(before, after) else taken
 
     def possible(self, state: int) -> int:
         """Give a bit for each heeded set of which a step begins here."""
@@ -280,6 +303,21 @@ class Nodes:
         if found is None:
             return None
         return run_in(_Around(self), fair, *found)
+
+    def bad_prefix(
+        self, starts: Iterable[int], functions: Functions, call: Call
+    ) -> list[int] | None:
+        """Return a shortest bad prefix without its last step: see `Finder`."""
+        tables, universal = self._tables, self._tables.universal
+        if universal is None:
+            return None
+        for start in starts:
+            row = self._links.still[start]
+            if universal in tables.owes[tables.first[row] : tables.first[row + 1]]:
+                return [start]
+        search = partial(functions.predecessor, self._places, self.web.address, universal)
+        node = call(search) % (NOWHERE + 1)
+        return None if node == NOWHERE else [self.state(each) for each in self.stem(node)]
 
     def _end(self, first: int, functions: Functions, call: Call) -> int:
         """Give the next node in which a run may end, from the `first` on, or `NOWHERE`."""

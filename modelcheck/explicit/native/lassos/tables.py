@@ -31,6 +31,8 @@ class Tables:
     hopes: tuple[bool, ...]
     """For each state whether a loop there could bear all marks."""
     marks: int
+    universal: int | None
+    """The state that accepts every continuation, if there is one."""
 
 
 def tables_of(automaton: Automaton, conditions: int) -> Tables:
@@ -58,6 +60,7 @@ def tables_of(automaton: Automaton, conditions: int) -> Tables:
         rests,
         _hopes(rows, owed, conditions, automaton.marks),
         automaton.marks,
+        next(filter(automaton.is_universal, range(owed)), None),
     )
 
 
