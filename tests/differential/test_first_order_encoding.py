@@ -201,7 +201,12 @@ def test_a_true_claim_about_the_same_constructs_is_proved(name: str, tmp_path: P
     assert proved_for_all(write_spec(tmp_path, TRUE_INVARIANTS[name])) == {"never", "evaluation"}
 
 
-@pytest.mark.parametrize("number", range(made_up(24)))
+REGRESSIONS: Final = (13, 32, 277, 819)
+"""Generated specs that expose a wrong encoding of: subsets of records beyond their bounds, a
+choice after a short circuit, `min` over an emptied dict, and an inner dict that lacks a key."""
+
+
+@pytest.mark.parametrize("number", sorted({*range(made_up(18)), *REGRESSIONS}))
 def test_the_transition_relation_of_a_generated_spec_is_the_explorers(
     number: int, tmp_path: Path
 ) -> None:
