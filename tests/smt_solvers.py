@@ -29,6 +29,8 @@ def _printed(script: str, most_seconds: float | None = None) -> str:
     if most_seconds is not None:
         solver.setOption("tlimit-per", str(round(most_seconds * 1000)))
     solver.setOption("strict-parsing", "true")
+    if "(set-logic UF" in script:  # quantifiers over uninterpreted sorts
+        solver.setOption("finite-model-find", "true")
     symbols = _CVC5.SymbolManager(solver.getTermManager())
     parser = _CVC5.InputParser(solver, symbols)
     parser.setStringInput(_CVC5.InputLanguage.SMT_LIB_2_6, script, "script")

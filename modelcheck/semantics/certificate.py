@@ -9,6 +9,7 @@ Nothing here says that the obligations are those of a spec: `mc prove --recheck`
 from __future__ import annotations
 
 from enum import Enum
+from typing import NamedTuple
 
 from modelcheck.source.quick import dataclass
 
@@ -20,6 +21,27 @@ class Expected(Enum):
     UNSATISFIABLE = "unsat"
 
 
+class CardinalityAxiom(NamedTuple):
+    """An axiom about a number of `elements` of a sort that are inside some sets and outside others.
+
+    A set is named by the function that is its size.
+    """
+
+    schema: str
+    sort: str
+    inside: tuple[str, ...]
+    outside: tuple[str, ...]
+    elements: int
+
+
+@dataclass(frozen=True, slots=True)
+class Hints:
+    """The lemmas and axioms that an obligation about sorts of unbounded size includes."""
+
+    lemmas: tuple[str, ...] = ()
+    axioms: tuple[CardinalityAxiom, ...] = ()
+
+
 @dataclass(frozen=True, slots=True)
 class Obligation:
     """A question to a solver, and the answer that the proof needs."""
@@ -27,6 +49,7 @@ class Obligation:
     name: str
     answer: Expected
     smtlib: str
+    hints: Hints = Hints()
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,4 +82,4 @@ class Certificate:
     """That the assumptions can be true, where constants are unknown, and that every size starts."""
     inductions: tuple[Induction, ...]
     version: int = 2
-    """Of the schema: in the first one, nothing says that every size starts."""
+    """Of the schema: 1 does not say that every size starts, and 3 is for sorts of every size."""

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final
 
 from modelcheck.symbolic.leaves import Bit
-from modelcheck.symbolic.solving import Satisfied, Solver, Unknown
+from modelcheck.symbolic.solving import Clock, Satisfied, Solver, Unknown
 from modelcheck.symbolic.system import System
-from modelcheck.symbolic.terms import Formula, Term, conj_all, is_true_in, neg
+from modelcheck.symbolic.terms import Formula, Term, conj_all, is_true_in, neg, z3
 from modelcheck.symbolic.unrolling import Unrolling
 
 SIZES: Final = ((0, 4), (0, 7), (0, 10), (-3, 4))
@@ -18,9 +19,12 @@ _MOST_QUESTIONS: Final = 400
 
 def values_in(model: Term, system: System) -> dict[str, int]:
     """Give the values of the unknown constants in a model."""
+    return _values(model, system.unknowns)
+
+
+def _values(model: Term, terms: Mapping[str, Term]) -> dict[str, int]:
     return {
-        name: int(model.eval(term, model_completion=True).as_long())
-        for name, term in system.unknowns.items()
+        name: int(model.eval(term, model_completion=True).as_long()) for name, term in terms.items()
     }
 
 
@@ -75,6 +79,26 @@ def of_small_sizes(solver: Solver, system: System, model: Term) -> Term:
             solver.add(small)
             return found.model
     return model
+
+
+def smallest_values(
+    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], clock: Clock
+) -> dict[str, int] | None:
+    """Return the solution nearest to 0 that keeps each term above its floor, where it can be.
+
+    When the time runs out, return the best one so far; `None` if there is none.
+    """
+    solver = Solver(clock, finite=False)
+    solver.add(formula)
+    for name, term in terms.items():
+        if isinstance(solver.ask(term >= floors[name]), Satisfied):
+            solver.add(term >= floors[name])
+    distance = z3.Sum([z3.If(each < 0, -each, each) for each in terms.values()])
+    best: dict[str, int] | None = None
+    while isinstance(answer := solver.ask(), Satisfied):
+        best = _values(answer.model, terms)
+        solver.add(distance < sum(map(abs, best.values())))
+    return best
 
 
 def _true(bits: list[Term], model: Term) -> list[Term]:

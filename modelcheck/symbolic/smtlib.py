@@ -73,13 +73,13 @@ def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
         if not z3.is_const(each) or each.decl().kind() != z3.Z3_OP_UNINTERPRETED:
             continue
         name = each.decl().name()
-        legal_name = _legal_name(name)
-        if legal_name in names:
-            message = f"two constants would be called {legal_name}"
+        renamed = legal_name(name)
+        if renamed in names:
+            message = f"two constants would be called {renamed}"
             raise ValueError(message)
-        names.add(legal_name)
-        if legal_name != name:
-            pairs.append((each, z3.Const(legal_name, each.sort())))
+        names.add(renamed)
+        if renamed != name:
+            pairs.append((each, z3.Const(renamed, each.sort())))
     return pairs
 
 
@@ -87,7 +87,8 @@ def _replaced(term: Term, pairs: list[tuple[Term, Term]]) -> Term:
     return z3.substitute(term, *pairs) if pairs else term
 
 
-def _legal_name(name: str) -> str:
+def legal_name(name: str) -> str:
+    """Return a name that no theory reserves, and that can stand between bars."""
     if not _PLAIN.fullmatch(name) or name in _RESERVED:
         name = f"{name}@"
     return name.replace("|", "/").replace("\\", "/")

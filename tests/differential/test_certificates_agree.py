@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,11 +10,9 @@ from proofs import certificate_of, obligations_of
 from smt_solvers import answer_of_cvc5, read_by_cvc5
 
 from modelcheck.commands.proofs.certificates import certificate_text
-from modelcheck.commands.proofs.errors import AtOneSize
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import Rejected
 from modelcheck.manifests.reading import DEFAULT, model_named, read_manifest
 from modelcheck.manifests.search import find_specs
 from modelcheck.report.outcome import Outcome
@@ -59,7 +56,7 @@ UNKNOWN = "unknown"
 DECLARED = [
     path
     for path in find_specs(SPECS)
-    if (IS_FULL or path.stem == "leases")
+    if (IS_FULL or path.stem in {"leases", "paxos_votes"})
     and model_named(read_manifest(path), DEFAULT).expected.proved
 ]
 
@@ -71,9 +68,6 @@ def test_another_solver_contradicts_no_proof_that_a_manifest_declares(
     expected = model_named(read_manifest(path), DEFAULT).expected
     request = ProveRequest(str(path), for_all=expected.for_all, k=1, certified=True)
     (found,) = prove_all(request)
-    if isinstance(found, Rejected):  # sorts of every size have no certificate
-        assert [each.code for each in found.error.diagnostics] == [AtOneSize.code]
-        (found,) = prove_all(replace(request, for_all=()))
     assert isinstance(found, Outcome)
     certificate = found.result.certificate
     assert certificate is not None

@@ -41,7 +41,7 @@ def test_what_a_world_breaks_is_true_of_finite_sets(
     assert solver.check() == z3.sat
     for law in broken_laws(SETS, {"Thing": terms}, solver.model(), first):
         for many in range(2, MOST + 1):
-            assert not can_be_false(as_term(law), many, terms)
+            assert not can_be_false(as_term(law.formula), many, terms)
 
 
 def can_be_false(law: Term, many: int, terms: tuple[Term, ...]) -> bool:

@@ -12,12 +12,21 @@ from typing import Final, TypeGuard
 
 from modelcheck.commands.proofs.certificate_errors import ChangedCertificate, UnreadableCertificate
 from modelcheck.report.json_values import Json
-from modelcheck.semantics.certificate import Certificate, Expected, Induction, Obligation
+from modelcheck.semantics.certificate import (
+    CardinalityAxiom,
+    Certificate,
+    Expected,
+    Hints,
+    Induction,
+    Obligation,
+)
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
 
 _SCHEMA: Final = "modelcheck/certificate/{version}"
-_VERSIONS: Final = (1, 2)
+_VERSIONS: Final = (1, 2, 3)
+_MAX_ELEMENTS: Final = 1000
+"""More than any search for a proof introduces; the text of an axiom is quadratic in it."""
 
 
 def certificate_text(certificate: Certificate) -> str:
@@ -90,10 +99,21 @@ def _content(certificate: Certificate) -> dict[str, Json]:
 
 
 def _obligation(obligation: Obligation) -> Json:
+    content: dict[str, Json] = {"name": obligation.name, "answer": obligation.answer.value}
+    if obligation.hints.lemmas:
+        content["lemmas"] = list(obligation.hints.lemmas)
+    if obligation.hints.axioms:
+        content["axioms"] = [_axiom(each) for each in obligation.hints.axioms]
+    return {**content, "smtlib": obligation.smtlib}
+
+
+def _axiom(axiom: CardinalityAxiom) -> Json:
     return {
-        "name": obligation.name,
-        "answer": obligation.answer.value,
-        "smtlib": obligation.smtlib,
+        "schema": axiom.schema,
+        "sort": axiom.sort,
+        "inside": list(axiom.inside),
+        "outside": list(axiom.outside),
+        "elements": axiom.elements,
     }
 
 
@@ -132,9 +152,20 @@ def _induction(json: object) -> Induction:
 
 
 def _read_obligation(json: object) -> Obligation:
-    found = _object(json, "an obligation")
+    found: dict[str, object] = {"lemmas": [], "axioms": [], **_object(json, "an obligation")}
     answer = Expected(_text(found, "answer"))
-    return Obligation(_text(found, "name"), answer, _text(found, "smtlib"))
+    hints = Hints(_texts(found, "lemmas"), tuple(map(_read_axiom, _list(found, "axioms"))))
+    return Obligation(_text(found, "name"), answer, _text(found, "smtlib"), hints)
+
+
+def _read_axiom(json: object) -> CardinalityAxiom:
+    found = _object(json, "an axiom")
+    elements = found.get("elements")
+    if type(elements) is not int or not 0 <= elements <= _MAX_ELEMENTS:
+        message = f"`elements` of an axiom is not a number from 0 to {_MAX_ELEMENTS}"
+        raise ValueError(message)
+    sets = _texts(found, "inside"), _texts(found, "outside")
+    return CardinalityAxiom(_text(found, "schema"), _text(found, "sort"), *sets, elements)
 
 
 def _text(found: dict[str, object], key: str) -> str:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from functools import cached_property
 from itertools import product
 from typing import Final
 
 from modelcheck.commands.opening import Ready
+from modelcheck.commands.proofs.cross_check import search_small_models
 from modelcheck.commands.proofs.errors import BeyondFormulas, NoSuchSizes
 from modelcheck.commands.proofs.looking import look_for_runs
 from modelcheck.commands.proofs.proving import Proving
-from modelcheck.commands.proofs.refuting import at_sizes
+from modelcheck.commands.proofs.refuting import at_sizes, instance_at
 from modelcheck.explicit.reference.claims import assumptions
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.frontend.open_sorts import OpenSorts, check_alike, open_sorts
@@ -25,9 +27,12 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.induction import EVALUATION, Goal, Proof, Proved, Refuted, Stuck
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.solving import Clock, Unknown, Unsatisfiable
 from modelcheck.symbolic.unsized.proving import Induction, Open, Outcome, ProvedOfAll
+from modelcheck.symbolic.unsized.queries import Conditions, verification_conditions
 from modelcheck.symbolic.unsized.system import Unsized
+from modelcheck.symbolic.unsized.values import Number
+from modelcheck.symbolic.unsized.world import size_of
 
 _MOST_SIZE: Final = 4
 """Runs without an assumption are looked for at sizes up to this."""
@@ -56,9 +61,9 @@ class EverySize:
 
         Raises: as `proofs` does.
         """
-        told = self._outcomes(self._opened())
-        return frozenset(name for name, each in told.items() if isinstance(each, ProvedOfAll))
+        return _proved_names(self.outcomes)
 
+    @cached_property
     def _opened(self) -> OpenSorts:
         """Give what follows from the names, having made sure that nothing else does."""
         module = self.spec.loaded.module
@@ -67,33 +72,57 @@ class EverySize:
         check_alike(self.normal, normalise(other.loaded.module), opened.sorts)
         return opened
 
-    def _outcomes(self, opened: OpenSorts) -> Mapping[str, Outcome]:
+    @cached_property
+    def conditions(self) -> Conditions:
+        """The verification conditions of the spec."""
+        opened = self._opened
         try:
             spec = Unsized.of(self.normal, opened.sorts, opened.integers, opened.definitions)
-            induction = Induction(spec, self.clock)
-            assumed = assumptions(self.spec.program)
-            if not all(each.holds for each in assumed) and not induction.has_sizes():
-                named = ", ".join(f"`{each.name}`" for each in assumed)
-                raise ConfigError(NoSuchSizes(", ".join(self.names), self.spec.spec, named))
-            return induction.outcomes()
+            return verification_conditions(spec, self.clock.tick)
         except BeyondError as error:
             raise ConfigError(BeyondFormulas(str(error), self.spec.spec)) from None
+
+    @cached_property
+    def outcomes(self) -> Mapping[str, Outcome]:
+        """The outcome of each claim, cross-checked against the smallest models."""
+        conditions = self.conditions
+        induction = Induction(conditions, self.clock)
+        induction.check_consistency()
+        if not all(each.holds for each in assumptions(self.spec.program)):
+            answer = induction.check_assumptions()
+            if isinstance(answer, Unsatisfiable):
+                named = ", ".join(f"`{each}`" for each in conditions.assumptions)
+                raise ConfigError(NoSuchSizes(", ".join(self.names), self.spec.spec, named))
+            if isinstance(answer, Unknown):
+                unknown = Unknown(answer.reason, "whether any size satisfies the assumptions")
+                return dict.fromkeys(conditions.queries, unknown)
+        sorts = {name: size_of(name) for name in self._opened.sorts}
+        constants = conditions.spec.constants
+        integers = {
+            name: number.value
+            for name in self._opened.integers
+            if isinstance(number := constants[name], Number)
+        }
+        models = search_small_models(self.spec, conditions.sizes, sorts, integers, self.clock)
+        outcomes = induction.outcomes()
+        models.confirm(_proved_names(outcomes))
+        return outcomes
 
     def proofs(self) -> tuple[tuple[tuple[Goal, Proof], ...], Mapping[str, tuple[Need, ...]]]:
         """Prove every claim, and say which assumptions each needs.
 
         Raises: `ConfigError` where something depends on a size that is not followed (MC340 to
-        MC343, MC347), or is more than formulas are made of (MC356); `StoppedError`.
+        MC343, MC347), or is more than formulas are made of (MC356); `StoppedError`;
+        `InternalError` if the encoding is inconsistent or proves a claim that is violated.
         """
-        opened = self._opened()
-        told = self._outcomes(opened)
+        told = self.outcomes
         claims = {each.name: each for each in self.spec.loaded.module.claims}
         goals = [
             Goal(name, formula=True, over_steps=name != EVALUATION and claims[name].over_steps)
             for name in told
         ]
         proofs = tuple((goal, self._proof(goal, told[goal.name])) for goal in goals)
-        needs = {name: self._needs(name, each, opened) for name, each in told.items()}
+        needs = {name: self._needs(name, each, self._opened) for name, each in told.items()}
         return proofs, needs
 
     def _proof(self, goal: Goal, outcome: Outcome) -> Proof:
@@ -107,7 +136,7 @@ class EverySize:
 
     def _in_the_way(self, goal: Goal, sizes: Mapping[str, int]) -> Proof:
         """Say what stands in the way of a proof: a run that breaks the claim, or a step."""
-        spec = self._at(sizes)
+        spec = instance_at(self.spec, sizes)
         clock = Clock.of(min(_SECONDS_TO_LOOK, self.clock.seconds))
         if spec is None:
             return Unknown(Reason.UNKNOWN, "")
@@ -115,20 +144,16 @@ class EverySize:
         if found is not None and isinstance(found.verdict, Violated):
             return Refuted(found.verdict.trace, sizes)
         marked = [each.name for each in spec.loaded.module.claims if each.lemma]
-        file = self.file
-        for _, proof in Proving(spec, file, self.clock).proofs([goal.name], marked, None, None):
-            if isinstance(proof, Stuck):
-                return Stuck(proof.k, proof.trace, sizes, proof.breaks)
-        shown = ", ".join(f"{name} = {size}" for name, size in sizes.items())
-        return Unknown(Reason.UNKNOWN, f"it is proved with {shown}, but not for every size")
-
-    def _at(self, sizes: Mapping[str, int]) -> Ready | None:
-        """Give the spec at these sizes, if there is one of which the assumptions are true."""
-        try:
-            spec = at_sizes(self.spec, sizes)
-        except (SpecError, ConfigError):
-            return None
-        return spec if all(each.holds for each in assumptions(spec.program)) else None
+        ((_, proof),) = Proving(spec, self.file, self.clock).proofs([goal.name], marked, None, None)
+        match proof:
+            case Stuck() | Refuted():
+                return replace(proof, values=sizes)
+            case Unknown():
+                return proof
+            case Proved():
+                shown = ", ".join(f"{name} = {size}" for name, size in sizes.items())
+                model = shown or "the declared sizes"
+                return Unknown(Reason.UNKNOWN, f"it is proved with {model}, but not for every size")
 
     def _needs(self, name: str, outcome: Outcome, opened: OpenSorts) -> tuple[Need, ...]:
         """Say which assumptions the proof of a claim rests on, and which runs show that."""
@@ -169,6 +194,10 @@ class EverySize:
             if found is not None and isinstance(found.verdict, Violated):
                 return Numbers(None, tuple(sizes.items()), found.verdict.trace)
         return None
+
+
+def _proved_names(outcomes: Mapping[str, Outcome]) -> frozenset[str]:
+    return frozenset(name for name, each in outcomes.items() if isinstance(each, ProvedOfAll))
 
 
 def _small(opened: OpenSorts) -> Iterator[Mapping[str, int]]:

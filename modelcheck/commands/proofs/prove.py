@@ -9,10 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from modelcheck.commands.examining import Checked, check_names, examine
 from modelcheck.commands.opening import Ready
+from modelcheck.commands.proofs.cross_check import NO_MODELS, search_counter_models
 from modelcheck.commands.proofs.errors import (
     AtOneSize,
     FixedUnknown,
@@ -21,7 +23,7 @@ from modelcheck.commands.proofs.errors import (
 )
 from modelcheck.commands.proofs.looking import MOST_SECONDS, look_for_runs
 from modelcheck.commands.proofs.needs import Leaving
-from modelcheck.commands.proofs.recheck import certified
+from modelcheck.commands.proofs.recheck import certified, certified_for_sorts
 from modelcheck.commands.proofs.refuting import at_sizes, violated
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.searching import searched
@@ -64,7 +66,7 @@ from modelcheck.symbolic.induction import (
     prove,
     without_start,
 )
-from modelcheck.symbolic.pace import StoppedError, at_work, watched_memory
+from modelcheck.symbolic.pace import StoppedError, Tick, at_work, watched_memory
 from modelcheck.symbolic.solving import Clock, Unknown
 from modelcheck.symbolic.spoken import is_counted
 
@@ -129,6 +131,7 @@ class _Proving:
         self.false: Mapping[str, PropertyResult] = {}
         self.found: dict[str, Proof] = {}
         self.made: list[Induction] = []
+        self.small_models = NO_MODELS
         try:
             return self._proved()
         except StoppedError as error:  # there are no formulas yet
@@ -166,27 +169,30 @@ class _Proving:
         nothing_known = theory_of(self.spec, self.file, names, self.proving)
         self.leaving = Leaving(nothing_known, (), self.request.k, self._replayed)
         with self.work.ending():
+            if names:
+                self.small_models = search_counter_models(self.spec, nothing_known)
             self._prove(nothing_known)
         found = self.found
         wanted = [*self._wanted(nothing_known), *self._rest(nothing_known)]
         proofs = [(each, found.get(each.name, self.work.untold)) for each in wanted]
-        return self._result_of(proofs, self._certificate(nothing_known))
+        certificate = self._certificate(partial(certified, self.spec, nothing_known, self.made))
+        return self._result_of(proofs, certificate)
 
     def _of_every_size(self, names: tuple[str, ...]) -> Result:
         """Prove the claims for every size of sorts."""
         from modelcheck.commands.proofs.every_size import EverySize  # slow to load
+        from modelcheck.symbolic.unsized.obligations import proof_outline
 
         listed = ",".join(names)
         if self.request.find:
             advice = f"find lemmas with `mc prove {self.spec.spec} --find`, and paste them"
             raise ConfigError(AtOneSize("--find", listed, advice))
-        if self.request.certified:
-            advice = "leave it out, or prove the claims at a size: `-p Process=5`"
-            advice = advice.replace("Process", names[0])
-            raise ConfigError(AtOneSize("--certificate", listed, advice))
         self.false = self._false_lemmas()
-        proofs, self.needs = EverySize(self.spec, self.file, names, self.proving).proofs()
-        return self._result_of(list(proofs), None)
+        prover = EverySize(self.spec, self.file, names, self.proving)
+        proofs, self.needs = prover.proofs()
+        outline = proof_outline(prover.conditions, prover.outcomes)
+        certificate = self._certificate(partial(certified_for_sorts, prover, outline))
+        return self._result_of(list(proofs), certificate)
 
     def _named(self) -> list[Goal]:
         """Give what would be proved, where there are no formulas of it."""
@@ -200,14 +206,15 @@ class _Proving:
         self.false = self._false_lemmas()
         marked = lemmas(nothing_known.system)
         candidates = tuple(each for each in marked if each.name not in self.false)
-        kept, unknown = inductive_lemmas(nothing_known, candidates)
+        missing = without_start(nothing_known)
+        # Without an initial state, every lemma would be true.
+        kept, unknown = inductive_lemmas(nothing_known, candidates if missing is None else ())
         if kept:
             self.made.append(Induction(tuple(each.name for each in kept), 1))
         theory = replace(nothing_known, known=kept)
         self.leaving = Leaving(theory, candidates, self.request.k, self._replayed)
         if unknown is not None and unknown.reason is Reason.UNKNOWN:
             unknown = None  # what is claimed may be easier to tell than the lemmas together
-        missing = without_start(nothing_known)
         if missing is not None:
             # Of no state at all, nothing is claimed: what `evaluation` then shows is why.
             unknown = missing if isinstance(missing, Unknown) else _NOTHING
@@ -243,6 +250,8 @@ class _Proving:
     def _found(self, names: tuple[str, ...]) -> list[tuple[Goal, Proof]]:
         """Prove what is asked for from invariants, or else from lemmas, that are found."""
         if names:
+            theory = theory_of(self.spec, self.file, names, self.proving)
+            self.small_models = search_counter_models(self.spec, theory)
             return self._searched(names, self.proving)
         asked = self._asked()
         if not is_counted(self.module):
@@ -294,6 +303,7 @@ class _Proving:
     def _result_of(
         self, proofs: list[tuple[Goal, Proof]], certificate: Certificate | None
     ) -> Result:
+        self.small_models.confirm([goal.name for goal, each in proofs if isinstance(each, Proved)])
         wanted = self.request.properties
         if any(proof == _NOTHING for goal, proof in proofs if goal.name in wanted):
             wanted = (*wanted, EVALUATION)
@@ -318,7 +328,8 @@ class _Proving:
                 told.append(claim)
         reasons = [each.verdict.reason for each in shown if isinstance(each.verdict, Inconclusive)]
         is_missing = self.request.certified and certificate is None
-        stopped = self.work.stopped if reasons or is_missing else None
+        is_interrupted = self.work.stopped is Reason.INTERRUPTED
+        stopped = self.work.stopped if reasons or is_missing or is_interrupted else None
         return Result(
             method=self.request.method,
             figures=Figures(0, 0, max((each.k or 0 for each in told), default=0)),
@@ -336,14 +347,12 @@ class _Proving:
             lemmas=self.lemmas,
         )
 
-    def _certificate(self, nothing_known: Theory) -> Certificate | None:
+    def _certificate(self, build: Callable[[Tick], Certificate]) -> Certificate | None:
         """Give what the proofs come down to, if that is asked for, and there is time for it."""
         if not self.request.certified:
             return None
         try:
-            return certified(
-                self.spec, nothing_known, self.made, Clock(self.work.clock.deadline).tick
-            )
+            return build(Clock(self.work.clock.deadline).tick)
         except StoppedError as error:
             self.work.stopped = error.reason
             return None
@@ -377,7 +386,7 @@ class _Proving:
         found = self.found
         known = {each.name for each in theory.known}
         while True:
-            open_ = [each for each in wanted if not isinstance(found.get(each.name), Proved)]
+            open_ = [each for each in wanted if not _is_known(found.get(each.name))]
             for each in open_:
                 if each.name in known:
                     found[each.name] = Proved(1, tuple(sorted(known - {each.name})))
@@ -410,6 +419,6 @@ class _Proving:
         return None if found is None else found.trace
 
 
-def _is_known(proof: Proof) -> bool:
+def _is_known(proof: Proof | None) -> bool:
     """Tell whether a claim is proved, or broken by a run."""
     return isinstance(proof, Proved | Refuted)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.opening import Ready, Target, one_target, opened, ready
 from modelcheck.commands.proofs.certificate_errors import (
@@ -22,7 +23,9 @@ from modelcheck.commands.proofs.certificates import read_certificate, way_to
 from modelcheck.commands.proofs.needs import assumed
 from modelcheck.commands.proofs.theories import theory_of
 from modelcheck.frontend.loading import LoadedFile, open_spec
+from modelcheck.frontend.open_sorts import sorts_among
 from modelcheck.host.interrupts import interrupts
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.text import show_expr
 from modelcheck.manifests.given import Given
 from modelcheck.semantics.certificate import (
@@ -38,6 +41,13 @@ from modelcheck.symbolic.obligations import UnfoundedError, every_size_starts, i
 from modelcheck.symbolic.pace import StoppedError, Tick, at_work, no_hurry
 from modelcheck.symbolic.smtlib import apart, decide
 from modelcheck.symbolic.solving import Clock, Satisfied, Unknown, Unsatisfiable
+
+if TYPE_CHECKING:
+    from modelcheck.commands.proofs.every_size import EverySize
+
+_SORTS_VERSION: Final = 3
+_QUANTIFIED_TIMEOUT_S: Final = 60.0
+"""How long a solver has for a script with quantifiers, which it may never decide."""
 
 
 def certified(
@@ -67,6 +77,35 @@ def certified(
     )
 
 
+def certified_for_sorts(
+    prover: EverySize, outline: Iterable[Induction], tick: Tick = no_hurry
+) -> Certificate:
+    """Return the certificate of inductions over sorts of every size, from their hints.
+
+    Raises: `UnfoundedError` for what is not an induction of the spec, and what `tick` raises.
+    """
+    from modelcheck.symbolic.unsized.obligations import sizes_obligation, with_scripts  # slow
+
+    spec, conditions = prover.spec, prover.conditions
+    found = with_scripts(conditions, outline, tick)
+    proved = {name for each in found for name in each.claims}
+    marked = {each.name for each in spec.loaded.module.claims if each.lemma}
+    wanted = sorted(conditions.queries, key=lambda name: name not in marked)
+    of_sizes = conditions.spec.of_kind(ClaimKind.ASSUME)
+    return Certificate(
+        spec=way_to(spec.spec),
+        spec_hash=spec.loaded.hash,
+        parameters=spec.given,
+        unknowns=prover.names,
+        assumptions=tuple((each.name, show_expr(each.condition)) for each in of_sizes),
+        claims=tuple(name for name in wanted if name in proved),
+        not_proved=tuple(name for name in wanted if name not in proved),
+        sizes=(sizes_obligation(conditions),),
+        inductions=found,
+        version=_SORTS_VERSION,
+    )
+
+
 @at_work()
 def recheck(path: Path, spec: str | None, seconds: float | None) -> Rechecked:
     """Check the certificate at `path`, of `spec` or, where that is `None`, of the spec it names.
@@ -78,8 +117,7 @@ def recheck(path: Path, spec: str | None, seconds: float | None) -> Rechecked:
     found, file = _opened(path, certificate, spec)
     clock = Clock.of(seconds, interrupts().are_noted)
     try:
-        theory = theory_of(found, file, certificate.unknowns, clock)
-        made = certified(found, theory, certificate.inductions, clock.tick)
+        made = _rebuilt(certificate, found, file, clock)
     except StoppedError as error:
         says = "its obligations were not all made again"
         return Rechecked(certificate, (), 0, Unanswered((), "", error.reason, says))
@@ -93,12 +131,22 @@ def recheck(path: Path, spec: str | None, seconds: float | None) -> Rechecked:
     return _answered(path, made, clock)
 
 
+def _rebuilt(certificate: Certificate, spec: Ready, file: LoadedFile, clock: Clock) -> Certificate:
+    """Return the certificate of the same inductions, with obligations encoded from the spec."""
+    names, outline = certificate.unknowns, certificate.inductions
+    if sorts_among(spec.loaded.module, names):
+        from modelcheck.commands.proofs.every_size import EverySize  # slow to load
+
+        return certified_for_sorts(EverySize(spec, file, names, clock), outline, clock.tick)
+    return certified(spec, theory_of(spec, file, names, clock), outline, clock.tick)
+
+
 def _as_written_by(version: int, made: Certificate) -> Certificate:
     """Give a certificate as an earlier version of the schema has it.
 
     What is missing there is asked all the same: answered is the certificate as it is now.
     """
-    if version == made.version:
+    if version != 1 or made.version == _SORTS_VERSION:
         return made
     return replace(made, sizes=made.sizes[:-1], version=version)
 
@@ -142,7 +190,10 @@ def _answered(path: Path, certificate: Certificate, clock: Clock) -> Rechecked:
     every = [Induction((), 0, certificate.sizes), *certificate.inductions]
     for induction in every:
         for obligation in induction.obligations:
-            answer = decide(obligation.smtlib, clock, context)
+            limit = clock
+            if certificate.version == _SORTS_VERSION and clock.deadline is None:
+                limit = Clock.of(_QUANTIFIED_TIMEOUT_S, clock.is_interrupted)
+            answer = decide(obligation.smtlib, limit, context)
             if isinstance(answer, Unknown):
                 open_ = Unanswered(induction.claims, obligation.name, answer.reason, answer.says)
                 return Rechecked(certificate, tuple(proved), number, open_)

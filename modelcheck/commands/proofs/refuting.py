@@ -7,12 +7,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from modelcheck.commands.opening import Ready, Target, opened, ready
+from modelcheck.explicit.reference.claims import assumptions
 from modelcheck.explicit.reference.confirm import hits_at_the_end
 from modelcheck.explicit.reference.replay import Refused, replay
 from modelcheck.explicit.reference.steps import successors
 from modelcheck.semantics.trace import Trace
 from modelcheck.semantics.verdict import Violated
-from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.symbolic.induction import EVALUATION
 
 
@@ -25,6 +26,15 @@ def at_sizes(spec: Ready, values: Mapping[str, int]) -> Ready:
     target = Target(Path(path), name)
     file, (cls,) = opened(target, tuple(given.items()))
     return ready(target, tuple(given.items()), file, cls)
+
+
+def instance_at(spec: Ready, values: Mapping[str, int]) -> Ready | None:
+    """Return the spec with these parameters; `None` if it or an assumption rejects them."""
+    try:
+        instance = at_sizes(spec, values)
+    except (SpecError, ConfigError):
+        return None
+    return instance if all(each.holds for each in assumptions(instance.program)) else None
 
 
 def violated(spec: Ready, name: str, trace: Trace) -> Violated | None:

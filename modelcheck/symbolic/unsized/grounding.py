@@ -19,6 +19,7 @@ from dataclasses import field, replace
 from itertools import product
 from typing import Final
 
+from modelcheck.semantics.certificate import CardinalityAxiom
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.solving import Answer, Clock, Satisfied, Unknown, Unsatisfiable, ask_once
@@ -105,6 +106,8 @@ class Search:
     rests: frozenset[str] = frozenset()
     """What of that the last answer rests on, if there was no world."""
     sizes: list[CountedSet] = field(default_factory=list[CountedSet])
+    axioms: set[CardinalityAxiom] = field(default_factory=set[CardinalityAxiom])
+    """The axioms that imply all that was asserted about sizes."""
 
     def add(self, part: Part, guard: Formula) -> None:
         """Assert a formula, or that it is true where the constant `guard` is."""
@@ -195,6 +198,8 @@ class Search:
             # Where there are more elements than have names, it is one of the others.
             is_another = conj_all(fresh != each for each in terms)
             self._assert(True, disj(size_of(name) <= _different(terms), is_another))
+            counts = range(2, len(terms) + 2)
+            self.axioms.update(CardinalityAxiom("bonferroni", name, (), (), n) for n in counts)
 
     def _learns(self, model: Term) -> bool:
         """Say what a world breaks; tell whether there was something."""
@@ -208,7 +213,8 @@ class Search:
         if not broken:
             laws = broken_laws(self.sizes, self.elements, model, self.first)
             for each in laws:
-                self.add(self.reader.read(each), True)
+                self.add(self.reader.read(each.formula), True)
+                self.axioms.update(each.axioms)
             if laws:
                 return True
             # What is known of sizes that the world has not met says nothing there yet.

@@ -17,6 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, permutations
 from typing import Final
 
+from modelcheck.semantics.certificate import CardinalityAxiom
 from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import (
     Formula,
@@ -50,6 +51,14 @@ class CountedSet:
         return applied(f"in {self.name}", (*self.of, element), z3.BoolSort())
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Law:
+    """A law about particular sets and elements, and the general axioms that imply it."""
+
+    formula: Formula
+    axioms: tuple[CardinalityAxiom, ...]
+
+
 def is_size(term: Term) -> bool:
     """Tell whether a term is the size of a set."""
     return bool(z3.is_int(term)) and z3.is_app(term) and term.decl().name().startswith(SIZE)
@@ -77,12 +86,12 @@ class _Seen:
 
 def broken_laws(
     sets: Sequence[CountedSet], elements: Mapping[str, Sequence[Term]], model: Term, first: int
-) -> list[Formula]:
+) -> list[Law]:
     """Give some of the laws that a world breaks, as it is said of these sets.
 
     `first` says which kind of laws is looked for first: where a search goes depends on that.
     """
-    found: list[Formula] = []
+    found: list[Law] = []
     for name in elements:
         here: dict[str, Term] = {}
         for each in elements.get(name, ()):
@@ -106,15 +115,21 @@ def broken_laws(
 
 def _of_elements(
     seen: Sequence[_Seen], here: Mapping[str, Term], terms: Sequence[Term], size: Term, all_: int
-) -> Iterator[Formula]:
+) -> Iterator[Law]:
     """Give the laws of counting one by one."""
+
+    def axioms(inside: tuple[str, ...], outside: tuple[str, ...]) -> tuple[CardinalityAxiom, ...]:
+        sort, counts = str(terms[0].sort()), range(len(terms) + 1)
+        return tuple(CardinalityAxiom("distinct", sort, inside, outside, n) for n in counts)
+
     if len(here) > all_:
-        yield size >= _number(terms, [True] * len(terms))
+        yield Law(size >= _number(terms, [True] * len(terms)), axioms((), ()))
     for each in seen:
         if each.size < len(each.members) or all_ - each.size < len(here) - len(each.members):
             members = [each.set.has(term) for term in terms]
-            yield each.set.size >= _number(terms, members)
-            yield size - each.set.size >= _number(terms, [neg(has) for has in members])
+            others, name = [neg(has) for has in members], (each.set.name,)
+            yield Law(each.set.size >= _number(terms, members), axioms(name, ()))
+            yield Law(size - each.set.size >= _number(terms, others), axioms((), name))
 
 
 def _number(terms: Sequence[Term], tests: Sequence[Formula]) -> Term:
@@ -144,16 +159,16 @@ class _World:
         return [self.here[at] for at in sorted(members)]
 
 
-def _of_one(world: _World) -> Iterator[Formula]:
+def _of_one(world: _World) -> Iterator[Law]:
     """Give the laws of sets that have members, or lack some, of which none has a name."""
     for each in world.seen:
         if each.size > 0 and not each.members:
-            yield implies(each.set.size > 0, _another([], [each.set], []))
+            yield _law(each.set.size > 0, [], [each.set], [])
         if each.size < world.all and each.members == frozenset(world.here):
-            yield implies(each.set.size < world.size, _another([], [], [each.set]))
+            yield _law(each.set.size < world.size, [], [], [each.set])
 
 
-def _of_most(world: _World) -> Iterator[Formula]:
+def _of_most(world: _World) -> Iterator[Law]:
     """Give the laws of sets that have more, or fewer, members together than there are elements."""
     size = world.size
     for one, other in combinations(world.seen, 2):
@@ -162,40 +177,53 @@ def _of_most(world: _World) -> Iterator[Formula]:
         neither = frozenset(world.here) - one.members - other.members
         if one.size + other.size > world.all + len(both):
             given = a.size + b.size > size + len(both)
-            yield implies(given, _another(world.named(both), [a, b], []))
+            yield _law(given, world.named(both), [a, b], [])
         if one.size + other.size + len(neither) < world.all:
             given = a.size + b.size + len(neither) < size
-            yield implies(given, _another(world.named(neither), [], [a, b]))
+            yield _law(given, world.named(neither), [], [a, b])
 
 
-def _of_larger(world: _World) -> Iterator[Formula]:
+def _of_larger(world: _World) -> Iterator[Law]:
     """Give the laws of sets of which one is larger than the other, or as large."""
     for one, other in permutations(world.seen, 2):
         a, b = one.set, other.set
         only, others = one.members - other.members, other.members - one.members
         if one.size > other.size + len(only):
-            yield implies(a.size > b.size + len(only), _another(world.named(only), [a], [b]))
+            yield _law(a.size > b.size + len(only), world.named(only), [a], [b])
         elif one.size >= other.size and len(others) > len(only):
             # Of as many as B has and A has not, A has at least as many that B has not.
             more = world.named(others)
             given = conj(_differ(more), conj_all(conj(b.has(e), neg(a.has(e))) for e in more))
             given = conj(a.size >= b.size, given)
-            yield implies(given, _another(world.named(only), [a], [b]))
+            yield _law(given, world.named(only), [a], [b], "exchange")
 
 
-def _of_three(world: _World) -> Iterator[Formula]:
+def _of_three(world: _World) -> Iterator[Law]:
     """Give the laws of three sets."""
     for one, other, third in permutations(world.seen, 3):
         a, b, c = one.set, other.set, third.set
         both, only = one.members & other.members, one.members - other.members - third.members
         if one.size + other.size > world.all + third.size and both <= third.members:
             given = a.size + b.size > world.size + c.size
-            yield implies(given, _another([], [a, b], [c]))
+            yield _law(given, [], [a, b], [c])
         if one.size > other.size + third.size and not only:
-            yield implies(a.size > b.size + c.size, _another([], [a], [b, c]))
+            yield _law(a.size > b.size + c.size, [], [a], [b, c])
 
 
 _KINDS: Final = (_of_most, _of_larger, _of_three, _of_one)
+
+
+def _law(
+    given: Formula,
+    besides: Sequence[Term],
+    in_: Sequence[CountedSet],
+    out: Sequence[CountedSet],
+    schema: str = "bonferroni",
+) -> Law:
+    """Return the law that `given` implies `_another`."""
+    inside, outside = (tuple(each.name for each in sets) for sets in (in_, out))
+    axiom = CardinalityAxiom(schema, str((*in_, *out)[0].sort), inside, outside, len(besides) + 1)
+    return Law(implies(given, _another(besides, in_, out)), (axiom,))
 
 
 def _another(

@@ -20,7 +20,7 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.ir.values import Atom, MapValue, Record
+from modelcheck.ir.values import Atom, MapValue, Record, ordered
 from modelcheck.ir.values import Value as Known
 from modelcheck.semantics.membership import all_values, is_instance
 from modelcheck.source.quick import dataclass
@@ -154,7 +154,7 @@ class World:
                 types = (of for _, of in fields)
                 return Struct(name, names, tuple(map(self.lift, values, types)))
             case frozenset(), SetType(element):
-                return self.set_of([self.lift(each, element) for each in value], element)
+                return self.set_of([self.lift(each, element) for each in ordered(value)], element)
             case MapValue(items), MapType(key, held):
                 listed = [(self.lift(at, key), self.lift(each, held)) for at, each in items]
                 return self.table_of(listed, key)
