@@ -82,8 +82,14 @@ class Leaving:
 def needs(leaving: Leaving, goal: Goal) -> tuple[Need, ...]:
     """Say of each assumption whether the proof of the goal needs it, as far as there is time."""
     if leaving.theory.clock.is_over:
-        return ()
+        return unknown_needs(leaving)
     return tuple(_need(leaving, goal, each) for each in leaving.each)
+
+
+def unknown_needs(leaving: Leaving) -> tuple[Need, ...]:
+    """Return every assumption as undecided: an empty result would say that none is needed."""
+    every = assumed(leaving.theory.system)
+    return tuple(Need(each.name, show_expr(each.condition), is_needed=None) for each in every)
 
 
 def assumed(system: System) -> tuple[Assumption, ...]:

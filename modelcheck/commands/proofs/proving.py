@@ -57,8 +57,10 @@ class Proving:
         theory = theory_of(self.spec, self.file, self.for_all, self.clock)
         system = theory.system
         every = {each.name: each for each in goals_of(system)}
-        if without_start(theory) is not None:  # of no state at all, everything is true
-            return tuple((every[name], Unknown(Reason.EVALUATION, "")) for name in names)
+        missing = without_start(theory)
+        if missing is not None:  # of no state at all, everything is true
+            why = missing if isinstance(missing, Unknown) else Unknown(Reason.EVALUATION, "")
+            return tuple((every[name], why) for name in names)
         marked = {each.name for each in self.spec.loaded.module.claims}
         implied = [each.name for each in lemmas(system) if each.name not in marked]
         together = [

@@ -11,14 +11,14 @@ from modelcheck.commands.proofs.errors import (
     RefusedSizes,
 )
 from modelcheck.commands.proofs.looking import Looked, look_for_runs
-from modelcheck.commands.proofs.needs import Leaving, needs, refuted_at_small_sizes
+from modelcheck.commands.proofs.needs import Leaving, needs, refuted_at_small_sizes, unknown_needs
 from modelcheck.commands.proofs.refuting import at_sizes, violated, with_message
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.work import Work
 from modelcheck.explicit.reference.claims import assumptions
 from modelcheck.explicit.reference.reach import is_reachable
 from modelcheck.semantics.proof import ClaimProof, CounterexampleToInduction, Need
-from modelcheck.semantics.trace import Binding, State, Trace
+from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.semantics.verdict import (
     Completeness,
     Inconclusive,
@@ -97,7 +97,7 @@ class Telling:
         broken = self._broken(goal)
         if broken is not None:
             return broken
-        is_reachable = self._is_reachable(proof.trace.steps[0].state)
+        is_reachable = self._is_reachable(proof)
         values = tuple(proof.values.items())
         trace = self._with_message(proof)
         obstacle = CounterexampleToInduction(trace, values, is_reachable, proof.breaks)
@@ -132,14 +132,19 @@ class Telling:
         marked = {each.name for each in self.spec.loaded.module.claims if not each.lemma}
         wanted = self.request.properties
         is_wanted = goal.name in marked and (not wanted or goal.name in wanted)
-        if not (self.request.for_all and is_wanted) or self.work.stopped is not None:
+        if not (self.request.for_all and is_wanted):
             return ()
-        return self.needed.get(goal.name, ()) if self.leaving is None else needs(self.leaving, goal)
+        if self.leaving is None:
+            return self.needed.get(goal.name, ())
+        if self.work.stopped is not None:
+            return unknown_needs(self.leaving)
+        return needs(self.leaving, goal)
 
-    def _is_reachable(self, state: State | None) -> bool | None:
+    def _is_reachable(self, proof: Stuck) -> bool | None:
+        state = proof.trace.steps[0].state
         if self.request.for_all or state is None or self.work.stopped is not None:
             return None
-        if self._looked.is_complete:
+        if proof.breaks is None and self._looked.is_complete:
             return False  # the step after it would break the claim
         seconds = min(_SECONDS_FOR_REACH, self.work.clock.seconds)
         return is_reachable(self.spec.program, state, most=_STATES_FOR_REACH, seconds=seconds)

@@ -6,6 +6,7 @@ from typing import Final
 
 from modelcheck.commands.opening import Ready
 from modelcheck.commands.proofs.errors import BeyondFormulas, NoSuchSizes
+from modelcheck.explicit.reference.claims import assumptions
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.frontend.unknowns import unknowns
 from modelcheck.host.interrupts import interrupts
@@ -16,8 +17,8 @@ from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.induction import Theory
 from modelcheck.symbolic.making import NO_UNKNOWNS, system_of
 from modelcheck.symbolic.numbers import BitVectors, Integers, TooWideError
-from modelcheck.symbolic.pace import Tick
-from modelcheck.symbolic.solving import Clock, Unsatisfiable
+from modelcheck.symbolic.pace import StoppedError, Tick
+from modelcheck.symbolic.solving import Clock, Unknown, Unsatisfiable
 from modelcheck.symbolic.system import System
 from modelcheck.symbolic.unrolling import Unrolling
 
@@ -50,7 +51,10 @@ def theory_of(
         # Of known constants it is true, but for a variant, which is looked at regardless.
         return Theory(system, assumed=True, clock=clock, unrolled=Unrolling(system))
     theory = Theory(system, system.assumption, clock, unrolled=Unrolling(system))
-    if isinstance(theory.solver().ask(), Unsatisfiable):
+    answer = theory.solver().ask()
+    if isinstance(answer, Unknown) and not all(each.holds for each in assumptions(spec.program)):
+        raise StoppedError(answer.reason)  # the assumptions may be contradictory
+    if isinstance(answer, Unsatisfiable):
         claims = system.of_kind(ClaimKind.ASSUME)
         named = ", ".join(f"`{each.claim.name}`" for each in claims)
         raise ConfigError(NoSuchSizes(", ".join(for_all), spec.spec, named))
