@@ -88,29 +88,17 @@ def compare(path: Path, name: str, folder: Path) -> Row:
         found = natively(spec.program, Options(keep_going=True), 1, (Care.QUICK,))
         ours = time.process_time() - before
         module = _exported(spec)
-    _write(module, folder)
     properties = [
         each
         for each in found.properties
         if each.kind is not ClaimKind.TEMPORAL or f"{path.stem}::{name}" not in _STATES_ONLY
     ]
     broken = [each for each in properties if isinstance(each.verdict, Violated)]
-    watched = [each for each in broken if _in_tla(each) in module.config.invariants]
-    others, theirs = list[str](), 0.0
     try:
-        holding = [each for each in properties if each not in broken]
-        whole = _ask(module, folder, set(map(_in_tla, holding)), list(map(_in_tla, watched)))
-        theirs += whole.seconds
+        whole, others, theirs = compare_verdicts(module, properties, folder)
         others += _counted(found, whole)
-        for each in watched:
-            depth = whole.watched.get(_in_tla(each))
-            others += _broken(each, Answer(Holds if depth is None else Violated, None, None, depth))
-        for each in (one for one in broken if one not in watched):
-            asked = _ask(module, folder, {_in_tla(each)})
-            theirs += asked.seconds
-            others += _broken(each, asked)
     except UnansweredError as error:
-        others.append(str(error)[-2000:])
+        others, theirs = [str(error)[-2000:]], 0.0
         whole = Answer(Holds, found.figures.generated, found.figures.distinct)
     counted = _otherwise(spec, found, whole)
     if counted is None:
@@ -128,6 +116,30 @@ def compare(path: Path, name: str, folder: Path) -> Row:
         theirs,
         tuple(others),
     )
+
+
+def compare_verdicts(
+    module: Exported, properties: Sequence[PropertyResult], folder: Path
+) -> tuple[Answer, list[str], float]:
+    """Run TLC on all claims that are not violated together, and on each violated one.
+
+    Return its answer to the former, its disagreements on the latter, and its processor time.
+    Raises: `UnansweredError`.
+    """
+    _write(module, folder)
+    broken = [each for each in properties if isinstance(each.verdict, Violated)]
+    watched = [each for each in broken if _in_tla(each) in module.config.invariants]
+    holding = [each for each in properties if each not in broken]
+    whole = _ask(module, folder, set(map(_in_tla, holding)), list(map(_in_tla, watched)))
+    found, seconds = list[str](), whole.seconds
+    for each in watched:
+        depth = whole.watched.get(_in_tla(each))
+        found += _broken(each, Answer(Holds if depth is None else Violated, None, None, depth))
+    for each in (one for one in broken if one not in watched):
+        asked = _ask(module, folder, {_in_tla(each)})
+        seconds += asked.seconds
+        found += _broken(each, asked)
+    return whole, found, seconds
 
 
 def differences(path: Path, name: str, folder: Path) -> list[str]:
@@ -199,8 +211,12 @@ def _broken(claim: PropertyResult, theirs: Answer) -> Iterator[str]:
     assert isinstance(claim.verdict, Violated)
     if theirs.verdict is not Violated:
         yield f"{claim.name} is violated, and holds in TLC"
-    elif claim.kind is not ClaimKind.TEMPORAL and theirs.depth != claim.verdict.trace.depth:
-        yield f"{claim.name}: {theirs.depth} steps in TLC, not {claim.verdict.trace.depth}"
+    elif claim.kind is not ClaimKind.TEMPORAL:
+        depth = claim.verdict.trace.depth
+        # TLC's trace ends before a step that changes nothing.
+        shortest = depth - 1 if claim.kind is ClaimKind.STEP_INVARIANT else depth
+        if theirs.depth not in {shortest, depth}:
+            yield f"{claim.name}: {theirs.depth} steps in TLC, not {depth}"
 
 
 def _otherwise(spec: Ready, found: Result, theirs: Answer) -> str | None:

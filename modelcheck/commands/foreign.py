@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.errors import UnreadableTrace
 from modelcheck.commands.opening import Ready, ready_one
 from modelcheck.explicit.reference.retracing import Strayed, Undecided, retrace
+from modelcheck.export.tla.encoding import encoding_of
 from modelcheck.export.tla.world import fields_by_variable
 from modelcheck.export.traces.reading import read_told
 from modelcheck.export.traces.told import Told, UnreadableError
-from modelcheck.export.traces.typed import typed
+from modelcheck.export.traces.typed import renamed, typed
 from modelcheck.report.errors import ValueMisfit
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quick import dataclass
@@ -70,6 +71,7 @@ def _malformed(path: Path) -> Generator[None]:
 def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
     fields = {each.name: each.type for each in module.fields}
     names = {**{name: name for name in fields}, **fields_by_variable(module)}
+    original = encoding_of(module).original_names()
     found: list[dict[str, Value]] = []
     for number, state in enumerate(told.states):
         known: dict[str, Value] = {}
@@ -82,7 +84,7 @@ def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
                 problem = f"{variable!r} is the second variable for the field {name!r}"
                 raise ConfigError(ValueMisfit(str(path), number, problem))
             try:
-                known[name] = typed(raw, fields[name])
+                known[name] = typed(renamed(raw, original), fields[name])
             except UnreadableError as error:
                 problem = f"{variable}: {error}"
                 raise ConfigError(ValueMisfit(str(path), number, problem)) from error

@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 from library import SPECS, spec_of
 
 from modelcheck.cli.main import run
+from modelcheck.export.tla.library import (
+    BOUND_NAMES,
+    DEFINITIONS,
+    RESERVED,
+    modules,
+    with_dependencies,
+)
 from modelcheck.export.tla.module import Exported, export, twin_of
 from modelcheck.frontend.loading import open_spec
 from modelcheck.frontend.lower import lower
@@ -22,9 +30,9 @@ from typing import Annotated, Final, NamedTuple
 
 from annotated_types import Interval, MaxLen
 from modelcheck.lang import (
-    Formula, Ordered, Spec, Symmetric, action, always, eventually, fail, final, happened, implies,
-    init, invariant, leads_to, old, oneof, possible, require, step_invariant, subsets, temporal,
-    the,
+    Formula, Ordered, Spec, Symmetric, action, always, eventually, fail, fair, final, happened,
+    implies, init, invariant, leads_to, old, oneof, possible, require, step_invariant, subsets,
+    temporal, the,
 )
 
 
@@ -159,7 +167,11 @@ def test_a_claim_about_a_step_has_primes(tmp_path: Path) -> None:
         "@step_invariant\ndef told(self) -> bool:\n    return not happened(self.go) or self.n == 0",
     )
     assert module.definitions["grows"] == "grows == [][n <= n']_vars"
-    assert module.definitions["told"] == r"told == [][(\E p \in P : go(p)) => n' = 0]_vars"
+    assert module.definitions["told_step"] == r"told_step == (\E p \in P : go(p)) => n' = 0"
+    assert module.definitions["told"].splitlines()[-2:] == [
+        r"    /\ [][told_step]_vars",
+        r"    /\ [](~ENABLED (Next /\ vars' = vars /\ ~told_step))",
+    ]
 
 
 def test_names_that_mean_something_in_tla_are_changed_and_listed(tmp_path: Path) -> None:
@@ -197,6 +209,15 @@ def test_a_twin_says_in_what_it_differs() -> None:
             "<>(n = 1 ~> n = 2)",
         ),
         ("implies(lambda: self.n == 1, always(lambda: self.n == 1))", "n = 1 => [](n = 1)"),
+        ("always(eventually(lambda: happened(self.go)))", r"[]<><<\E p \in P : go(p)>>_vars"),
+        (
+            "eventually(always(lambda: not happened() or happened(self.go)))",
+            r"<>[][\E p \in P : go(p)]_vars",
+        ),
+        (
+            "always(lambda: old(self).n < self.n)",
+            r"n < n /\ ([]<><<TRUE>>_vars \/ <>[](n < n)) /\ [][n < n']_vars",
+        ),
     ],
 )
 def test_a_claim_about_runs_reads_as_in_tla(tmp_path: Path, formula: str, tla: str) -> None:
@@ -226,3 +247,60 @@ def claim(self) -> bool:
     text = exported(tmp_path, helper, claim).text
     assert "few(" not in text.partition("claim ==")[2]
     assert "whole'[" in text.partition("claim ==")[2]
+
+
+@pytest.mark.parametrize(
+    ("condition", "tla"),
+    [
+        ("happened(self.go) and self.n == 1", r"(\E p \in P : go(p)) /\ n' = 1"),
+        ("happened(self.go) or self.n == 1", r"Next /\ ((\E p \in P : go(p)) \/ n' = 1)"),
+        ("self.gone()", r"Next /\ gone'"),
+        ("happened(self.go, the(self.seen))", r"Next /\ go(The(seen'))"),
+    ],
+)
+def test_a_fair_set_has_only_steps_of_next(tmp_path: Path, condition: str, tla: str) -> None:
+    module = exported(
+        tmp_path,
+        "def gone(self) -> bool:\n    return len(self.seen) == 2",
+        "@invariant\ndef claim(self) -> bool:\n    return not self.gone()",
+        f"@fair('weak')\ndef steps(self) -> bool:\n    return {condition}",
+    )
+    assert module.definitions["Fairness"].split() == f"Fairness == WF_vars({tla})".split()
+
+
+def test_a_record_field_is_no_reference_to_the_definition_of_its_name(tmp_path: Path) -> None:
+    module = exported(
+        tmp_path,
+        "def by(self) -> bool:\n    return self.billed()",
+        "def billed(self) -> bool:\n    return any(m.by == min(Rank) for m in self.post)",
+        "@invariant\ndef claim(self) -> bool:\n    return self.by()",
+    )
+    assert list(module.definitions)[-4:-1] == ["billed", "by", "claim"]
+
+
+def test_arguments_of_a_formula_helper_do_not_capture_each_other(tmp_path: Path) -> None:
+    module = exported(
+        tmp_path,
+        "def before(self, p: P, q: P) -> Formula:\n"
+        "    return leads_to(lambda: p in self.seen, lambda: q in self.seen)",
+        "@temporal\ndef told(self, p: P, q: P) -> Formula:\n    return self.before(q, p)",
+    )
+    assert module.definitions["told"] == r"told == \A p, q \in P : q \in seen ~> p \in seen"
+
+
+@pytest.mark.parametrize("name", DEFINITIONS)
+def test_a_library_definition_declares_what_it_uses(name: str) -> None:
+    code = re.sub(r'\\\*.*|"[^"]*"', "", DEFINITIONS[name])
+    tokens = set(re.findall(r"\\\w+|[A-Za-z]\w*|:>", code))
+    declared = with_dependencies([name])
+    assert tokens & DEFINITIONS.keys() <= declared
+    assert set(modules(tokens)) <= set(modules(declared))
+    assert {each for each in tokens if each.isalpha()} <= RESERVED | BOUND_NAMES
+
+
+def test_a_union_of_a_list_and_a_dict_is_refused(tmp_path: Path) -> None:
+    path = tmp_path / "things.py"
+    either = "Annotated[list[Rank], MaxLen(1)] | dict[Rank, Rank] | None"
+    path.write_text(HEAD.replace("Note | Signal | None", either), "utf-8")
+    with pytest.raises(SpecError, match="the difference between"):
+        export(lower(open_spec(path, {}), "Things").module)

@@ -6,14 +6,15 @@ from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.belonging import belongs
 from modelcheck.export.tla.definitions import Definition, define
-from modelcheck.export.tla.formulas import for_each
-from modelcheck.export.tla.layout import beside
-from modelcheck.export.tla.pieces import Level, Piece, applied, bound, junction
-from modelcheck.export.tla.rounds import elements
+from modelcheck.export.tla.encoding import overlapping_alternatives
+from modelcheck.export.tla.formulas import for_some_step
+from modelcheck.export.tla.pieces import Piece, applied, junction
 from modelcheck.export.tla.steps import action, initial
+from modelcheck.export.tla.world import unsayable
 from modelcheck.ir.expr import IsInstance, Local
 from modelcheck.ir.type_relations.parts import element_type
-from modelcheck.ir.types import UnionType
+from modelcheck.ir.types import UnionType, show_type
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,15 +28,18 @@ def type_ok(source: Source) -> Definition:
     """Give what every value of a variable is like."""
     rows: list[Piece] = []
     for each in source.module.fields:
+        if overlapping := overlapping_alternatives(each.type):
+            what = f"the difference between {' and '.join(map(show_type, overlapping))}"
+            raise SpecError(unsayable(what, each.span, "use one field for each of them"))
         variable = Piece(source.name(each.name))
         rows += belongs(variable, each.type, source.scope.levels[each.name], source.scope)
-    return Definition("TypeOK", define("TypeOK", junction("/\\", rows, always=True)))
+    return define("TypeOK", junction("/\\", rows, always=True))
 
 
 def init(source: Source) -> Definition:
     """Give the initial states."""
     body = initial(source.normal.init, source.scope)
-    return Definition("Init", define("Init", body, source.module.init.doc))
+    return define("Init", body, source.module.init.doc)
 
 
 def actions(source: Source) -> Iterator[Definition]:
@@ -44,13 +48,8 @@ def actions(source: Source) -> Iterator[Definition]:
     for one, step in zip(source.module.actions, source.normal.actions, strict=True):
         scope = source.within(step.parameters)
         kinds = [kind for each in step.parameters for kind in _kind(each, scope)]
-        name = source.name(one.name)
-        text = define(
-            source.head(name, step.parameters),
-            action(step, fields, scope, kinds),
-            one.function.doc,
-        )
-        yield Definition(name, text, one.function.span)
+        body, names = action(step, fields, scope, kinds), source.arguments(step.parameters)
+        yield define(source.name(one.name), body, one.function.doc, one.function.span, names)
 
 
 def _kind(parameter: Parameter, scope: Scope) -> Iterator[Piece]:
@@ -65,21 +64,6 @@ def next_(source: Source) -> Definition:
     """Give what may happen in a state."""
     rows: list[Piece] = []
     for one, step in zip(source.module.actions, source.normal.actions, strict=True):
-        names = [Piece(source.scope.world.local(each.name)) for each in step.parameters]
-        body = applied(source.name(one.name), *names)
-        rows.append(_some(step.parameters, source, body))
-    return Definition("Next", define("Next", junction("\\/", rows, always=True)))
-
-
-def _some(parameters: tuple[Parameter, ...], source: Source, body: Piece) -> Piece:
-    """Give `body` for some values of the parameters, of which some are from containers."""
-    number = next((n for n, each in enumerate(parameters) if each.domain is not None), None)
-    if number is None:
-        return for_each(r"\E", parameters, source.scope, body)
-    first, one, rest = parameters[:number], parameters[number], parameters[number + 1 :]
-    inner = _some(rest, source, body)
-    if one.domain is not None:
-        of = elements(one.domain, source.within(first)).at(Level.MERGE)
-        name = source.scope.world.local(one.name)
-        inner = bound(beside(rf"\E {name} \in ", of, " :"), inner)
-    return for_each(r"\E", first, source.scope, inner)
+        body = applied(source.name(one.name), *source.arguments(step.parameters))
+        rows.append(for_some_step(step.parameters, source.within(step.parameters), body))
+    return define("Next", junction("\\/", rows, always=True))

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.layout import beside
-from modelcheck.export.tla.library import words_of
 from modelcheck.export.tla.pieces import (
     Level,
     Piece,
@@ -31,7 +30,7 @@ def belongs(value: Piece, type_: Type, levels: int, scope: Scope) -> list[Piece]
             of = beside("[", keys.text, " -> ", _set_of(type_.value, levels - 1, scope).text, "]")
             return [infix(value, r"\in", Piece(of), Level.COMPARE)]
         domain = prefixed("DOMAIN ", value, Level.APPLIED)
-        name = _variable(type_.key, value, scope)
+        name, scope = _variable(type_.key, scope)
         inner = belongs(indexed(value, Piece(name)), type_.value, max(levels - 1, 0), scope)
         of = keys if levels else domain
         every = bound(beside(rf"\A {name} \in ", of.at(Level.MERGE), " :"), junction("/\\", inner))
@@ -49,7 +48,7 @@ def belongs(value: Piece, type_: Type, levels: int, scope: Scope) -> list[Piece]
         domain = prefixed("DOMAIN ", value, Level.APPLIED)
         found = [infix(domain, r"\subseteq", world.set_of(type_.element), Level.COMPARE)]
         if type_.max_count is not None:
-            name = _variable(type_.element, value, scope)
+            name, _ = _variable(type_.element, scope)
             most = infix(
                 indexed(value, Piece(name)), "<=", Piece(str(type_.max_count)), Level.COMPARE
             )
@@ -79,13 +78,7 @@ def _is_plain(type_: Type, levels: int) -> bool:
             return True
 
 
-def _variable(key: Type, value: Piece, scope: Scope) -> str:
-    """Give a name for a key: the first letter of its type, if the value does not have it."""
+def _variable(key: Type, scope: Scope) -> tuple[str, Scope]:
+    """Return a bound variable named after the initial of `key`, and the scope that has it."""
     first = getattr(key, "name", "k")[:1].lower()
-    taken = words_of(value.shown)
-    number, new = 1, first if first.isalpha() else "k"
-    plain = new
-    while new in taken or scope.world.local(new) != new:
-        number += 1
-        new = f"{plain}{number}"
-    return new
+    return scope.free(first if first.isalpha() else "k")

@@ -6,19 +6,40 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define
-from modelcheck.export.tla.formulas import for_each, formula
+from modelcheck.export.tla.formulas import for_each, temporal_property
 from modelcheck.export.tla.layout import beside
-from modelcheck.export.tla.pieces import Level, Piece, applied, bound, junction
+from modelcheck.export.tla.pieces import (
+    Level,
+    Piece,
+    applied,
+    bound,
+    infix,
+    junction,
+    prefixed,
+)
 from modelcheck.export.tla.rounds import subset
+from modelcheck.export.tla.stuttering import holds_when_unchanged
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.expr import And, Attribute, Compare, Local, Relation
-from modelcheck.ir.module import Guard
+from modelcheck.ir.expr import (
+    And,
+    Attribute,
+    Compare,
+    Happened,
+    Local,
+    Or,
+    Quantified,
+    Quantifier,
+    Relation,
+)
+from modelcheck.ir.module import Claim, Guard
 from modelcheck.passes.normalise import value_of
+from modelcheck.passes.still import reads_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.export.tla.definitions import Source
+    from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import NormalStep
 
@@ -29,11 +50,9 @@ _SOME = {ClaimKind.COVER, ClaimKind.FINAL}
 def helpers(source: Source) -> Iterator[Definition]:
     """Give the helpers."""
     for name, function in source.helpers():
-        written = source.name(name)
-        value = value_of(source.module, function)
-        body = source.within(function.parameters)(value)
-        head = source.head(written, function.parameters)
-        yield Definition(written, define(head, body, function.doc), function.span)
+        body = source.within(function.parameters)(value_of(source.module, function))
+        names = source.arguments(function.parameters)
+        yield define(source.name(name), body, function.doc, function.span, names)
 
 
 def claims(source: Source) -> Iterator[Definition]:
@@ -42,32 +61,88 @@ def claims(source: Source) -> Iterator[Definition]:
         name = source.name(claim.name)
         scope = replace(source.within(claim.function.parameters), primed=claim.over_steps)
         sign = r"\E" if claim.kind in _SOME else r"\A"
-        body = for_each(sign, normal.parameters, source.scope, scope(normal.condition))
+        body = for_each(sign, normal.parameters, scope, scope(normal.condition))
         if claim.kind is ClaimKind.STEP_INVARIANT:
-            body = Piece(beside("[][", body.text, "]_vars"))
-        text = define(name, body, claim.function.doc)
+            yield from _step_invariant(claim, body, normal.condition, source)
+            continue
+        found = define(name, body, claim.function.doc, claim.function.span)
         if claim.kind is ClaimKind.ASSUME and claim.name not in source.false:
-            text += f"\nASSUME {name}"
-        yield Definition(name, text, claim.function.span)
+            found = replace(found, text=f"{found.text}\nASSUME {name}")
+        yield found
+
+
+def step_name(claim: Claim) -> str:
+    """Return the key in `World.names` of the action that a step invariant is made of."""
+    return f".{claim.name}_step"
+
+
+def _step_invariant(
+    claim: Claim, body: Piece, condition: Expr, source: Source
+) -> Iterator[Definition]:
+    """Yield the definitions for the property that every step satisfies `body`.
+
+    `[][A]_vars` exempts all stuttering steps, but an action that leaves the state unchanged is
+    subject to a step invariant. A second conjunct covers those, unless they cannot violate it.
+    """
+    name, doc, span = source.name(claim.name), claim.function.doc, claim.function.span
+    if holds_when_unchanged(condition):
+        yield define(name, Piece(beside("[][", body.text, "]_vars")), doc, span)
+        return
+    step = source.scope.world.reference(step_name(claim))
+    yield define(source.name(step_name(claim)), body, doc, span)
+    # With `UNCHANGED vars`, TLC warns of each step of `Next` that changes a variable.
+    violation = [applied("Next"), Piece("vars' = vars"), prefixed("~", step, Level.APPLIED)]
+    none = Piece(beside("~ENABLED (", junction("/\\", violation).text, ")"), Level.NOT)
+    rows = [Piece(beside("[][", step.text, "]_vars")), *_in_explored_states(none, source)]
+    doc = "Also of an action that changes nothing."
+    yield define(name, junction("/\\", rows, always=True), doc, span)
+
+
+def _in_explored_states(condition: Piece, source: Source) -> list[Piece]:
+    """Return the conjuncts of a property: `condition` holds wherever the search takes steps.
+
+    TLC also evaluates invariants in the states at which a constraint stops the search.
+    """
+    condition = _within_constraints(condition, source)
+    of_steps = _constraints(source, over_steps=True)
+    if not of_steps:
+        return [Piece(beside("[](", condition.text, ")"))]
+    after = Piece(beside("(", condition.text, ")'"))
+    step = infix(junction("/\\", of_steps), "=>", after, Level.IMPLIES)
+    return [condition, Piece(beside("[][", step.text, "]_vars"))]
+
+
+def _within_constraints(condition: Piece, source: Source) -> Piece:
+    tests = _constraints(source, over_steps=False)
+    return infix(junction("/\\", tests), "=>", condition, Level.IMPLIES) if tests else condition
+
+
+def _constraints(source: Source, *, over_steps: bool) -> list[Piece]:
+    every = source.module.of_kind(ClaimKind.CONSTRAINT)
+    return [applied(source.name(each.name)) for each in every if each.over_steps == over_steps]
 
 
 def no_deadlock(source: Source) -> Iterator[Definition]:
-    """Give the claim that runs end only where that is fine, if the spec says where it is."""
+    """Give the claim that runs end only where that is fine, if the spec says where it is.
+
+    It is an invariant, or a property if the spec has a constraint on steps.
+    """
     finals = source.module.of_kind(ClaimKind.FINAL)
     if finals:
-        rows = [Piece(source.name(each.name)) for each in finals]
-        rows.append(Piece("ENABLED Next", Level.APPLIED))
-        doc = "A run ends only where that is fine."
-        yield Definition("NoDeadlock", define("NoDeadlock", junction("\\/", rows), doc))
+        rows = [applied(source.name(each.name)) for each in finals]
+        body = junction("\\/", [*rows, Piece("ENABLED Next", Level.APPLIED)])
+        if _constraints(source, over_steps=True):
+            body = junction("/\\", _in_explored_states(body, source))
+        else:
+            body = _within_constraints(body, source)
+        yield define("NoDeadlock", body, "A run ends only where that is fine.")
 
 
 def of_runs(source: Source) -> Iterator[Definition]:
     """Give the claims about whole runs."""
     for claim in source.module.temporal:
-        body = formula(claim.formula, source.within(claim.parameters))
-        name = source.name(claim.name)
-        text = define(name, for_each(r"\A", claim.parameters, source.scope, body), claim.doc)
-        yield Definition(name, text, claim.span)
+        body = temporal_property(claim, source.module, source.within(claim.parameters))
+        yield define(source.name(claim.name), body, claim.doc, claim.span)
 
 
 def fairness(source: Source) -> Iterator[Definition]:
@@ -76,44 +151,57 @@ def fairness(source: Source) -> Iterator[Definition]:
     for one, step in zip(source.module.actions, source.normal.actions, strict=True):
         if one.fair is not None:
             sign = "WF" if one.fair == "weak" else "SF"
-            names = [Piece(source.scope.world.local(each.name)) for each in step.parameters]
+            names = source.arguments(step.parameters)
             body = applied(f"{sign}_vars", applied(source.name(one.name), *names))
-            rows.append(_each_step(step, source, body))
+            rows.append(_each_step(step, 0, source.within(step.parameters), body))
     for steps in source.module.fair:
         parameters = steps.function.parameters
         scope = replace(source.within(parameters), primed=True)
-        of = [scope(value_of(source.module, steps.function))]
-        if not of[0].shown.startswith(
-            tuple(source.name(each.name) for each in source.module.actions)
-        ):
-            of.insert(0, Piece("Next"))
+        condition = value_of(source.module, steps.function)
+        of = [scope(condition)]
+        if not _starts_with_action(condition):
+            of.insert(0, applied("Next"))
         sign = "WF" if steps.kind == "weak" else "SF"
         step = applied(f"{sign}_vars", junction("/\\", of))
-        rows.append(for_each(r"\A", parameters, source.scope, step))
+        rows.append(for_each(r"\A", parameters, scope, step))
     if rows:
-        yield Definition("Fairness", define("Fairness", junction("/\\", rows, always=True)))
+        yield define("Fairness", junction("/\\", rows, always=True))
 
 
-def _each_step(step: NormalStep, source: Source, body: Piece) -> Piece:
-    r"""Give `body` for all steps of an action that are ever possible.
+def _starts_with_action(condition: Expr) -> bool:
+    """Check whether `condition` implies `Next`, and fixes the next state before reading it."""
+    match condition:
+        case Happened(_, arguments):
+            return not any(map(reads_state, arguments))
+        case And(operands):
+            return _starts_with_action(operands[0])
+        case Or(operands):
+            return all(
+                isinstance(each, Happened) and _starts_with_action(each) for each in operands
+            )
+        case Quantified(Quantifier.ANY, body, generators):
+            return not any(map(reads_state, generators)) and _starts_with_action(body)
+        case _:
+            return False
+
+
+def _each_step(step: NormalStep, start: int, scope: Scope, body: Piece) -> Piece:
+    r"""Give `body` for all steps of an action that are ever possible, from parameter `start` on.
 
     Of the messages to somebody, that are those which name them:
     `\A r \in Receiver : \A m \in {m \in Request : m.receiver = r}`.
     """
-    number = next((n for n, each in enumerate(step.parameters) if each.domain is not None), None)
-    if number is None:
-        return for_each(r"\A", step.parameters, source.scope, body)
-    first, one = step.parameters[:number], step.parameters[number]
-    rest = replace(step, parameters=step.parameters[number + 1 :])
-    inner = _each_step(rest, source, body)
-    scope = source.within((*first, one))
-    name = source.scope.world.local(one.name)
-    tests = [scope(each) for each in _meetings(step, one.name, {each.name for each in first})]
-    of = source.scope.world.set_of(one.type, one.span)
-    if tests:
-        of = subset(name, of, junction("/\\", tests))
-    inner = bound(beside(rf"\A {name} \in ", of.at(Level.MERGE), " :"), inner)
-    return for_each(r"\A", first, source.scope, inner)
+    for number, one in enumerate(step.parameters[start:], start):
+        if one.domain is None:
+            continue
+        first, name = step.parameters[start:number], scope.names[one.name].shown
+        tests = [scope(each) for each in _meetings(step, one.name, {each.name for each in first})]
+        of = scope.world.set_of(one.type, one.span)
+        if tests:
+            of = subset(name, of, junction("/\\", tests))
+        head = beside(rf"\A {name} \in ", of.at(Level.MERGE), " :")
+        return for_each(r"\A", first, scope, bound(head, _each_step(step, number + 1, scope, body)))
+    return for_each(r"\A", step.parameters[start:], scope, body)
 
 
 def _meetings(step: NormalStep, name: str, others: set[str]) -> Iterator[Expr]:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.comparing import less
 from modelcheck.export.tla.layout import hung
+from modelcheck.export.tla.ordering import comparator, is_numeric
 from modelcheck.export.tla.pieces import (
     NOTHING,
     Level,
@@ -17,11 +17,16 @@ from modelcheck.export.tla.pieces import (
     prefixed,
     where,
 )
-from modelcheck.export.tla.rounds import elements, place, places, plus, subset
-from modelcheck.export.tla.world import sequence, unsayable
+from modelcheck.export.tla.rounds import (
+    as_sequence,
+    elements,
+    is_distinct,
+    place,
+    places,
+    plus,
+    subset,
+)
 from modelcheck.ir.expr import (
-    Convert,
-    Domain,
     Expr,
     Extreme,
     Extremum,
@@ -30,13 +35,12 @@ from modelcheck.ir.expr import (
     MapValues,
     Narrow,
     SetOp,
+    Size,
     Slice,
     Sorted,
-    Subsets,
 )
 from modelcheck.ir.type_relations.parts import element_type
-from modelcheck.ir.types import BagType, EnumType, ListType, MapType, RecordType, SetType, SortType
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.ir.types import BagType, ListType, MapType, SetType
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
@@ -56,19 +60,19 @@ def size(operand: Expr, scope: Scope) -> Piece:
         counted = places(operand, scope)
         if counted is not None:
             return applied("Cardinality", counted)
-    if isinstance(operand.type, ListType) and not isinstance(operand, Subsets):
-        return applied("Len", scope(operand))
     if isinstance(operand, MapValues):
         operand = operand.operand
-    return applied("Cardinality", elements(operand, scope))
+    if is_distinct(operand):
+        return applied("Cardinality", elements(operand, scope))
+    return applied("Len", as_sequence(operand, scope))
 
 
 def count(operand: Expr, element: Expr, scope: Scope) -> Piece:
     """Give how often an element is in a list or a bag."""
     if isinstance(operand.type, BagType):
         return applied("CopiesIn", scope(element), scope(operand))
-    listed_ = scope(operand)
     name, inside = scope.free("i")
+    listed_ = inside(operand)
     same = infix(indexed(listed_, Piece(name)), "=", inside(element), Level.COMPARE)
     return applied("Cardinality", subset(name, prefixed("DOMAIN ", listed_, Level.APPLIED), same))
 
@@ -87,8 +91,8 @@ def end(expr: Extreme, scope: Scope) -> Piece:
 def _end_of(of: Piece, expr: Extreme, scope: Scope) -> Piece:
     is_least = expr.extremum is Extremum.MIN
     type_ = element_type(expr.operand.type)
-    if isinstance(type_, RecordType):
-        order = Piece(less(type_.name, scope, expr))
+    if not is_numeric(type_, scope):
+        order = comparator(type_, scope, expr.span)
         return applied("Least" if is_least else "Greatest", of, order)
     return applied("Min" if is_least else "Max", of)
 
@@ -105,35 +109,28 @@ def at(operand: Expr, index: Expr, scope: Scope) -> Piece:
                 last = infix(last, "-", Piece(str(-value - 1)), Level.SUM)
             return indexed(held, last)
         case _:
-            return indexed(held, place(index, scope))
+            return indexed(held, place(operand, index, scope))
 
 
 def part(expr: Slice, scope: Scope) -> Piece:
     """Give a part of a sequence, of which the bounds may lie outside."""
     held, start, stop = scope(expr.operand), expr.start, expr.stop
+    if start is not None and not scope.is_from(0, start):
+        return applied("Between", held, scope(start), scope(stop or Size(expr.operand)))
     if stop is not None:
         name = "First" if scope.is_from(0, stop) else "Until"
         held = applied(name, held, scope(stop))
     if start is None or start == Literal(0, start.type):
         return held
-    if not scope.is_from(0, start):
-        raise SpecError(
-            unsayable("a slice from an element that may be counted from the end", start.span)
-        )
     return applied("SubSeq", held, scope(plus(start, 1)), applied("Len", held))
 
 
 def in_order(expr: Sorted, scope: Scope) -> Piece:
     """Give the elements of a collection as a sequence, sorted."""
     type_ = element_type(expr.operand.type)
-    names = ("b", "a") if expr.descending else ("a", "b")
-    if isinstance(type_, RecordType):
-        before = f"{less(type_.name, scope, expr)}({', '.join(names)})"
-    else:
-        before = " < ".join(names)
-    order = Piece(f"LAMBDA a, b : {before}", Level.OPEN)
-    if isinstance(expr.operand.type, ListType):
-        return applied("SortSeq", scope(expr.operand), order)
+    order = comparator(type_, scope, expr.span, descending=expr.descending)
+    if not is_distinct(expr.operand):
+        return applied("SortSeq", as_sequence(expr.operand, scope), order)
     return applied("Ascending", elements(expr.operand, scope), order)
 
 
@@ -148,35 +145,18 @@ def of_sets(op: SetOp, left: Expr, right: Expr, scope: Scope) -> Piece:
     return infix(sets[0], _SETS[op], sets[1], Level.SET, chains=True)
 
 
-def converted(
-    operand: Expr, type_: SetType | ListType | MapType | BagType, expr: Convert, scope: Scope
-) -> Piece:
+def converted(operand: Expr, type_: SetType | ListType | MapType | BagType, scope: Scope) -> Piece:
     """Give a collection as one of another type."""
     match type_:
         case SetType():
             return elements(operand, scope)
-        case MapType():
+        case ListType():
+            return as_sequence(operand, scope)
+        case MapType() | BagType() if isinstance(operand.type, MapType | BagType):
             return scope(operand)
-        case BagType():
-            if isinstance(operand.type, BagType):
-                return scope(operand)
-            if isinstance(operand.type, ListType):
-                raise SpecError(unsayable("a bag made from a list", expr.span))
+        case MapType():
+            return applied("FromPairs", as_sequence(operand, scope))
+        case BagType() if is_distinct(operand):
             return applied("SetToBag", elements(operand, scope))
-        case _:
-            if isinstance(operand.type, ListType):
-                return scope(operand)
-            return _listed(operand, expr, scope)
-
-
-def _listed(operand: Expr, expr: Convert, scope: Scope) -> Piece:
-    """Give the elements of a sort or enum in their order."""
-    match operand:
-        case Domain(SortType(symmetric=False)):
-            order = Piece("LAMBDA a, b : a < b", Level.OPEN)
-            return applied("Ascending", scope(operand), order)
-        case Domain(EnumType(name, members)):
-            return sequence([scope.world.member(name, each) for each in members])
-        case _:
-            what = "a list of the elements of a set, which have no order"
-            raise SpecError(unsayable(what, expr.span))
+        case BagType():
+            return applied("SeqToBag", as_sequence(operand, scope))

@@ -10,8 +10,20 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.layout import beside, flat
-from modelcheck.export.tla.pieces import Level, Piece, applied, indexed, infix, junction, prefixed
+from modelcheck.export.tla.identifiers import string
+from modelcheck.export.tla.layout import beside
+from modelcheck.export.tla.ordering import is_numeric, less
+from modelcheck.export.tla.pieces import (
+    Level,
+    Piece,
+    applied,
+    braces,
+    choice,
+    indexed,
+    infix,
+    junction,
+    prefixed,
+)
 from modelcheck.export.tla.rounds import elements
 from modelcheck.export.tla.world import unsayable
 from modelcheck.ir.expr import (
@@ -30,12 +42,12 @@ from modelcheck.ir.expr import (
     Size,
     Slice,
 )
+from modelcheck.ir.type_relations.bounds import same_kind
+from modelcheck.ir.type_relations.joins import hull
 from modelcheck.ir.type_relations.parts import options_of
 from modelcheck.ir.types import (
     NONE,
-    BoolType,
     EnumType,
-    IntType,
     ListType,
     NoneType,
     RecordType,
@@ -46,6 +58,7 @@ from modelcheck.ir.types import (
     UnionType,
     show_type,
 )
+from modelcheck.ir.values import is_tuple
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
@@ -90,7 +103,11 @@ def compared(expr: Compare, scope: Scope) -> Piece:
     if op is Relation.EQ and _is_start(left, right):
         return applied("IsPrefix", scope(left), scope(_whole(right)))
     if op in _SAME:
-        return infix(scope(left), _SIGNS[op], scope(right), Level.COMPARE)
+        is_view = isinstance(left.type, StreamType) or isinstance(right.type, StreamType)
+        first, second = (
+            elements(each, scope) if is_view else scope(each) for each in (left, right)
+        )
+        return infix(first, _SIGNS[op], second, Level.COMPARE)
     return _ordered(expr, scope)
 
 
@@ -134,52 +151,16 @@ def _ordered(expr: Compare, scope: Scope) -> Piece:
             if op is Relation.LE:
                 return within
             return junction("/\\", [within, infix(sets[0], "#", sets[1], Level.COMPARE)])
-        case IntType() | SortType() | BoolType():
+        case type_ if is_numeric(type_, scope):
             return infix(scope(left), _SIGNS[op], scope(right), Level.COMPARE)
-        case RecordType(name):
+        case type_:
             first, second = scope(left), scope(right)
             if op in {Relation.GT, Relation.LE}:
                 first, second = second, first
-            before = applied(less(name, scope, expr), first, second)
-            return before if op in {Relation.LT, Relation.GT} else prefixed("~", before, Level.NOT)
-        case _:
-            raise SpecError(unsayable(f"which {show_type(left.type)} comes first", expr.span))
-
-
-def less(name: str, scope: Scope, expr: Expr) -> str:
-    """Give the operator that tells whether a record comes before another one of its class."""
-    if name not in scope.world.names:
-        raise SpecError(unsayable("which tuple comes first", expr.span, "use a `NamedTuple`"))
-    return f"Less{scope.world.names[name]}"
-
-
-def order_of(type_: RecordType, a: Piece, b: Piece, scope: Scope) -> Piece:
-    """Give the condition for `a` to come before `b`: by the first field in which they differ."""
-    found: Piece | None = None  # of the last fields
-    for name, part in reversed(type_.fields):
-        one, other = (Piece(beside(each.text, f".{name}")) for each in (a, b))
-        if isinstance(part, RecordType):
-            before = applied(f"Less{scope.world.names[part.name]}", one, other)
-        else:
-            before = infix(one, "<", other, Level.COMPARE)
-        if found is not None:
-            same = infix(one, "=", other, Level.COMPARE)
-            before = junction("\\/", [before, junction("/\\", [same, found])])
-        found = before
-    return found or Piece("FALSE")
-
-
-def is_comparable(type_: Type) -> bool:
-    """Tell whether `<` on values of the type can be said."""
-    match type_:
-        case IntType() | BoolType():
-            return not isinstance(type_, BoolType)
-        case SortType(symmetric=symmetric):
-            return not symmetric
-        case RecordType(fields=fields, ordered=ordered):
-            return ordered and bool(fields) and all(is_comparable(each) for _, each in fields)
-        case _:
-            return False
+            before = less(hull(type_, right.type), first, second, scope, expr.span)
+            return (
+                before if op in {Relation.LT, Relation.GT} else prefixed("~", before, Level.APPLIED)
+            )
 
 
 def member(expr: Membership, scope: Scope, *, holds: bool = True) -> Piece:
@@ -199,37 +180,37 @@ def instance(expr: IsInstance, scope: Scope) -> Piece:
             pass
     value = scope(expr.operand)
     asked = [each for option in expr.options for each in options_of(option)]
-    others = [each for each in options_of(expr.operand.type) if each not in asked]
+    others = [
+        each
+        for each in options_of(expr.operand.type)
+        if not any(same_kind(each, one) for one in asked)
+    ]
     if not others:
         return Piece("TRUE")
-    records = [each for each in asked if isinstance(each, RecordType)]
+    records = [each for each in asked if not _has_test(each)]
     tests = [_is_simple(each, value, scope, holds=False) for each in others if _has_test(each)]
-    if not records and all(map(_has_test, asked)):
-        return junction("\\/", [_is_simple(each, value, scope, holds=True) for each in asked])
-    if any(not _has_test(each) for each in others):
-        if len(records) != len(asked) or not all(
-            each.name in scope.world.tagged for each in records
-        ):
-            names = ", ".join(map(show_type, asked))
-            raise SpecError(unsayable(f"whether a value is of {names} here", expr.span))
-        tag = Piece(_tag_of(value, scope))
-        names_ = [Piece(f'"{each.name}"') for each in records]
-        if len(names_) == 1:
-            tests.append(infix(tag, "=", names_[0], Level.COMPARE))
-        else:
-            every = ", ".join(each.shown for each in names_)
-            tests.append(infix(tag, r"\in", Piece(f"{{{every}}}"), Level.COMPARE))
-    return junction("/\\", tests)
+    simple = [_is_simple(each, value, scope, holds=True) for each in asked if _has_test(each)]
+    if not records:
+        return junction("\\/", simple)
+    if all(map(_has_test, others)):
+        return junction("/\\", tests)
+    rest = [each for each in options_of(expr.operand.type) if not _has_test(each)]
+    if not all(isinstance(each, RecordType) and not is_tuple(each.name) for each in rest):
+        names = ", ".join(map(show_type, asked))
+        raise SpecError(unsayable(f"whether a value is of {names} here", expr.span))
+    tag = Piece(beside(value.at(Level.APPLIED), f".{scope.world.encoding.tag}"))
+    tags = [string(each.name) for each in records if isinstance(each, RecordType)]
+    if len(tags) == 1:
+        tests.append(infix(tag, "=", Piece(tags[0]), Level.COMPARE))
+    else:
+        tests.append(infix(tag, r"\in", braces(", ".join(tags)), Level.COMPARE))
+    tagged = junction("/\\", tests)
+    return choice(junction("\\/", simple), Piece("TRUE"), tagged) if simple else tagged
 
 
 def _without_none(type_: Type) -> Type:
     options = tuple(each for each in options_of(type_) if each != NONE)
     return options[0] if len(options) == 1 else UnionType(options)
-
-
-def _tag_of(value: Piece, scope: Scope) -> str:
-
-    return f"{flat(value.at(Level.APPLIED))}.{scope.world.tag}"
 
 
 def _has_test(type_: Type) -> bool:
@@ -238,7 +219,7 @@ def _has_test(type_: Type) -> bool:
 
 def _is_simple(type_: Type, value: Piece, scope: Scope, *, holds: bool) -> Piece:
     if isinstance(type_, NoneType):
-        return infix(value, "=" if holds else "#", Piece("None"), Level.COMPARE)
+        return infix(value, "=" if holds else "#", applied("None"), Level.COMPARE)
     return infix(value, r"\in" if holds else r"\notin", scope.world.set_of(type_), Level.COMPARE)
 
 

@@ -39,13 +39,13 @@ class Configuration:
         """The text of the file."""
         blocks = [
             ["SPECIFICATION Spec"],
-            _block("CONSTANTS", [f"{each.name} = {each.value}" for each in self.constants]),
+            _block("CONSTANTS", [f"{each.name} = {each.text}" for each in self.constants]),
             _block("INVARIANTS", self.invariants),
             _block("PROPERTIES", self.properties),
             _block("CONSTRAINTS", self.constraints),
             _block("ACTION_CONSTRAINTS", self.step_constraints),
         ]
-        if "NoDeadlock" in self.invariants:
+        if "NoDeadlock" in (*self.invariants, *self.properties):
             blocks.insert(0, [r"\* Run TLC with -deadlock: NoDeadlock says where a run may end."])
         if self.has_symmetry and self.properties:
             why = r"\* Only without the properties above: TLC may miss a run that breaks one."

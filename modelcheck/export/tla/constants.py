@@ -10,15 +10,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.comparing import is_comparable, order_of
 from modelcheck.export.tla.definitions import Definition, define
-from modelcheck.export.tla.library import words_of
-from modelcheck.export.tla.pieces import Level, Piece, infix, junction
-from modelcheck.export.tla.rounds import subset
-from modelcheck.export.tla.world import union
+from modelcheck.export.tla.encoding import element_names
+from modelcheck.export.tla.layout import beside, listed, one_line
+from modelcheck.export.tla.ordering import is_numeric, lexicographic
+from modelcheck.export.tla.pieces import Level, Piece, applied, indexed, infix, junction
+from modelcheck.export.tla.rounds import function, subset
+from modelcheck.export.tla.world import sequence, union
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Value
 from modelcheck.source.quick import dataclass
+from modelcheck.source.span import NOWHERE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +33,9 @@ class Constant:
     """A constant that the configuration gives a value."""
 
     name: str
-    value: str
+    value: Value
+    text: str
+    """The value in the syntax of configurations."""
     doc: str = ""
 
 
@@ -39,27 +43,44 @@ def types(source: Source) -> Iterator[Definition]:
     """Give the sets of records and of the members of enums, and the orders of records."""
     world = source.scope.world
     for each in source.module.named:
-        name = world.names[each.type.name]
-        match each.type:
-            case RecordType():
-                yield Definition(name, define(name, world.fields_of(each.type), each.doc))
-                if is_comparable(each.type):
-                    order = order_of(each.type, Piece("a"), Piece("b"), source.scope)
-                    yield Definition(f"Less{name}", define(f"Less{name}(a, b)", order))
-            case EnumType(enum, members):
-                inner = ", ".join(world.member(enum, member).shown for member in members)
-                yield Definition(name, define(name, Piece(f"{{{inner}}}"), each.doc))
-            case _:
-                pass
+        name, type_ = world.names[each.type.name], each.type
+        if isinstance(type_, RecordType):
+            yield define(name, world.fields_of(type_), each.doc)
+        elif isinstance(type_, EnumType):
+            members = [world.member(type_.name, member).text for member in type_.members]
+            yield define(name, Piece(one_line(listed("{", members, "}"))), each.doc)
+        if type_.name in world.orders and not is_numeric(type_, source.scope):
+            yield _order(type_, source)
+
+
+def _order(type_: SortType | EnumType | RecordType, source: Source) -> Definition:
+    """Return the `<` operator of a record, or of an ordered sort of model values."""
+    world = source.scope.world
+    a, scope = source.scope.free("a")
+    b, scope = scope.free("b")
+    first, second = Piece(a), Piece(b)
+    if isinstance(type_, RecordType):
+        body = lexicographic(type_, first, second, scope, NOWHERE)
+    else:
+        order = sequence([world.member(type_.name, each) for each in element_names(type_)])
+        left, right = (applied("Position", order, each) for each in (first, second))
+        body = infix(left, "<", right, Level.COMPARE)
+    return define(world.orders[type_.name], body, parameters=(first, second))
 
 
 def tables(source: Source) -> Iterator[Definition]:
-    """Give the constants that have several values, which no configuration can say."""
+    """Give the constants whose values no configuration can say."""
     for each in source.module.constants:
-        if isinstance(each.value, (MapValue, tuple)):
-            name = source.name(each.name)
+        if not _fits_configuration(each.value):
             doc = source.texts.get(each.name, "")
-            yield Definition(name, define(name, _table(each.value, source), doc))
+            yield define(source.name(each.name), _table(each.value, source), doc)
+
+
+def _fits_configuration(value: Value) -> bool:
+    """Check whether TLC's configuration syntax has `value`. It lacks negative numbers."""
+    if isinstance(value, frozenset):
+        return all(map(_fits_configuration, value))
+    return value >= 0 if isinstance(value, int) else value is None or isinstance(value, Atom)
 
 
 def _table(value: Value, source: Source) -> Piece:
@@ -67,42 +88,39 @@ def _table(value: Value, source: Source) -> Piece:
     if not isinstance(value, MapValue):
         return world.literal(value)
     atoms = [(key, held) for key, held in value.items if isinstance(key, Atom)]
-    sort = world.types.get(atoms[0][0].type_name) if atoms else None
+    sort = world.encoding.types.get(atoms[0][0].type_name) if atoms else None
     if not isinstance(sort, SortType) or len(atoms) != sort.size:
         return world.literal(value)
     if len({held for _, held in atoms}) == 1:
-        return Piece(rf"[x \in {world.names[sort.name]} |-> {world.literal(atoms[0][1]).shown}]")
-    if not sort.symmetric:
+        head = beside(rf"{world.local('x')} \in ", world.reference(sort.name).text)
+        return Piece(one_line(function(head, world.literal(atoms[0][1])).text))
+    if is_numeric(sort, source.scope):
         return world.literal(tuple(held for _, held in atoms))
     return world.literal(value)
 
 
-def constants(source: Source, words: frozenset[str]) -> list[Constant]:
-    """Give those of the constants that stand among `words`."""
-    return [each for each in _constants(source) if each.name in words]
+def constants(source: Source, symbols: frozenset[str]) -> list[Constant]:
+    """Return the constants that are among `symbols`."""
+    return [each for each in _constants(source) if each.name in symbols]
 
 
 def _constants(source: Source) -> Iterator[Constant]:
     world, module = source.scope.world, source.module
-    sorts = [(each.type, each.doc) for each in module.named if isinstance(each.type, SortType)]
-    for sort, doc in sorts:
-        elements = ", ".join(_elements(sort))
-        yield Constant(world.names[sort.name], f"{{{elements}}}", doc)
+    for each in module.named:
+        if isinstance(each.type, SortType):
+            names = enumerate(element_names(each.type))
+            atoms = frozenset(Atom(each.type.name, name, index) for index, name in names)
+            yield Constant(source.name(each.type.name), atoms, world.literal(atoms).shown, each.doc)
     for each in module.constants:
-        if each.name not in world.types and not isinstance(each.value, (MapValue, tuple)):
+        if each.name not in world.encoding.types and _fits_configuration(each.value):
             doc = source.texts.get(each.name, "")
-            yield Constant(source.name(each.name), world.literal(each.value).shown, doc)
-    for sort, _ in sorts:
-        yield from (Constant(each, each) for each in _elements(sort) if sort.symmetric)
-    for name in sorted(world.apart):
-        enum = world.types[name]
-        if isinstance(enum, EnumType):
-            yield from (Constant(member, member) for member in enum.members)
-    yield Constant("None", "None", "no value")
-
-
-def _elements(sort: SortType) -> list[str]:
-    return [f"{sort.name}{n + 1}" if sort.symmetric else str(n + 1) for n in range(sort.size)]
+            yield Constant(source.name(each.name), each.value, world.literal(each.value).shown, doc)
+    for type_name, type_ in world.encoding.types.items():
+        if type_name in world.encoding.model_values:
+            for index, name in enumerate(element_names(type_)):
+                spelling = world.encoding.atoms[type_name, name]
+                yield Constant(spelling, Atom(type_name, name, index), spelling)
+    yield Constant("None", None, "None", "no value")
 
 
 def symmetry(source: Source) -> Definition | None:
@@ -112,35 +130,28 @@ def symmetry(source: Source) -> Definition | None:
     if not found:
         return None
     doc = "No claim can tell these elements apart: TLC need not visit what is equal up to them."
-    return Definition("Symmetry", define("Symmetry", union(found), doc))
+    return define("Symmetry", union(found), doc)
 
 
 def _permutations(sort: SortType, source: Source) -> Piece:
     """Give those permutations of a sort that leave every constant as it is."""
-    name = source.name(sort.name)
-    every = Piece(f"Permutations({name})")
+    world = source.scope.world
+    elements = world.reference(sort.name)
+    every = applied("Permutations", elements)
+    p, x = Piece(world.local("p")), Piece(world.local("x"))
     tests: list[Piece] = []
     for each in source.module.constants:
-        constant = source.name(each.name)
+        constant = world.reference(each.name)
         match each.value:
             case Atom(type_name) if type_name == sort.name:
-                tests.append(infix(Piece(f"p[{constant}]"), "=", Piece(constant), Level.COMPARE))
+                tests.append(infix(indexed(p, constant), "=", constant, Level.COMPARE))
             case MapValue(items) if any(
                 isinstance(key, Atom) and key.type_name == sort.name for key, _ in items
             ):
                 if len({value for _, value in items}) > 1:
-                    same = rf"\A x \in {name} : {constant}[p[x]] = {constant}[x]"
-                    tests.append(Piece(same, Level.OPEN))
+                    moved, kept = indexed(constant, indexed(p, x)), indexed(constant, x)
+                    head = beside(r"\A ", x.text, r" \in ", elements.text, " : ")
+                    tests.append(Piece(beside(head, moved.text, " = ", kept.text), Level.OPEN))
             case _:
                 pass
-    return subset("p", every, junction("/\\", tests)) if tests else every
-
-
-def of_words(definitions: list[Definition], words: frozenset[str]) -> list[Definition]:
-    """Give those of the definitions that these words need, and those that these need."""
-    found: list[Definition] = []
-    for each in reversed(definitions):
-        if each.name in words:
-            found.insert(0, each)
-            words |= words_of(each.text)
-    return found
+    return subset(p.shown, every, junction("/\\", tests)) if tests else every

@@ -12,23 +12,27 @@ TLC looks at a name only where it is used, so that no name needs the condition f
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla.gathering import gathered
+from modelcheck.export.tla.identifiers import identifier, unique
 from modelcheck.export.tla.layout import Text, beside, hung, listed, stacked
+from modelcheck.export.tla.library import KEYWORDS
+from modelcheck.export.tla.ordering import is_numeric
 from modelcheck.export.tla.pieces import (
     Level,
     Piece,
     applied,
+    braces,
     choice,
     indexed,
     infix,
     junction,
     where,
 )
-from modelcheck.export.tla.rounds import elements
-from modelcheck.export.tla.whole import named
-from modelcheck.export.tla.world import unsayable
+from modelcheck.export.tla.rounds import as_sequence, bind_targets, elements, is_distinct
+from modelcheck.export.tla.whole import carried_levels
+from modelcheck.export.tla.world import sequence, unsayable
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -53,18 +57,19 @@ from modelcheck.ir.expr import (
     The,
     TupleOf,
 )
-from modelcheck.ir.types import ListType, SortType
-from modelcheck.ir.values import Atom
+from modelcheck.ir.type_relations.order import iterates_in_order
 from modelcheck.ir.walk import walk
 from modelcheck.passes.facts import uses
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.walk import Node
+
+_LOOP: Final = "Loop"
 
 
 def let(expr: Let, scope: Scope) -> Piece:
@@ -94,18 +99,15 @@ def define(name: str, value: Expr, rest: Sequence[Node], scope: Scope) -> tuple[
     plain = scope.holding(None)
     written, inside = plain.defining(name, value)
     inside = inside.given(*origin(Local(name, value.type), value))
-    if isinstance(value, Fold):
-        used = _used(name, rest)
-        piece = _loop(value, plain, used)
-        inside = inside.where(_loop_name(plain), Piece(""))
-        for index in used:
-            part = f"{written}.{_field(value, index)}" if len(used) > 1 else written
-            inside = inside.where(f"{name}[{index}]", Piece(part))
-    else:
-        piece = plain(value)
-    if isinstance(value, Fold) and piece.body is not None:
-        return [*piece.definitions, hung(f"{written} ==", piece.body.text)], inside
-    return [hung(f"{written} ==", piece.text)], inside
+    if not isinstance(value, Fold):
+        return [hung(f"{written} ==", plain(value).text)], inside
+    used = _used(name, rest)
+    piece = loop_operator(value, plain, used)
+    _, inside = inside.free(_LOOP)
+    for index in used or ():
+        part = f"{written}.{_field(value, index)}" if len(used or ()) > 1 else written
+        inside = inside.where(f"{name}[{index}]", Piece(part))
+    return [*piece.definitions, hung(f"{written} ==", (piece.body or piece).text)], inside
 
 
 def origin(name: Local, value: Expr) -> Iterator[Expr]:
@@ -147,14 +149,11 @@ def _is(node: Node, name: str) -> bool:
     return isinstance(node, Local) and node.name == name
 
 
-def _used(name: str, rest: Iterable[Node]) -> list[int]:
-    """Give the places of a loop's results that are asked for."""
-    found: set[int] = set()
-    for each in rest:
-        for node in walk(each):
-            if isinstance(node, Component) and _is(_bare(node.operand), name):
-                found.add(node.index)
-    return sorted(found)
+def _used(name: str, rest: Sequence[Node]) -> list[int] | None:
+    """Give the places of a loop's results that are asked for; `None` if the whole tuple is."""
+    nodes = [node for each in rest for node in walk(each)]
+    found = [n.index for n in nodes if isinstance(n, Component) and _is(_bare(n.operand), name)]
+    return sorted(set(found)) if 0 < len(found) == sum(_is(n, name) for n in nodes) else None
 
 
 def _bare(expr: Expr) -> Expr:
@@ -169,7 +168,7 @@ def component(expr: Component, scope: Scope) -> Piece:
     match operand:
         case Fold():
             simple = gathered(operand, scope)
-            return scope(simple) if simple else _loop(operand, scope.holding(None), [expr.index])
+            return scope(simple) if simple else loop_operator(operand, scope, [expr.index])
         case Local(name) if f"{name}[{expr.index}]" in scope.names:
             return scope.names[f"{name}[{expr.index}]"]
         case _:
@@ -177,23 +176,30 @@ def component(expr: Component, scope: Scope) -> Piece:
 
 
 def _field(fold: Fold, index: int) -> str:
-    return fold.names[index].replace(".", "_")
+    """Return the record field for one of a loop's results."""
+    fields: list[str] = []
+    for each in fold.names[: index + 1]:
+        fields.append(unique(identifier(each), KEYWORDS, fields))
+    return fields[-1]
 
 
 @dataclass(frozen=True, slots=True)
-class _Loop:
+class Loop:
     """A loop on its way to become an operator: its name, what goes on, and what it gives."""
 
     fold: Fold
     name: str
     carried: tuple[int, ...]
     """The places of what is passed on; a status is not."""
-    used: tuple[int, ...]
+    used: Sequence[int] | None
+    """The places of the results, or `None` for a tuple of all."""
+    is_set: bool
+    """Whether the operator returns the set of possible results."""
     onwards: Piece
     """What is left to go through after a round."""
 
     def step(self, step: Expr, scope: Scope) -> Piece:
-        """Give what a round comes to: the next one, or the end."""
+        """Give what a round without choices comes to: the next one, or the end."""
         match step:
             case Conditional(test, then, otherwise):
                 yes = self.step(then, scope.given(test))
@@ -202,60 +208,75 @@ class _Loop:
                 found, inside = define(name, value, [body], scope)
                 return where(found, self.step(body, inside))
             case TupleOf(items):
-                values = [scope(each) for each in items]
                 if self._goes_on(items):
-                    return applied(self.name, self.onwards, *(values[n] for n in self.carried))
-                return self.result(values)
+                    return applied(
+                        self.name, self.onwards, *(scope(items[n]) for n in self.carried)
+                    )
+                return self.result(items, scope)
             case _:
                 raise SpecError(unsayable("a loop like this one", self.fold.span))
 
-    def result(self, values: list[Piece]) -> Piece:
+    def result(self, values: Sequence[Expr], scope: Scope) -> Piece:
         """Give what the loop gives: what is used of it."""
-        if len(self.used) == 1:
-            return values[self.used[0]]
+        if self.used is None:
+            found = sequence([scope(each) for each in values])
+        elif len(self.used) == 1:
+            found = scope(values[self.used[0]])
+        else:
+            parts = [
+                beside(f"{_field(self.fold, n)} |-> ", scope(values[n]).text) for n in self.used
+            ]
+            found = Piece(listed("[", parts, "]"))
+        return braces(found.text) if self.is_set else found
 
-        parts = [beside(f"{_field(self.fold, n)} |-> ", values[n].text) for n in self.used]
-        return Piece(listed("[", parts, "]"))
+    def ends_with(self, step: Expr, values: Sequence[Expr]) -> bool:
+        """Check whether `step` leaves the loop with these `values` as its used results."""
+        if not isinstance(step, TupleOf) or self.used is None or self._goes_on(step.items):
+            return False
+        return all(step.items[n] == values[n] for n in self.used)
 
     def _goes_on(self, items: tuple[Expr, ...]) -> bool:
-        if self.fold.until is None:
-            return True
-        status = next(items[n] for n in range(len(items)) if n not in self.carried)
-        match status:
-            case Literal(Atom(_, "running")):
-                return True
-            case Literal():
-                return False
-            case _:
-                raise SpecError(unsayable("a loop that ends like this one", self.fold.span))
+        status = next((n for n in range(len(items)) if n not in self.carried), None)
+        if status is not None and not isinstance(items[status], Literal):
+            raise SpecError(unsayable("a loop that ends like this one", self.fold.span))
+        return status is None or items[status] == self.fold.initial[status]
 
 
-def _loop(fold: Fold, scope: Scope, used: Sequence[int]) -> Piece:
-    """Give a loop as an operator that calls itself, on what it begins with."""
-    carried = tuple(n for n in range(len(fold.names)) if not _is_status(fold, n))
-    name = _loop_name(scope)
-    scope = scope.where(name, Piece(name))
-    inside, parameters = scope, list[str]()
+def loop_operator(
+    fold: Fold,
+    scope: Scope,
+    used: Sequence[int] | None = None,
+    choosing: Callable[[Loop, Expr, Scope], Piece] | None = None,
+) -> Piece:
+    """Return a loop as a recursive operator, applied to the initial values.
+
+    Its value has the results at the places `used`, or is the tuple of all. For a loop with choices,
+    `choosing` writes a round, and the value is the set of possible results.
+    """
+    is_status = [fold.until is not None and uses(fold.until, each) > 0 for each in fold.names]
+    carried = tuple(n for n, each in enumerate(is_status) if not each)
+    name, scope = scope.holding(None).free(_LOOP)
+    inside, parameters, known = scope, list[str](), dict(scope.levels)
     for n in carried:
-        written, inside = inside.binding(fold.names[n])
+        written, inside = inside.free(fold.names[n])
+        inside = inside.where(fold.names[n], Piece(written))
         parameters.append(written)
-    known = dict(inside.levels)
-    for n in carried:
-        known = named(fold.names[n], fold.initial[n], known)
-    inside = _with_levels(inside, known)
-    rest, end, head, next_, start, inside = _going(fold, scope, inside)
-    loop = _Loop(fold, name, carried, tuple(used), next_)
+    known |= zip(fold.names, carried_levels(fold, scope.levels), strict=True)
+    rest, end, head, next_, start, inside = _going(fold, scope, replace(inside, levels=known))
+    loop = Loop(fold, name, carried, used, choosing is not None, next_)
     final = [
-        inside(Local(each, type_)) if n in carried else Piece('"running"')
+        Local(each, type_) if n in carried else fold.initial[n]
         for n, (each, type_) in enumerate(zip(fold.names, fold.type.items, strict=True))
     ]
-    result, step = loop.result(final), fold.step
-    while not head and isinstance(step, Conditional):
-        first = loop.step(step.then, inside.given(step.test))
-        if first.shown != result.shown:
-            break
+    step = fold.step
+    while (
+        not (head or choosing)
+        and isinstance(step, Conditional)
+        and loop.ends_with(step.then, final)
+    ):
         end, step = junction("\\/", [end, inside(step.test)]), step.otherwise
-    body = choice(end, result, where(head, loop.step(step, inside)))
+    round_ = (choosing or Loop.step)(loop, step, inside)
+    body = choice(end, loop.result(final, inside), where(head, round_))
     operator = f"{name}({', '.join([rest, *parameters])})"
     blanks = ", ".join("_" * (1 + len(parameters)))
     declared = stacked(
@@ -265,63 +286,45 @@ def _loop(fold: Fold, scope: Scope, used: Sequence[int]) -> Piece:
     return where([declared], applied(name, start, *initial))
 
 
-def _loop_name(scope: Scope) -> str:
-    """Give a name for the operator of a loop that no loop around it has."""
-    name, number = "Loop", 1
-    while name in scope.names:
-        number += 1
-        name = f"Loop_{number}"
-    return name
-
-
-def _with_levels(scope: Scope, known: dict[str, int]) -> Scope:
-
-    return replace(scope, levels=known)
-
-
-def _is_status(fold: Fold, number: int) -> bool:
-    match fold.initial[number]:
-        case Literal(Atom("Status", "running")):
-            return fold.until is not None
-        case _:
-            return False
-
-
 def _going(
     fold: Fold, scope: Scope, inside: Scope
-) -> tuple[str, Piece, list[str], Piece, Piece, Scope]:
+) -> tuple[str, Piece, list[Text], Piece, Piece, Scope]:
     """Give how a loop goes through its elements.
 
     These are the parameter for what is left, whether that is nothing, the definition of the
     element, what is left after it, what there is to begin with, and the place inside of a round.
     """
     iterable = _bare(fold.iterable)
-    if fold.unpack:
-        raise SpecError(unsayable("a loop over pairs whose rounds depend on each other", fold.span))
-    (target,) = fold.targets
-    idle = not any(_is(node, target) for node in walk(fold.step))
-    if isinstance(iterable, Range):
-        if iterable.step != Literal(1, iterable.step.type):
-            raise SpecError(unsayable("a `range` with a step", fold.span))
-        number = Arith(ArithOp.SUB, iterable.stop, iterable.start)
-        if idle:
+    generator = Generator(fold.targets, fold.unpack, iterable, ())
+    if isinstance(iterable, Range) and iterable.step == Literal(1, iterable.step.type):
+        (target,) = fold.targets
+        if not uses(fold.step, target):
             name, inside = inside.free("n")
+            number = Arith(ArithOp.SUB, iterable.stop, iterable.start)
             count = iterable.stop if iterable.start == Literal(0, iterable.start.type) else number
-            end = infix(Piece(name), "=", Piece("0"), Level.COMPARE)
+            end = infix(
+                Piece(name), "=" if scope.is_from(0, count) else "<=", Piece("0"), Level.COMPARE
+            )
             return name, end, [], Piece(f"{name} - 1", Level.SUM), scope(count), inside
-        name, inside = inside.binding(target)
-        end = infix(Piece(name), ">=", scope(iterable.stop), Level.COMPARE)
+        name, inside = inside.free(target)
+        stop = replace(scope, taken=inside.taken)(iterable.stop)
+        end, inside = (
+            infix(Piece(name), ">=", stop, Level.COMPARE),
+            inside.where(target, Piece(name)),
+        )
         return name, end, [], Piece(f"{name} + 1", Level.SUM), scope(iterable.start), inside
     rest, inside = inside.free("rest")
-    name, inside = inside.binding(target)
-    if isinstance(iterable.type, ListType):
-        end = infix(Piece(rest), "=", Piece("<<>>"), Level.COMPARE)
-        head = [f"{name} == Head({rest})"]
-        return rest, end, head, Piece(f"Tail({rest})"), scope(iterable), inside
-    is_ordered = isinstance(iterable, Domain) and not (
-        isinstance(iterable.of, SortType) and iterable.of.symmetric
-    )
-    first = f"Min({rest})" if is_ordered else rf"CHOOSE {name}_ \in {rest} : TRUE"
-    end = infix(Piece(rest), "=", Piece("{}"), Level.COMPARE)
-    left = Piece(rf"{rest} \ {{{name}}}", Level.SET)
-    return rest, end, [f"{name} == {first}"], left, elements(iterable, scope), inside
+    name, inside = inside.free("_".join(fold.targets))
+    inside = bind_targets(generator, lambda _: Piece(name), inside)
+    left = Piece(rest)
+    if isinstance(iterable, Domain) and is_numeric(iterable.of, scope):
+        first = applied("Min", left).text
+    elif is_distinct(iterable) and not iterates_in_order(iterable.type):
+        first = rf"CHOOSE {inside.free(f'{name}_')[0]} \in {rest} : TRUE"
+    else:
+        end = infix(left, "=", Piece("<<>>"), Level.COMPARE)
+        head = [beside(f"{name} == ", applied("Head", left).text)]
+        return rest, end, head, applied("Tail", left), as_sequence(iterable, scope), inside
+    end = infix(left, "=", Piece("{}"), Level.COMPARE)
+    onwards = Piece(rf"{rest} \ {{{name}}}", Level.SET)
+    return rest, end, [beside(f"{name} == ", first)], onwards, elements(iterable, scope), inside

@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import field
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.layout import filled, lines_of, stacked
-from modelcheck.export.tla.library import words_of
+from modelcheck.export.tla.identifiers import comment_text
+from modelcheck.export.tla.layout import filled, lines_of, stacked, symbols_in
+from modelcheck.export.tla.pieces import Piece, applied
 from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:
-    from modelcheck.export.tla.pieces import Piece
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.module import Normal, Typed
     from modelcheck.ir.stmt import Function, Parameter
@@ -27,6 +27,8 @@ class Definition:
 
     name: str
     text: str
+    symbols: frozenset[str] = frozenset()
+    """What it refers to."""
     span: Span = NOWHERE
     """Where the source has it: the order of definitions, as far as they need no others."""
 
@@ -51,22 +53,20 @@ class Source:
 
     def within(self, parameters: Iterable[Parameter]) -> Scope:
         """Give the place of a definition with these parameters."""
-        scope = self.scope
-        for each in parameters:
-            _, scope = scope.binding(each.name)
-            scope = scope.within(each.name, each.type)
-        return scope
+        return self.scope.with_parameters(parameters)
 
-    def head(self, name: str, parameters: Iterable[Parameter]) -> str:
-        """Give the left side of a definition with these parameters."""
-        given = [self.scope.world.local(each.name) for each in parameters]
-        return f"{name}({', '.join(given)})" if given else name
+    def arguments(self, parameters: Sequence[Parameter]) -> list[Piece]:
+        """Return the names that `within` gives to these parameters."""
+        return [self.within(parameters).names[each.name] for each in parameters]
 
 
-def define(head: str, body: Piece, doc: str = "") -> str:
-    """Give the text of a definition, below what is said of it."""
+def define(
+    name: str, body: Piece, doc: str = "", span: Span = NOWHERE, parameters: Sequence[Piece] = ()
+) -> Definition:
+    """Return the definition of an operator, below its documentation."""
+    head = applied(name, *parameters).shown
     lines = lines_of(stacked(f"{head} ==", body.text, by=4), COLUMNS)
-    return "\n".join([*comment(doc), *lines])
+    return Definition(name, "\n".join([*comment(doc), *lines]), symbols_in(body.text), span)
 
 
 def comment(doc: str) -> list[str]:
@@ -85,7 +85,7 @@ def _wrapped(text: str, width: int) -> list[str]:
     """Give the lines of a text within a width; lines that are further in stay lines."""
     found: list[str] = []
     paragraph: list[str] = []
-    for line in [*textwrap.dedent(text).strip().splitlines(), ""]:
+    for line in [*textwrap.dedent(comment_text(text)).strip().splitlines(), ""]:
         if line and not line.startswith((" ", "-", "*")):
             paragraph.append(line)
             continue
@@ -109,7 +109,7 @@ def declared(word: str, rows: Sequence[tuple[str, str]]) -> list[str]:
     lines = [word]
     for number, (name, doc) in enumerate(rows):
         text = f"    {name + (',' if number + 1 < len(rows) else ''):<{wide}}"
-        first = doc.strip().splitlines()[:1]
+        first = comment_text(doc).strip().splitlines()[:1]
         said = textwrap.wrap(first[0], COLUMNS - len(text) - 5) if first else []
         lines.append(f"{text}  \\* {said[0]}" if said else text.rstrip())
         lines += [f"{' ' * len(text)}  \\* {each}" for each in said[1:]]
@@ -127,7 +127,7 @@ def in_order(definitions: Iterable[Definition], path: str) -> list[Definition]:
     def put(each: Definition) -> None:
         if each.name in done:
             return
-        for other in sorted(words_of(each.text) & by_name.keys() - {each.name}):
+        for other in sorted(each.symbols & by_name.keys() - {each.name}):
             put(by_name[other])
         done[each.name] = each
 
@@ -138,7 +138,7 @@ def in_order(definitions: Iterable[Definition], path: str) -> list[Definition]:
 
 def needing(names: Iterable[str], definitions: Iterable[Definition]) -> set[str]:
     """Give those of the definitions that these names need, themselves included."""
-    by_name = {each.name: words_of(each.text) for each in definitions}
+    by_name = {each.name: each.symbols for each in definitions}
     pending, found = set(names) & by_name.keys(), set[str]()
     while pending:
         name = pending.pop()

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, assert_never
 from modelcheck.export.tla.collected import at, converted, count, end, in_order, of_sets, part, size
 from modelcheck.export.tla.comparing import compared, instance, member
 from modelcheck.export.tla.conditions import conjunction, disjunction
-from modelcheck.export.tla.defining import component, let
+from modelcheck.export.tla.defining import component, let, loop_operator
 from modelcheck.export.tla.formulas import for_each
 from modelcheck.export.tla.layout import beside, listed
 from modelcheck.export.tla.pieces import (
@@ -16,12 +16,22 @@ from modelcheck.export.tla.pieces import (
     Level,
     Piece,
     applied,
+    braces,
     choice,
     indexed,
     infix,
+    junction,
     prefixed,
 )
-from modelcheck.export.tla.rounds import comprehension, elements, place, quantified, summed
+from modelcheck.export.tla.rounds import (
+    as_sequence,
+    comprehension,
+    elements,
+    image,
+    place,
+    quantified,
+    summed,
+)
 from modelcheck.export.tla.updating import is_there, merged, removed, updated
 from modelcheck.export.tla.world import pairs_of, sequence, unsayable
 from modelcheck.ir.expr import (
@@ -88,15 +98,21 @@ from modelcheck.ir.expr import (
     TupleOf,
     Updated,
 )
+from modelcheck.ir.free import free_locals
+from modelcheck.ir.type_relations.joins import hull
 from modelcheck.ir.types import RecordType, SetType
-from modelcheck.ir.values import is_tuple
+from modelcheck.ir.walk import walk
 from modelcheck.passes.kept import nodes_of
+from modelcheck.passes.ranges import bounds_of
 from modelcheck.passes.simplify import negation
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.export.tla.errors import Unsayable
+    from collections.abc import Callable
+
+    from modelcheck.export.tla.layout import Text
     from modelcheck.export.tla.scope import Scope
+    from modelcheck.ir.types import Type
 
 _BAGS: Final = {BagOp.SUM: "(+)", BagOp.UPDATE: "(+)", BagOp.DIFFERENCE: "(-)"}
 
@@ -115,23 +131,17 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
                 return NOTHING
             return scope.world.literal(value, expr.span)
         case Constant(name):
-            return Piece(scope.world.names[name])
-        case Read(old=True) if not scope.primed:
-            raise SpecError(_looks_back("the state before", expr))
+            return scope.world.reference(name)
         case Read(name, old):
             prime = "'" if scope.primed and not old else ""
             return Piece(scope.world.names[name] + prime)
         case Local(name):
-            return scope.names.get(name) or Piece(scope.world.local(name))
-        case Domain(of):
-            return Piece(scope.world.names[of.name])
+            return scope.lookup(name)
         case Construct(values, RecordType(name, fields)):
             names = [each for each, _ in fields]
             return scope.world.record(name, names, [scope(each) for each in values])
         case Attribute(operand, name):
-            if isinstance(operand.type, RecordType) and is_tuple(operand.type.name):
-                return indexed(scope(operand), Piece(str(int(name) + 1)))
-            return Piece(beside(scope(operand).at(Level.APPLIED), f".{name}"))
+            return scope.world.attribute(scope(operand), name)
         case Narrow(operand) | Marked(operand):
             return scope(operand)
         case TupleOf(items):
@@ -141,7 +151,7 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
         case Let():
             return let(expr, scope)
         case Fold():
-            raise SpecError(unsayable("a loop in this place", expr.span))
+            return loop_operator(expr, scope)
         # Conditions
         case Not(Membership() as inner):
             return member(inner, scope, holds=False)
@@ -179,7 +189,7 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
         case CountOf(operand, element):
             return count(operand, element, scope)
         case PositionOf():
-            return infix(place(expr, scope), "-", Piece("1"), Level.SUM)
+            return infix(place(expr.operand, expr, scope), "-", Piece("1"), Level.SUM)
         case Extreme():
             return end(expr, scope)
         case The(operand, default):
@@ -203,7 +213,8 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
             return of_sets(op, left, right, scope)
         case BagBinary(op, left, right):
             if op not in _BAGS:
-                raise SpecError(unsayable("the most or least of two bags", expr.span))
+                name = "BagMax" if op is BagOp.MAXIMUM else "BagMin"
+                return applied(name, scope(left), scope(right))
             return infix(scope(left), _BAGS[op], scope(right), Level.SET, chains=True)
         case Merge():
             return merged(expr, scope)
@@ -222,46 +233,104 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
             return updated(expr, scope)
         case Removed():
             return removed(expr, scope)
-        case Keys() | MapValues() | Items() | Range() | Subsets():
-            return elements(expr, scope)
+        case Domain() | Keys() | MapValues() | Items() | Range() | Subsets() | Reversed():
+            return as_sequence(expr, scope)
         case Convert(operand, type_):
-            return converted(operand, type_, expr, scope)
+            return converted(operand, type_, scope)
         case Sorted():
             return in_order(expr, scope)
-        case Reversed(operand):
-            return applied("Reverse", scope(operand))
         # Helpers and choices
         case Call():
             return _call(expr, scope)
         case OneOf():
             raise SpecError(unsayable("a choice in this place", expr.span, "give it a name first"))
-        case Happened() | Possible():
-            return _step(expr, scope)
+        case Happened():
+            return _happened(expr, scope)
+        case Possible():
+            return _possible(expr, scope)
         case _:
             assert_never(expr)
 
 
-def _looks_back(what: str, expr: Expr) -> Unsayable:
-    advice = "remember it in a `Ghost` field"
-    return unsayable(f"{what} in a claim about whole runs", expr.span, advice)
-
-
-def _step(expr: Happened | Possible, scope: Scope) -> Piece:
-    """Tell whether a step led here, or may follow, of which the first arguments are given."""
-    if isinstance(expr, Happened) and not scope.primed:
-        raise SpecError(_looks_back("which step led here", expr))
-    if isinstance(expr, Possible) and (scope.primed or expr.old):
-        raise SpecError(unsayable("which step is possible in a claim about steps", expr.span))
+def _happened(expr: Happened, scope: Scope) -> Piece:
     if expr.action is None:
-        return Piece("Next")
-    parameters = scope.actions[expr.action]
-    rest = parameters[len(expr.arguments) :]
-    given = [scope(each) for each in expr.arguments]
-    names = [Piece(scope.world.local(each.name)) for each in rest]
-    step = applied(scope.world.names[expr.action], *given, *names)
-    if isinstance(expr, Possible):
-        step = Piece(beside("ENABLED <<", step.text, ">>_vars"), Level.APPLIED)
-    return for_each(r"\E", rest, scope, step)
+        return applied("Next")
+    return _some_step(expr.action, expr.arguments, scope, lambda step: step)
+
+
+def _possible(expr: Possible, scope: Scope) -> Piece:
+    def enabled(step: Piece) -> Piece:
+        return Piece(beside("ENABLED <<", step.text, ">>_vars"), Level.NOT)
+
+    def write_(arguments: tuple[Expr, ...], at: Scope) -> Piece:
+        return _some_step(expr.action, arguments, at, enabled)
+
+    if not scope.primed:
+        return write_(expr.arguments, scope)
+    return _in_one_state(write_, expr.arguments, scope, is_next=not expr.old)
+
+
+def _some_step(
+    action: str, arguments: tuple[Expr, ...], scope: Scope, wrap: Callable[[Piece], Piece]
+) -> Piece:
+    """Return `wrap` of the action on `arguments`, for some values of its other parameters."""
+    parameters = scope.actions[action]
+    rest = parameters[len(arguments) :]
+    # The action's parameter names may hide names that the arguments read.
+    inside = scope.with_parameters(rest)
+    outer = replace(scope, taken=inside.taken)
+    given = [outer(each) for each in arguments]
+    step = applied(scope.world.names[action], *given, *(inside.names[each.name] for each in rest))
+    in_range = [
+        infix(scope(argument), r"\in", scope.world.set_of(each.type, argument.span), Level.COMPARE)
+        for each, argument in zip(parameters, arguments, strict=False)
+        if not _is_within(argument, each.type, scope)
+    ]
+    return junction("/\\", [*in_range, for_each(r"\E", rest, inside, wrap(step))])
+
+
+def _is_within(argument: Expr, type_: Type, scope: Scope) -> bool:
+    """Check whether every value of `argument` is evidently of `type_`."""
+    return hull(type_, bounds_of(argument, scope.bounds)) == type_
+
+
+def _in_one_state(
+    write_: Callable[[tuple[Expr, ...], Scope], Piece],
+    arguments: tuple[Expr, ...],
+    scope: Scope,
+    *,
+    is_next: bool,
+) -> Piece:
+    """Return a state function inside an action, in the next state if `is_next`.
+
+    TLA+ substitutes arguments, so a prime would apply to them too. One that does not belong to
+    the same state is bound to its value first.
+    """
+    heads: list[Text] = []
+    given: list[Expr] = []
+    inside = scope
+    for number, each in enumerate(arguments):
+        if _is_of_state(each, scope, is_next=is_next):
+            given.append(each)
+            continue
+        local = Local(f"argument.{number + 1}", each.type)
+        value = braces(inside(each).text)
+        name, inside = inside.binding(local.name)
+        heads.append(beside(rf"{name} \in ", value.text))
+        given.append(local)
+    piece = write_(tuple(given), replace(inside, primed=False, held=None))
+    if is_next:
+        piece = Piece(beside(piece.at(Level.APPLIED), "'"))
+    return applied("The", image(piece, *heads)) if heads else piece
+
+
+def _is_of_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
+    """Check whether `expr` reads nothing but rigid names and the next (or the current) state."""
+    return all(each.name in scope.rigid for each in free_locals(expr)) and not any(
+        isinstance(node, Happened)
+        or (isinstance(node, Read | Call | Possible) and node.old == is_next)
+        for node in walk(expr)
+    )
 
 
 def _arith(expr: Arith, scope: Scope) -> Piece:
@@ -289,8 +358,12 @@ def _call(expr: Call, scope: Scope) -> Piece:
     """Give a helper on its arguments; of the state after a step it has a prime."""
     name = scope.helper(expr.function)
     if scope.primed and not expr.old and _reads(expr):
-        plain = replace(scope, primed=False)
-        return Piece(beside(applied(name, *map(plain, expr.arguments)).text, "'"))
+        return _in_one_state(
+            lambda arguments, at: applied(name, *map(at, arguments)),
+            expr.arguments,
+            scope,
+            is_next=True,
+        )
     return applied(name, *map(scope, expr.arguments))
 
 

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from modelcheck.export.tla.formulas import expressions_in
+from modelcheck.export.tla.refining import mapped_fields
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call
 from modelcheck.ir.walk import walk
+from modelcheck.passes.normalise import value_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,6 +25,12 @@ class Helpers:
     def __init__(self, module: Typed, normal: Normal) -> None:
         """Find them in what is written of a spec."""
         self._claims = {each.name: each.function for each in module.claims}
+        self._predicates = {
+            each.name
+            for each in module.claims
+            if not (each.function.parameters or each.over_steps)
+            and each.kind is not ClaimKind.STEP_INVARIANT
+        }
         self._named: dict[str, Function] = {}
         self._by_identity: dict[int, str] = {}
         self._kept: list[Function] = []
@@ -62,7 +72,7 @@ class Helpers:
             return False
         claim = self._claims.get(name)
         if claim is not None:
-            return not claim.parameters and claim.body == function.body
+            return name in self._predicates and claim.body == function.body
         return name not in self._named or self._named[name] == function
 
 
@@ -71,9 +81,11 @@ def _called(module: Typed, normal: Normal) -> Iterator[Function]:
     roots: list[Node] = []
     for step in (normal.init, *normal.actions):
         roots += [*step.clauses, *(value for _, value in step.updates)]
+        roots += [each.domain for each in step.parameters if each.domain is not None]
     roots += [each.condition for each in normal.claims]
-    roots += [each for claim in module.temporal for body in claim.bodies for each in body.body]
-    roots += [each for mapping in module.refinements for each in mapping.function.body]
+    roots += [x for each in module.temporal for x in expressions_in(each.formula, module)]
+    roots += [value_of(module, each.function) for each in module.fair]
+    roots += [value for each in module.refinements for _, value in mapped_fields(each, module)]
     seen: set[int] = set()
     pending = list(reversed(roots))
     while pending:
@@ -82,4 +94,4 @@ def _called(module: Typed, normal: Normal) -> Iterator[Function]:
                 yield node.function
                 if id(node.function) not in seen:
                     seen.add(id(node.function))
-                    pending += node.function.body
+                    pending.append(value_of(module, node.function))

@@ -22,6 +22,14 @@ WIDTH = 80
 
 
 @dataclass(frozen=True, slots=True)
+class Word:
+    """Unbreakable text that refers to `symbols`: constants, definitions or standard operators."""
+
+    flat: str
+    symbols: frozenset[str]
+
+
+@dataclass(frozen=True, slots=True)
 class Beside:
     """Parts on one line; of parts that break, the next one goes on where the last line ends."""
 
@@ -58,7 +66,7 @@ class Filled:
     flat: str
 
 
-Text: TypeAlias = str | Beside | Stacked | Hung | Filled
+Text: TypeAlias = str | Word | Beside | Stacked | Hung | Filled
 
 
 def flat(text: Text) -> str:
@@ -69,7 +77,36 @@ def flat(text: Text) -> str:
 def beside(*parts: Text) -> Text:
     """Give parts without anything between them."""
     whole = "".join(map(flat, parts))
-    return whole if all(isinstance(each, str) for each in parts) else Beside(parts, whole)
+    if all(isinstance(each, str | Word) for each in parts):
+        return Word(whole, symbols_in(*parts))
+    return Beside(parts, whole)
+
+
+def symbol(name: str) -> Word:
+    """Return a reference to `name`, which the module must then declare, define or import."""
+    return Word(name, frozenset({name}))
+
+
+def symbols_in(*texts: Text) -> frozenset[str]:
+    """Return the symbols that `texts` refer to."""
+    found: set[str] = set()
+    pending = list(texts)
+    while pending:
+        match pending.pop():
+            case Word(symbols=symbols):
+                found |= symbols
+            case Beside(parts) | Stacked(parts):
+                pending += parts
+            case Hung(head, inner):
+                pending += (head, inner)
+            case str() | Filled():
+                pass
+    return frozenset(found)
+
+
+def one_line(text: Text) -> Word:
+    """Return `text` made unbreakable."""
+    return Word(flat(text), symbols_in(text))
 
 
 def stacked(*parts: Text, by: int = 0, always: bool = False) -> Text:
@@ -90,7 +127,7 @@ def filled(words: Iterable[str]) -> Text:
     return Filled(every, " ".join(every))
 
 
-def listed(left: str, items: Iterable[Text], right: str) -> Text:
+def listed(left: Text, items: Iterable[Text], right: str) -> Text:
     """Give items with commas, in brackets; where they break, a line has one."""
     *others, last = items
     within = [beside(each, ",") for each in others]
@@ -110,8 +147,8 @@ class _Layout:
         self._broken: dict[int, bool] = {}
 
     def lines(self, text: Text, width: int) -> list[str]:
-        if isinstance(text, str):
-            return [text]
+        if isinstance(text, str | Word):
+            return [flat(text)]
         at = id(text), width
         if at not in self._known:
             fits = len(text.flat) <= width and not self._is_broken(text)
@@ -120,7 +157,7 @@ class _Layout:
 
     def _is_broken(self, text: Text) -> bool:
         """Tell whether something in the text is never on one line."""
-        if isinstance(text, str | Filled):
+        if isinstance(text, str | Word | Filled):
             return False
         if id(text) not in self._broken:
             parts = (text.head, text.text) if isinstance(text, Hung) else text.parts
@@ -152,7 +189,9 @@ class _Layout:
         lines = [""]
         for number, part in enumerate(parts):
             column = len(lines[-1])
-            after = sum(len(each) for each in parts[number + 1 :] if isinstance(each, str))
+            after = sum(
+                len(flat(each)) for each in parts[number + 1 :] if isinstance(each, str | Word)
+            )
             first, *others = self.lines(part, width - column - after)
             lines[-1] += first
             lines += _indented(others, column)

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
-
-_WORD: Final = re.compile(r"[A-Za-z_]\w*|@@|:>|\(\+\)|\(-\)|\\div|[-+*%]|\.\.")
-_STRING: Final = re.compile(r'"[^"]*"|\(\*.*?\*\)|\\\*[^\n]*', re.DOTALL)
 
 DEFINITIONS: Final[Mapping[str, str]] = {
     "Min": r"""
@@ -70,6 +66,46 @@ Reverse(s) == [i \in DOMAIN s |-> s[Len(s) + 1 - i]]""",
 Ascending(S, Before(_, _)) ==
     [i \in 1..Cardinality(S) |->
          CHOOSE x \in S : Cardinality({y \in S : Before(y, x)}) = i - 1]""",
+    "Precedes": r"""
+\* The lexicographic order of sequences.
+Precedes(s, t, Before(_, _)) ==
+    \E i \in DOMAIN t : /\ i <= Len(s) + 1
+                        /\ \A j \in 1..(i - 1) : s[j] = t[j]
+                        /\ i <= Len(s) => Before(s[i], t[i])""",
+    "AnyOrder": r"""
+\* The elements of S as a sequence, where nothing depends on their order.
+RECURSIVE AnyOrder(_)
+AnyOrder(S) == IF S = {} THEN <<>>
+               ELSE LET x == CHOOSE x \in S : TRUE
+                    IN  <<x>> \o AnyOrder(S \ {x})""",
+    "Flatten": r"""
+\* The concatenation of a sequence of sequences.
+RECURSIVE Flatten(_)
+Flatten(s) == IF Len(s) = 0 THEN <<>> ELSE Head(s) \o Flatten(Tail(s))""",
+    "Stepped": r"""
+\* The numbers a, a + n, a + 2 * n, ... that come before b.
+Stepped(a, b, n) ==
+    [i \in 1..(IF n > 0 THEN (b - a + n - 1) \div n
+                        ELSE (a - b - n - 1) \div (-n)) |-> a + (i - 1) * n]""",
+    "FromStart": r"""
+\* The place in s of the index i, which counts from 0 or, below 0, from the end.
+FromStart(s, i) == IF i < 0 THEN Len(s) + i + 1 ELSE i + 1""",
+    "Between": r"""
+\* The elements of s from index a up to index b, both clipped to s.
+Between(s, a, b) ==
+    SubSeq(s, Max({1, FromStart(s, a)}), Min({Len(s), FromStart(s, b) - 1}))""",
+    "FromPairs": r"""
+\* The function of a sequence of pairs; the last pair with a key counts.
+FromPairs(s) ==
+    [x \in {s[i][1] : i \in DOMAIN s} |->
+         s[Max({i \in DOMAIN s : s[i][1] = x})][2]]""",
+    "SeqToBag": r"""
+SeqToBag(s) == [x \in Range(s) |-> Cardinality({i \in DOMAIN s : s[i] = x})]""",
+    "BagMax": r"""
+BagMax(a, b) ==
+    [x \in DOMAIN a \union DOMAIN b |-> Max({CopiesIn(x, a), CopiesIn(x, b)})]""",
+    "BagMin": r"""
+BagMin(a, b) == [x \in DOMAIN a \intersect DOMAIN b |-> Min({a[x], b[x]})]""",
     "Quotient": r"""
 \* Division that rounds down, also by a negative number.
 Quotient(a, b) == IF b > 0 THEN a \div b ELSE (-a) \div (-b)""",
@@ -82,16 +118,40 @@ Product(S) ==
 }
 """Operators by name, in the order in which a module has them."""
 
+_USES: Final[Mapping[str, set[str]]] = {
+    "WithCount": {"Without", ":>"},
+    "Present": {"Assert"},
+    "IsPrefix": {"Len"},
+    "First": {"Len"},
+    "Until": {"Len"},
+    "RemoveAt": {"Len"},
+    "Reverse": {"Len"},
+    "Ascending": {"Cardinality"},
+    "Precedes": {"Len"},
+    "AnyOrder": {"\\o"},
+    "Flatten": {"Len"},
+    "FromStart": {"Len"},
+    "Between": {"Min", "Max", "FromStart"},
+    "FromPairs": {"Max"},
+    "SeqToBag": {"Range", "Cardinality"},
+    "BagMax": {"Max", "CopiesIn"},
+    "BagMin": {"Min"},
+    "Product": {"Range"},
+}
+"""The earlier definitions that a definition uses, and an operator of each standard module."""
+
+BOUND_NAMES: Final = frozenset([*"Sabfijnstxy", "default", "Before"])
+"""The names that the definitions bind, which must not be declared above them."""
+
 _MODULES: Final = {
-    "Integers": {"+", "-", "*", "%", "..", "\\div", "Int", "Nat"},
-    "Sequences": {"Seq", "Len", "Append", "Head", "Tail", "SubSeq", "SelectSeq"},
+    "Sequences": {"Seq", "Len", "Append", "Head", "Tail", "SubSeq", "SelectSeq", "\\o"},
     "FiniteSets": {"Cardinality", "IsFiniteSet"},
     "Bags": {"(+)", "(-)", "SetToBag", "BagToSet", "CopiesIn", "BagCardinality", "EmptyBag"},
     "TLC": {"@@", ":>", "Assert", "Permutations", "SortSeq"},
 }
 """The standard modules, and what of them a module may use."""
 
-RESERVED: Final = frozenset(
+KEYWORDS: Final = frozenset(
     [
         "ASSUME",
         "ASSUMPTION",
@@ -152,6 +212,16 @@ RESERVED: Final = frozenset(
         "STRING",
         "ACTION",
         "COROLLARY",
+    ]
+)
+
+RESERVED: Final = KEYWORDS.union(
+    DEFINITIONS,
+    # The keywords of TLC's configuration files.
+    ["SPECIFICATION", "INIT", "NEXT", "VIEW", "SYMMETRY", "ALIAS", "TYPE", "TYPE_CONSTRAINT"],
+    ["INVARIANT", "INVARIANTS", "PROPERTY", "PROPERTIES", "CONSTRAINT", "CONSTRAINTS"],
+    ["ACTION_CONSTRAINT", "ACTION_CONSTRAINTS", "CHECK_DEADLOCK", "POSTCONDITION"],
+    [
         "Int",
         "Nat",
         "Real",
@@ -198,29 +268,21 @@ RESERVED: Final = frozenset(
         "Symmetry",
         "vars",
         "NoDeadlock",
-    ]
-) | frozenset(DEFINITIONS)
+    ],
+)
 """What no name of a spec may be: keywords, the standard modules, and what each module has."""
 
 
-def words_of(text: str) -> frozenset[str]:
-    """Give the names and operators in a text of TLA+, comments and strings aside."""
-    return frozenset(_WORD.findall(_STRING.sub(" ", text)))
+def with_dependencies(symbols: Iterable[str]) -> frozenset[str]:
+    """Return `symbols` and all that the library definitions among them use."""
+    found = set(symbols)
+    for name in reversed(list(DEFINITIONS)):
+        if name in found:
+            found |= _USES.get(name, set())
+    return frozenset(found)
 
 
-def needed(words: frozenset[str]) -> list[str]:
-    """Give the definitions that these words need, in their order."""
-    found: set[str] = set()
-    pending = [name for name in DEFINITIONS if name in words]
-    while pending:
-        name = pending.pop()
-        found.add(name)
-        inner = words_of(DEFINITIONS[name]) - found
-        pending += [each for each in DEFINITIONS if each in inner]
-    return [text.strip("\n") for name, text in DEFINITIONS.items() if name in found]
-
-
-def modules(words: Iterable[str]) -> list[str]:
-    """Give the standard modules that have these words."""
-    used = set(words)
-    return [name for name, having in _MODULES.items() if having & used]
+def modules(symbols: Iterable[str]) -> list[str]:
+    """Return the standard modules to extend: `Integers`, and those that define `symbols`."""
+    used = set(symbols)
+    return ["Integers", *(name for name, having in _MODULES.items() if having & used)]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla import behaviour, claims
 from modelcheck.export.tla.configuration import MADE, Configuration
-from modelcheck.export.tla.constants import Constant, constants, of_words, symmetry, tables, types
+from modelcheck.export.tla.constants import Constant, constants, symmetry, tables, types
 from modelcheck.export.tla.definitions import (
     COLUMNS,
     Definition,
@@ -18,11 +18,13 @@ from modelcheck.export.tla.definitions import (
     in_order,
     needing,
 )
+from modelcheck.export.tla.encoding import Encoding, encoding_of
 from modelcheck.export.tla.expressions import write
 from modelcheck.export.tla.helpers import Helpers
+from modelcheck.export.tla.identifiers import module_name
 from modelcheck.export.tla.layout import filled, lines_of
-from modelcheck.export.tla.library import modules, needed, words_of
-from modelcheck.export.tla.refining import instance_of, refinement, valued
+from modelcheck.export.tla.library import BOUND_NAMES, DEFINITIONS, modules, with_dependencies
+from modelcheck.export.tla.refining import instance_of, refinement
 from modelcheck.export.tla.scope import Scope
 from modelcheck.export.tla.whole import levels_of
 from modelcheck.export.tla.world import world_of
@@ -63,37 +65,41 @@ def export(
     texts: Mapping[str, str] | None = None,
     false: Iterable[str] = (),
     with_symmetry: bool = True,
+    encoding: Encoding | None = None,
 ) -> Exported:
     """Give a spec as TLA+.
 
     `about` heads it, `texts` say what constants and fields are; the assumptions `false` are not
-    made.  Raises: `SpecError` (MC610) for what TLA+ cannot say.
+    made.  An abstract spec takes the `encoding` of the spec that refines it.
+    Raises: `SpecError` (MC610) for what TLA+ cannot say.
     """
-    source = _source(module, texts or {}, frozenset(false))
-    abstract = tuple(export(each.abstract, with_symmetry=False) for each in module.refinements)
+    encoding = encoding or encoding_of(module)
+    source = _source(module, texts or {}, frozenset(false), encoding)
+    abstract = tuple(
+        export(each.abstract, with_symmetry=False, encoding=encoding) for each in module.refinements
+    )
     first, steps, last = _parts(source, abstract)
-    every = [*first, *steps, *last]
-    words = words_of("\n".join(each.text for each in every))
-    words |= {constant.name for each in abstract for constant in each.config.constants}
     symmetric = symmetry(source) if with_symmetry else None
     if symmetric is not None:
-        words |= words_of(symmetric.text)
         last = [*last, symmetric]
-    given = of_words(list(tables(source)), words)
-    kinds = of_words(list(types(source)), words)
-    words |= words_of("\n".join(each.text for each in (*given, *kinds)))
-    library = needed(words)
-    words |= words_of("\n".join(library))
-    open_ = constants(source, words)
-    extends = modules(words)
+    symbols = _symbols([*first, *steps, *last])
+    given, kinds = list(tables(source)), in_order(types(source), module.path)
+    used = needing(symbols, [*given, *kinds])
+    given, kinds = ([each for each in some if each.name in used] for some in (given, kinds))
+    symbols = with_dependencies(symbols | _symbols([*given, *kinds]))
+    library = [[text.strip("\n")] for name, text in DEFINITIONS.items() if name in symbols]
+    open_ = constants(source, symbols)
+    declarations = [
+        declared("CONSTANTS", [(each.name, each.doc) for each in open_]),
+        *([each.text] for each in given),
+    ]
+    is_shadowed = any(each.name in BOUND_NAMES for each in (*open_, *given))
     variables = [
         (source.name(each.name), source.texts.get(each.name, "")) for each in module.fields
     ]
     blocks = [
-        [f"EXTENDS {', '.join(extends)}"] if extends else [],
-        declared("CONSTANTS", [(each.name, each.doc) for each in open_]),
-        *([each.text] for each in given),
-        *([each] for each in library),
+        [f"EXTENDS {', '.join(modules(symbols))}"],
+        *(library + declarations if is_shadowed else declarations + library),
         *([each.text] for each in kinds),
         declared("VARIABLES", variables),
         *([each.text] for each in (*first, *steps)),
@@ -102,7 +108,7 @@ def export(
     ]
     body = "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
     return Exported(
-        module.name,
+        module_name(module.name),
         _about(about or module.doc, source),
         body,
         {each.name: each.text for each in (*given, *kinds, *first, *steps, *last)},
@@ -111,12 +117,19 @@ def export(
     )
 
 
-def _source(module: Typed, texts: Mapping[str, str], false: frozenset[str]) -> Source:
+def _symbols(definitions: Iterable[Definition]) -> frozenset[str]:
+    return frozenset(name for each in definitions for name in each.symbols)
+
+
+def _source(
+    module: Typed, texts: Mapping[str, str], false: frozenset[str], encoding: Encoding
+) -> Source:
     normal = normalise(module, keeps=True)
     helpers = Helpers(module, normal)
     others = [each.name for each in (*module.actions, *module.claims, *module.temporal)]
     others += [each for one in module.refinements for each in (instance_of(one, module), one.name)]
-    world = world_of(module, [*others, *helpers.names])
+    steps = map(claims.step_name, module.of_kind(ClaimKind.STEP_INVARIANT))
+    world = world_of(module, [*others, *helpers.names, *steps], encoding)
     scope = Scope(
         write,
         world,
@@ -136,25 +149,24 @@ def _parts(
     others = in_order(
         [*claims.helpers(source), *of_steps, *claims.claims(source)], source.module.init.span.path
     )
-    roots = {each.name for each in of_steps} | words_of(init.text)
-    early = needing(roots, others)
+    fair = list(claims.fairness(source))
+    next_ = behaviour.next_(source)
+    early = needing(_symbols([init, next_, *fair]), others)
     names = [source.name(each.name) for each in source.module.fields]
     variables = f"vars == <<{', '.join(names)}>>"
     if len(variables) > COLUMNS:
         variables = "vars ==\n    <<" + _wrapped(names) + ">>"
-    fair = list(claims.fairness(source))
     spec = r"Spec == Init /\ [][Next]_vars" + (r" /\ Fairness" if fair else "")
     steps = [each for each in others if each.name in early]
-    before = needing(words_of(init.text), others)
+    before = needing(init.symbols, others)
     first = [Definition("vars", variables), behaviour.type_ok(source)]
     first += [*(each for each in steps if each.name in before), init]
     steps = [each for each in steps if each.name not in before]
-    steps += [behaviour.next_(source), *fair, Definition("Spec", spec)]
+    steps += [next_, *fair, Definition("Spec", spec)]
     last = [each for each in others if each.name not in early]
     last += [*claims.no_deadlock(source), *claims.of_runs(source)]
     for mapping, of in zip(source.module.refinements, abstract, strict=True):
-        own = valued(constants(source, frozenset(source.scope.world.names.values())))
-        last += refinement(mapping, source, valued(of.config.constants), own)
+        last += refinement(mapping, source, of.config.constants)
     return first, steps, last
 
 
@@ -166,11 +178,13 @@ def _wrapped(names: list[str]) -> str:
 
 def _about(text: str, source: Source) -> str:
     """Give the heading: what the spec is, and which of its names are others here."""
-    changed = {
-        name: new
-        for name, new in source.scope.world.names.items()
-        if new != name and new != name.replace(".", "_")
-    }
+    world = source.scope.world
+    names = [(source.module.name, module_name(source.module.name)), *world.names.items()]
+    names += [
+        (f"{of}.{name}", new) for (of, name), new in world.encoding.atoms.items() if new != name
+    ]
+    names += world.encoding.fields.items()
+    changed = {name: new for name, new in names if new != name.lstrip(".").replace(".", "_")}
     if not changed:
         return text
     rows = [f"    {name} is {new}" for name, new in changed.items()]
@@ -179,15 +193,17 @@ def _about(text: str, source: Source) -> str:
 
 def _configuration(source: Source, given: tuple[Constant, ...], defined: set[str]) -> Configuration:
     module = source.module
-    invariants = ["TypeOK", *(["NoDeadlock"] if "NoDeadlock" in defined else [])]
+    bounds = module.of_kind(ClaimKind.CONSTRAINT)
+    invariants, properties = ["TypeOK"], list[str]()
+    if "NoDeadlock" in defined:
+        (properties if any(each.over_steps for each in bounds) else invariants).append("NoDeadlock")
     invariants += [source.name(each.name) for each in module.of_kind(ClaimKind.INVARIANT)]
     of_runs = [each.name for each in (*module.of_kind(ClaimKind.STEP_INVARIANT), *module.temporal)]
     of_runs += [each.name for each in module.refinements]
-    bounds = module.of_kind(ClaimKind.CONSTRAINT)
     return Configuration(
         given,
         tuple(invariants),
-        tuple(map(source.name, of_runs)),
+        (*properties, *map(source.name, of_runs)),
         tuple(source.name(each.name) for each in bounds if not each.over_steps),
         tuple(source.name(each.name) for each in bounds if each.over_steps),
         has_symmetry="Symmetry" in defined,

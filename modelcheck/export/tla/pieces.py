@@ -9,7 +9,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.layout import Stacked, Text, beside, flat, listed, stacked
+from modelcheck.export.tla.layout import Stacked, Text, Word, beside, flat, listed, stacked, symbol
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
@@ -78,12 +78,12 @@ def infix(left: Piece, sign: str, right: Piece, level: Level, *, chains: bool = 
     if level is Level.RANGE:
         return Piece(beside(first, sign, second), level)
     if sign == ":>":
-        return Piece(beside(first, " :> ", second), level)
-    is_short = len(flat(first)) <= _SHORT and isinstance(first, str)
+        return Piece(beside(first, " ", symbol(sign), " ", second), level)
+    is_short = len(flat(first)) <= _SHORT and isinstance(first, str | Word)
     whole = (
-        beside(first, f" {sign} ", second)
+        beside(first, " ", symbol(sign), " ", second)
         if is_short
-        else stacked(first, beside(f"{sign} ", second))
+        else stacked(first, beside(symbol(sign), " ", second))
     )
     return Piece(whole, level, sign if chains else "")
 
@@ -91,8 +91,8 @@ def infix(left: Piece, sign: str, right: Piece, level: Level, *, chains: bool = 
 def applied(name: str, *arguments: Piece) -> Piece:
     """Give an operator on its arguments."""
     if not arguments:
-        return Piece(name)
-    return Piece(listed(f"{name}(", [each.text for each in arguments], ")"))
+        return Piece(symbol(name))
+    return Piece(listed(beside(symbol(name), "("), [each.text for each in arguments], ")"))
 
 
 def indexed(function: Piece, index: Piece) -> Piece:

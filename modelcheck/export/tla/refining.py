@@ -5,10 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from modelcheck.export.tla.constants import constants
 from modelcheck.export.tla.definitions import Definition, comment
-from modelcheck.export.tla.layout import beside, lines_of, stacked
-from modelcheck.export.tla.world import unsayable
-from modelcheck.ir.expr import Local
+from modelcheck.export.tla.identifiers import module_name
+from modelcheck.export.tla.layout import beside, lines_of, stacked, symbols_in
+from modelcheck.export.tla.world import unsayable, world_of
+from modelcheck.ir.expr import Expr, Local
 from modelcheck.ir.stmt import Return
 from modelcheck.passes.normalise import value_of
 from modelcheck.source.diagnostic import SpecError
@@ -19,49 +21,53 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.constants import Constant
     from modelcheck.export.tla.definitions import Source
     from modelcheck.export.tla.layout import Text
-    from modelcheck.ir.module import Module, Refinement
+    from modelcheck.ir.module import Module, Refinement, Typed
 
 
 def refinement(
-    mapping: Refinement,
-    source: Source,
-    given: dict[str, str],
-    own: dict[str, str],
+    mapping: Refinement, source: Source, given: Iterable[Constant]
 ) -> Iterator[Definition]:
     """Give the instance, and the claim that every step is one of its steps.
 
-    `given` are the constants of the abstract module, by name, and `own` those of this one.
+    `given` are the constants of the abstract module. Those that this module has too, with the same
+    value, need no substitution.
     """
+    world, given = source.scope.world, tuple(given)
+    own = {each.name: each.value for each in constants(source, world.taken)}
+    shared = {each.name for each in given if own.get(each.name) == each.value}
     rows: list[Text] = [
-        f"{name} <- {value}" for name, value in given.items() if own.get(name) != value
+        beside(f"{each.name} <- ", world.literal(each.value).text)
+        for each in given
+        if each.name not in shared
     ]
-    for each in mapping.abstract.fields:
-        told = Local(f"{mapping.mapped}.{each.name}", each.type, span=each.span)
-        body = (*mapping.function.body, Return(told, span=each.span))
-        function = replace(mapping.function, body=body, result=each.type)
-        value = source.scope(value_of(source.module, function))
-        rows.append(stacked(f"{each.name.replace('.', '_')} <-", value.text, by=4))
+    variables = world_of(mapping.abstract, (), world.encoding).names
+    for name, value in mapped_fields(mapping, source.module):
+        rows.append(stacked(f"{variables[name]} <-", source.scope(value).text, by=4))
     if not rows:
         raise SpecError(unsayable("a refinement of nothing", mapping.function.span))
     *others, last = rows
     whole = stacked(*(beside(each, ",") for each in others), last, always=True)
     lines = lines_of(beside("    ", whole))
-    of = instance_of(mapping, source.module)
-    instance = "\n".join([f"{of} == INSTANCE {mapping.abstract.name} WITH", *lines])
-    yield Definition(of, instance, mapping.function.span)
+    of = source.name(instance_of(mapping, source.module))
+    instance = "\n".join([f"{of} == INSTANCE {module_name(mapping.abstract.name)} WITH", *lines])
+    yield Definition(of, instance, symbols_in(whole) | shared, mapping.function.span)
     name = source.name(mapping.name)
     steps = rf"{name} == {of}!Init /\ [][{of}!Next]_({of}!vars)"
     # `Spec` has the fairness of the abstract module as well.
     claim = f"{name} == {of}!Spec" if mapping.compares_fairness else steps
     text = "\n".join([*comment(mapping.function.doc), claim])
-    yield Definition(name, text, mapping.function.span)
+    yield Definition(name, text, frozenset({of}), mapping.function.span)
+
+
+def mapped_fields(mapping: Refinement, module: Typed) -> Iterator[tuple[str, Expr]]:
+    """Yield each field of the abstract spec with its value in terms of `module`."""
+    for each in mapping.abstract.fields:
+        told = Local(f"{mapping.mapped}.{each.name}", each.type, span=each.span)
+        body = (*mapping.function.body, Return(told, span=each.span))
+        yield each.name, value_of(module, replace(mapping.function, body=body, result=each.type))
 
 
 def instance_of(mapping: Refinement, module: Module) -> str:
     """Give the name of the instance: of several, each has that of its mapping."""
-    return "Abstract" if len(module.refinements) == 1 else f"Abstract_{mapping.name}"
-
-
-def valued(constants: Iterable[Constant]) -> dict[str, str]:
-    """Give the values of constants by name."""
-    return {each.name: each.value for each in constants}
+    # The dot keeps it apart from the spec's own names, and is dropped from the identifier.
+    return ".Abstract" if len(module.refinements) == 1 else f".Abstract_{mapping.name}"

@@ -7,9 +7,11 @@ all(p in voted for p in Process)            \A p \in Process : p \in voted
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial, reduce
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.layout import beside, hung, listed, stacked
+from modelcheck.export.tla.ordering import comparator
 from modelcheck.export.tla.pieces import (
     Level,
     Piece,
@@ -23,12 +25,14 @@ from modelcheck.export.tla.pieces import (
     prefixed,
     where,
 )
-from modelcheck.export.tla.world import unsayable
+from modelcheck.export.tla.world import sequence
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
+    Concat,
     Conditional,
     Convert,
+    Domain,
     Expr,
     Generator,
     Items,
@@ -44,22 +48,36 @@ from modelcheck.ir.expr import (
     Quantified,
     Quantifier,
     Range,
+    Read,
     Reversed,
     SetDisplay,
     SetOf,
     Sorted,
     Subsets,
+    TupleOf,
 )
-from modelcheck.ir.type_relations.parts import element_type, taken_apart
-from modelcheck.ir.types import BagType, ListType, MapType, RecordType, StreamType
-from modelcheck.ir.values import is_tuple
+from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.type_relations.parts import element_type, options_of, taken_apart
+from modelcheck.ir.types import (
+    BagType,
+    EnumType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    SortType,
+    StreamType,
+    TupleType,
+    Type,
+)
 from modelcheck.ir.walk import walk
 from modelcheck.passes.ranges import bounds_of
 from modelcheck.passes.simplify import substitute
-from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from modelcheck.export.tla.layout import Text
     from modelcheck.export.tla.scope import Scope
 
@@ -72,6 +90,8 @@ class Round:
     of: Piece
     conditions: tuple[Expr, ...]
     scope: Scope
+    target: str | None = None
+    """The target of the generator that the variable stands for, if there is one."""
 
     @property
     def within(self) -> Piece:
@@ -140,37 +160,99 @@ def _round_of(each: Generator, scope: Scope, *, apart: bool) -> Round:
     if isinstance(iterable, Items) and each.unpack:
         key, value = each.targets
         name, inside = scope.binding(key)
-        inside = inside.where(value, indexed(scope(iterable.operand), Piece(name)))
-        return Round(name, _domain(iterable.operand, scope), each.conditions, inside)
-    if apart and isinstance(iterable, MapValues) and not each.unpack:
+        inside = inside.aliasing(value, _entry(partial(scope.write, iterable.operand), name), scope)
+        return Round(name, _domain(iterable.operand, scope), each.conditions, inside, key)
+    if apart and isinstance(iterable, MapValues):
         name, inside = scope.free("k")
-        inside = inside.where(each.targets[0], indexed(scope(iterable.operand), Piece(name)))
+        entry = _entry(partial(scope.write, iterable.operand), name)
+        inside = bind_targets(each, entry, inside)
         return Round(name, _domain(iterable.operand, scope), each.conditions, inside)
-    if apart and isinstance(iterable.type, ListType) and not isinstance(iterable, Subsets):
-        listed = scope(iterable)
+    if apart and not is_distinct(iterable):
         name, inside = scope.free("i")
-        inside = _bound_to(each, indexed(listed, Piece(name)), inside)
-        return Round(name, prefixed("DOMAIN ", listed, Level.APPLIED), each.conditions, inside)
-    of = elements(iterable, scope)
-    if not each.unpack:
-        name, inside = scope.binding(each.targets[0])
+        inside = bind_targets(each, _entry(partial(as_sequence, iterable), name), inside)
+        of = prefixed("DOMAIN ", as_sequence(iterable, scope), Level.APPLIED)
         return Round(name, of, each.conditions, inside)
-    name, inside = scope.free("_".join(each.targets))
-    return Round(name, of, each.conditions, _bound_to(each, Piece(name), inside))
+    name, inside = bind_element(each, scope)
+    target = None if each.unpack else each.targets[0]
+    return Round(name, elements(iterable, scope), each.conditions, inside, target)
 
 
-def _bound_to(each: Generator, element: Piece, scope: Scope) -> Scope:
-    """Give the place where the targets stand for an element, or for its parts."""
+def _entry(of: Callable[[Scope], Piece], key: str) -> Callable[[Scope], Piece]:
+    return lambda scope: indexed(of(scope), Piece(key))
+
+
+def bind_element(each: Generator, scope: Scope) -> tuple[str, Scope]:
+    """Return a bound variable for the elements of `each`, and the scope that has its targets."""
     if not each.unpack:
-        return scope.where(each.targets[0], element)
-    type_ = element_type(each.iterable.type)
+        return scope.binding(each.targets[0])
+    name, inside = scope.free("_".join(each.targets))
+    return name, bind_targets(each, lambda _: Piece(name), inside)
+
+
+def bind_targets(each: Generator, element: Callable[[Scope], Piece], scope: Scope) -> Scope:
+    """Return the scope in which the targets stand for an element, or for its parts."""
+    if not each.unpack:
+        return scope.aliasing(each.targets[0], element, scope)
+
+    def part(field: str, at: Scope) -> Piece:
+        return scope.world.attribute(element(at), field)
+
+    type_, inside = element_type(each.iterable.type), scope
     for number, target in enumerate(each.targets):
-        if isinstance(type_, RecordType) and not is_tuple(type_.name):
-            part = Piece(beside(element.at(Level.APPLIED), f".{type_.fields[number][0]}"))
-        else:
-            part = indexed(element, Piece(str(number + 1)))
-        scope = scope.where(target, part)
-    return scope
+        field = type_.fields[number][0] if isinstance(type_, RecordType) else str(number)
+        inside = inside.aliasing(target, partial(part, field), scope)
+    return inside
+
+
+def is_distinct(iterable: Expr) -> bool:
+    """Check whether `iterable` evidently yields no element twice."""
+    match iterable:
+        case Domain() | Keys() | Items() | Range() | Subsets():
+            return True
+        case Narrow(operand) | Convert(operand, ListType()) | Reversed(operand) | Sorted(operand):
+            return is_distinct(operand)
+        case ListOf(Local(name), (Generator((target,), False, source),)):
+            return name == target and is_distinct(source)
+        case _:
+            return not _is_sequence(iterable.type)
+
+
+def _is_sequence(type_: Type) -> bool:
+    return any(isinstance(each, ListType | StreamType) for each in options_of(type_))
+
+
+def as_sequence(iterable: Expr, scope: Scope) -> Piece:
+    """Return the elements of `iterable` as a sequence.
+
+    Unordered ones come in any order: the front end refuses a spec that could observe it.
+    """
+    match iterable:
+        case Narrow(operand) | Convert(operand, ListType()):
+            return as_sequence(operand, scope)
+        case Domain(EnumType(name, members)):
+            return sequence([scope.world.member(name, each) for each in members])
+        case Domain(SortType(symmetric=False) as sort):
+            order = comparator(sort, scope, iterable.span)
+            return applied("Ascending", elements(iterable, scope), order)
+        case Range(start, stop, step):
+            return applied("Stepped", scope(start), scope(stop), scope(step))
+        case Reversed(operand):
+            return applied("Reverse", as_sequence(operand, scope))
+        case ListOf():
+            return _sequence(iterable, scope)
+        case MapValues(operand):
+            keys, inside = scope.free("keys")
+            name, inside = inside.free("i")
+            value = indexed(inside(operand), indexed(Piece(keys), Piece(name)))
+            listed_ = applied("AnyOrder", _domain(operand, scope))
+            values = function(rf"{name} \in DOMAIN {keys}", value)
+            return where([hung(f"{keys} ==", listed_.text)], values)
+        case _ if isinstance(iterable, Domain | Keys | Items | Subsets) or not _is_sequence(
+            iterable.type
+        ):
+            return applied("AnyOrder", elements(iterable, scope))
+        case _:
+            return scope(iterable)
 
 
 def _domain(operand: Expr, scope: Scope) -> Piece:
@@ -182,13 +264,18 @@ def elements(iterable: Expr, scope: Scope) -> Piece:
     match iterable:
         case Narrow(operand) | Keys(operand) | Reversed(operand) | Sorted(operand):
             return elements(operand, scope)
-        case Convert(operand) if not isinstance(iterable.type, MapType):
+        case Convert(operand, SetType() | ListType()):
             return elements(operand, scope)
+        case Domain(of):
+            return scope.world.reference(of.name)
+        case Concat(left, right):
+            sets = elements(left, scope), elements(right, scope)
+            return infix(sets[0], r"\union", sets[1], Level.SET, chains=True)
         case MapValues(operand):
             return applied("Range", scope(operand))
         case Items(operand):
-            name, _ = scope.free("k")
-            pair = beside(f"<<{name}, ", indexed(scope(operand), Piece(name)).text, ">>")
+            name, inside = scope.free("k")
+            pair = beside(f"<<{name}, ", indexed(inside(operand), Piece(name)).text, ">>")
             return image(Piece(pair), beside(rf"{name} \in ", _domain(operand, scope).text))
         case ListDisplay((Literal(True), Literal(False))):
             return Piece("BOOLEAN")
@@ -198,21 +285,17 @@ def elements(iterable: Expr, scope: Scope) -> Piece:
             return _set_of(element, generators, scope)
         case Range(start, stop, Literal(1)):
             return infix(scope(start), "..", scope(less_one(stop)), Level.RANGE)
-        case Range():
-            raise SpecError(
-                unsayable("a `range` with a step", iterable.span, "go through all, and pick some")
-            )
         case Subsets():
             return _subsets(iterable, scope)
         case Conditional(test, then, otherwise):
             return choice(scope(test), elements(then, scope), elements(otherwise, scope))
         case _:
             pass
-    match iterable.type:
+    match reduce(hull, options_of(iterable.type)):
         case MapType():
             return _domain(iterable, scope)
-        case ListType():
-            return applied("Range", scope(iterable))
+        case ListType() | StreamType():
+            return applied("Range", as_sequence(iterable, scope))
         case BagType():
             return applied("BagToSet", scope(iterable))
         case _:
@@ -246,19 +329,21 @@ def plus(expr: Expr, number: int) -> Expr:
     return Arith(op, left, Literal(abs(total), expr.type), span=expr.span)
 
 
-def place(index: Expr, scope: Scope) -> Piece:
-    """Give where an element stands that Python counts from 0."""
+def place(operand: Expr, index: Expr, scope: Scope) -> Piece:
+    """Give where the element of a list stands that Python counts from 0, or from the end."""
     match index:
-        case PositionOf(operand, element):
-            return applied("Position", scope(operand), scope(element))
-        case _:
+        case PositionOf(searched, element):
+            return applied("Position", scope(searched), scope(element))
+        case _ if scope.is_from(0, index):
             return scope(plus(index, 1))
+        case _:
+            return applied("FromStart", scope(operand), scope(index))
 
 
 def _subsets(expr: Subsets, scope: Scope) -> Piece:
     every = prefixed("SUBSET ", elements(expr.operand, scope), Level.APPLIED)
     name, inside = scope.free("s")
-    size = Piece(f"Cardinality({name})")
+    size = applied("Cardinality", Piece(name))
     least, most = expr.minimum, expr.maximum
     if least == most:
         return subset(name, every, infix(size, "=", inside(least), Level.COMPARE))
@@ -276,7 +361,7 @@ def _set_of(element: Expr, generators: tuple[Generator, ...], scope: Scope) -> P
         return _image(element, generators[0], one)
     first, *rest = generators
     one = round_of(first, scope)
-    if not any(_mentions(each.iterable, first) for each in rest):
+    if not any(_mentions(each.iterable, other) for each in rest for other in generators):
         rounds = [one]
         for each in rest:
             rounds.append(round_of(each, rounds[-1].scope))
@@ -303,8 +388,6 @@ def comprehension(expr: SetOf | ListOf | MapOf | Quantified, scope: Scope) -> Pi
     match expr:
         case SetOf(element, generators):
             return _set_of(element, generators, scope)
-        case ListOf(element, generators, StreamType(ordered=False)):
-            return _set_of(element, generators, scope)
         case ListOf():
             return _sequence(expr, scope)
         case MapOf():
@@ -329,7 +412,9 @@ def quantified(
             inner = quantified(quantifier, body, rest, inside) if rest else inside(body)
             inner = _under(quantifier, [scope(test) for test in each.conditions], inner)
             return bound(_quantifier(sign, rounds), inner)
-        if number + 1 < len(generators) and _mentions(generators[number + 1].iterable, each):
+        if number + 1 < len(generators) and any(
+            _mentions(generators[number + 1].iterable, one) for one in generators[: number + 1]
+        ):
             inner = quantified(quantifier, body, generators[number + 1 :], scope)
             return bound(_quantifier(sign, rounds), inner)
     return bound(_quantifier(sign, rounds), scope(body))
@@ -349,16 +434,12 @@ def _under(quantifier: Quantifier, tests: list[Piece], body: Piece) -> Piece:
 
 def _function(expr: MapOf, scope: Scope) -> Piece:
     r"""Give a function: `[x \in S |-> value]`."""
-    if len(expr.generators) != 1:
-        raise SpecError(unsayable("a dict made in two loops", expr.span, "make a dict of dicts"))
-    (generator,) = expr.generators
-    one = round_of(generator, scope)
-    if not (isinstance(expr.key, Local) and one.scope(expr.key).shown == one.name):
-        raise SpecError(
-            unsayable("a dict whose keys are computed", expr.span, "go through the keys themselves")
-        )
-    inside = one.scope.given(*one.conditions)
-    return function(one.head, inside(expr.value))
+    one = round_of(expr.generators[0], scope)
+    if len(expr.generators) == 1 and isinstance(expr.key, Local) and expr.key.name == one.target:
+        return function(one.head, one.scope.given(*one.conditions)(expr.value))
+    pair = TupleOf((expr.key, expr.value), TupleType((expr.key.type, expr.value.type)))
+    pairs = ListOf(pair, expr.generators, ListType(pair.type), span=expr.span)
+    return applied("FromPairs", _sequence(pairs, scope))
 
 
 def function(head: Text, value: Piece) -> Piece:
@@ -368,39 +449,34 @@ def function(head: Text, value: Piece) -> Piece:
 
 def _sequence(expr: ListOf, scope: Scope) -> Piece:
     """Give a list that is made from another one."""
-    if len(expr.generators) != 1:
-        raise SpecError(unsayable("a list made in two loops", expr.span))
-    (each,) = expr.generators
-    if isinstance(each.iterable, Range) and not each.conditions:
-        name, inside = scope.binding(each.targets[0])
-        start, stop = each.iterable.start, each.iterable.stop
-        if start != Literal(0, start.type):
-            raise SpecError(
-                unsayable("a list made from a `range` that does not begin at 0", expr.span)
-            )
-        before = inside.where(each.targets[0], Piece(f"{name} - 1", Level.SUM))
-        return function(
-            beside(rf"{name} \in 1..", scope(stop).at(Level.RANGE)), before(expr.element)
+    each, *rest = expr.generators
+    if rest:
+        inner = replace(expr, generators=tuple(rest))
+        return applied(
+            "Flatten", _sequence(replace(expr, element=inner, generators=(each,)), scope)
         )
-    if not isinstance(each.iterable.type, ListType):
-        raise SpecError(
-            unsayable("a list of the elements of a set, which have no order", expr.span)
-        )
-    of = scope(each.iterable)
+    match each:
+        case Generator((target,), False, Range(Literal(0), stop, Literal(1)), ()):
+            name, inside = scope.free(target)
+            before = inside.where(target, Piece(f"{name} - 1", Level.SUM))
+            head = beside(rf"{name} \in 1..", scope(stop).at(Level.RANGE))
+            return function(head, before(expr.element))
+        case _:
+            pass
+    of = as_sequence(each.iterable, scope)
     if each.conditions:
-        name, inside = scope.binding(each.targets[0])
+        name, inside = bind_element(each, scope)
         test = junction("/\\", map(inside, each.conditions))
         of = applied("SelectSeq", of, bound(f"LAMBDA {name} :", test))
-    if isinstance(expr.element, Local) and (expr.element.name,) == each.targets:
+    if isinstance(expr.element, Local) and (expr.element.name,) == each.targets and not each.unpack:
         return of
+    is_named = not each.conditions and isinstance(each.iterable, Read)
     kept, inside = scope.free("kept")
     name, inside = inside.free("i")
-    from_ = Piece(kept) if each.conditions else of
-    inside = _bound_to(each, indexed(from_, Piece(name)), inside)
-    whole = function(beside(rf"{name} \in DOMAIN ", from_.at(Level.APPLIED)), inside(expr.element))
-    if not each.conditions:
-        return whole
-    return where([stacked(f"{kept} ==", of.text, by=4)], whole)
+    source = of if is_named and isinstance(each.iterable.type, ListType) else Piece(kept)
+    inside = bind_targets(each, lambda _: indexed(source, Piece(name)), inside)
+    whole = function(beside(rf"{name} \in DOMAIN ", source.at(Level.APPLIED)), inside(expr.element))
+    return whole if source is of else where([stacked(f"{kept} ==", of.text, by=4)], whole)
 
 
 def places(expr: ListOf, scope: Scope) -> Piece | None:
@@ -430,8 +506,8 @@ def summed(operand: Expr, scope: Scope) -> Piece:
             for each in items[1:]:
                 total = infix(total, "+", scope(each), Level.SUM, chains=True)
             return total
-        case _ if isinstance(operand.type, ListType):
-            return applied("Sum", scope(operand))
+        case _ if not is_distinct(operand):
+            return applied("Sum", as_sequence(operand, scope))
         case _:
             name, _ = scope.free("x")
             return applied(

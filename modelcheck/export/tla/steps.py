@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.choosing import chooses, outcomes
 from modelcheck.export.tla.defining import define
+from modelcheck.export.tla.identifiers import string
 from modelcheck.export.tla.layout import Text, beside, filled, hung
 from modelcheck.export.tla.pieces import (
     Level,
@@ -117,7 +118,7 @@ def _rows(clauses: list[Clause], updates: Updates, kind: _Step, scope: Scope) ->
                     rows.append(scope(each))
                     scope = scope.given(each)
             case Forbid(test, why):
-                holds = applied("Assert", scope(negation(test)), Piece(f'"{why}"'))
+                holds = applied("Assert", scope(negation(test)), Piece(string(why)))
                 rows.append(holds)
                 scope = scope.given(negation(test))
             case Bind():

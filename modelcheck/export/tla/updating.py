@@ -26,6 +26,7 @@ from modelcheck.export.tla.whole import levels
 from modelcheck.ir.expr import (
     At,
     Compare,
+    Domain,
     Expr,
     GetOr,
     IsInstance,
@@ -53,9 +54,7 @@ def updated(expr: Updated, scope: Scope) -> Piece:
         value, key = scope(expr.value), scope(expr.key)
         return applied("WithCount", scope(expr.operand), key, value)
     if isinstance(expr.type, MapType) and not levels(expr.operand, scope.levels):
-        held = Lookup(expr.operand, expr.key, expr.value.type)
         inner = scope.holding(None)
-        del held
         one = infix(inner(expr.key), ":>", inner(expr.value), Level.SET)
         return infix(Piece(beside("(", one.text, ")")), "@@", scope(expr.operand), Level.MERGE)
     base, changes = _changes(expr, scope)
@@ -94,7 +93,7 @@ def _at(expr: Updated) -> Expr:
 
 def _place(key: Expr, expr: Updated, scope: Scope) -> Text:
     plain = scope.holding(None)
-    at = place(key, plain) if isinstance(expr.type, ListType) else plain(key)
+    at = place(expr.operand, key, plain) if isinstance(expr.type, ListType) else plain(key)
     return beside("[", at.text, "]")
 
 
@@ -107,9 +106,11 @@ def merged(expr: Merge, scope: Scope) -> Piece:
             every = scope.world.set_of(expr.type.key)
             one = round_of(generator, scope)
             tests = list(map(one.scope, one.conditions))
-            if one.of.shown != every.shown:
+            if not (
+                isinstance(generator.iterable, Domain) and generator.iterable.of == expr.type.key
+            ):
                 tests.insert(0, infix(Piece(one.name), r"\in", one.of, Level.COMPARE))
-            old = indexed(scope(expr.left), Piece(one.name))
+            old = indexed(scope.free(key)[1](expr.left), Piece(one.name))
             new = one.scope.given(*one.conditions)(value)
             body = choice(junction("/\\", tests), new, old) if tests else new
             return function(beside(rf"{one.name} \in ", every.text), body)
@@ -123,7 +124,7 @@ def removed(expr: Removed, scope: Scope) -> Piece:
         case ListType():
             if expr.key == Literal(0, expr.key.type):
                 return applied("Tail", scope(expr.operand))
-            return applied("RemoveAt", scope(expr.operand), place(expr.key, scope))
+            return applied("RemoveAt", scope(expr.operand), place(expr.operand, expr.key, scope))
         case MapType():
             return applied("Without", scope(expr.operand), _present(expr, scope))
         case _:

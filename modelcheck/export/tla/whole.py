@@ -95,14 +95,14 @@ def levels(expr: Expr, known: Levels) -> int:
         case MapOf(Local(key), value, (Generator((target,), _, Domain(of), ()),), type_):
             return 1 + levels(value, known) if key == target and of == type_.key else 0
         case Component(Fold() as fold, index):
-            return _carried(fold, known)[index]
+            return carried_levels(fold, known)[index]
         case Component(Local(name), index):
             return known.get(f"{name}[{index}]", 0)
         case _:
             return 0
 
 
-def _carried(fold: Fold, known: Levels) -> list[int]:
+def carried_levels(fold: Fold, known: Levels) -> list[int]:
     """Give the levels of what a loop carries, in the end."""
     held = [levels(each, known) for each in fold.initial]
     while True:
@@ -136,7 +136,7 @@ def named(name: str, value: Expr, known: Levels) -> dict[str, int]:
     inner = value.then if isinstance(value, Conditional) else value
     found = {**known, name: levels(value, known)}
     if isinstance(inner, Fold):
-        found |= {f"{name}[{n}]": each for n, each in enumerate(_carried(inner, known))}
+        found |= {f"{name}[{n}]": each for n, each in enumerate(carried_levels(inner, known))}
     return found
 
 

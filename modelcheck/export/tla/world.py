@@ -1,7 +1,7 @@
 """What the values of a spec are in TLA+, and what its names are there.
 
 a symmetric sort     a set of model values, which the configuration gives
-an ordered sort      the numbers from 1
+an ordered sort      the numbers from 1; model values where other kinds of values stand beside them
 an enum              strings; model values where other kinds of values stand beside them
 None                 a model value
 a record             a record, with a `type` where another kind of record stands beside it
@@ -12,12 +12,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from modelcheck.export.tla.encoding import Encoding, encoding_of
 from modelcheck.export.tla.errors import Unsayable
+from modelcheck.export.tla.identifiers import identifier, string, unique
 from modelcheck.export.tla.layout import beside, listed
 from modelcheck.export.tla.library import RESERVED
-from modelcheck.export.tla.pieces import NOTHING, Level, Piece, applied, infix, prefixed
+from modelcheck.export.tla.pieces import NOTHING, Level, Piece, applied, indexed, infix, prefixed
+from modelcheck.ir.type_relations.order import unordered_part
 from modelcheck.ir.types import (
-    BagType,
     BoolType,
     EnumType,
     IntType,
@@ -27,8 +29,6 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
-    TupleType,
     Type,
     UnionType,
     show_type,
@@ -39,11 +39,11 @@ from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Mapping
 
     from modelcheck.ir.module import Module
 
-NONE = Piece("None")
+NONE = applied("None")
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,22 +52,32 @@ class World:
 
     names: Mapping[str, str]
     """What the names of the whole spec are in TLA+: types, constants, fields, methods."""
-    types: Mapping[str, SortType | EnumType | RecordType]
-    tagged: frozenset[str]
-    """The records that need a `type`."""
-    tag: str
-    apart: frozenset[str]
-    """The enums whose members are model values."""
+    orders: Mapping[str, str]
+    """The name of the `<` operator of each totally ordered record or sort."""
+    taken: frozenset[str]
+    """All names that are reserved or in use at the top level of the module."""
+    encoding: Encoding
+
+    def reference(self, name: str) -> Piece:
+        """Return a reference to a type, constant, field or method of the spec."""
+        return applied(self.names[name])
 
     def local(self, name: str) -> str:
         """Give the name of a parameter or bound variable: no other one of the module's."""
-        plain = name.replace(".", "_").replace(" ", "_").lstrip("_") or "x"
-        taken = plain in RESERVED or plain in self.names.values()
-        return f"the_{plain}" if taken else plain
+        plain = identifier(name)
+        return unique(f"the_{plain}", self.taken) if plain in self.taken else plain
 
-    def member(self, enum: str, name: str) -> Piece:
-        """Give a member of an enum."""
-        return Piece(name if enum in self.apart else f'"{name}"')
+    def member(self, type_name: str, name: str) -> Piece:
+        """Return a member of an enum, or an element of a sort of model values."""
+        spelling = self.encoding.atoms.get((type_name, name), name)
+        is_model_value = type_name in self.encoding.model_values
+        return applied(spelling) if is_model_value else Piece(string(spelling))
+
+    def attribute(self, value: Piece, name: str) -> Piece:
+        """Return the field `name` of a record or tuple."""
+        if name.isdecimal():
+            return indexed(value, Piece(str(int(name) + 1)))
+        return Piece(beside(value.at(Level.APPLIED), f".{self.encoding.fields[name]}"))
 
     def literal(self, value: Value, span: Span = NOWHERE) -> Piece:
         """Give a value that is written out."""
@@ -79,9 +89,9 @@ class World:
             case int():
                 return Piece(str(value), Level.ATOM if value >= 0 else Level.SUM)
             case Atom(type_name, name, index):
-                type_ = self.types.get(type_name)
-                if isinstance(type_, SortType):
-                    return Piece(name if type_.symmetric else str(index + 1))
+                is_sort = isinstance(self.encoding.types.get(type_name), SortType)
+                if is_sort and type_name not in self.encoding.model_values:
+                    return Piece(str(index + 1))
                 return self.member(type_name, name)
             case Record(type_name, names, values):
                 parts = [self.literal(each, span) for each in values]
@@ -101,9 +111,11 @@ class World:
         """Give a record, or a tuple, of these parts."""
         if is_tuple(type_name):
             return sequence(list(values))
-        parts = [f'{self.tag} |-> "{type_name}"'] if type_name in self.tagged else []
-        fields = zip(names, values, strict=True)
-        return Piece(listed("[", [*parts, *(beside(f"{n} |-> ", v.text) for n, v in fields)], "]"))
+        encoding = self.encoding
+        parts = [f"{encoding.tag} |-> {string(type_name)}"] if type_name in encoding.tagged else []
+        pairs = zip(names, values, strict=True)
+        rows = [beside(f"{encoding.fields[name]} |-> ", value.text) for name, value in pairs]
+        return Piece(listed("[", [*parts, *rows], "]"))
 
     # Types as sets
 
@@ -113,15 +125,15 @@ class World:
             case BoolType():
                 return Piece("BOOLEAN")
             case NoneType():
-                return Piece("{None}")
+                return Piece(beside("{", NONE.text, "}"))
             case IntType(low=int() as low, high=int() as high):
                 return infix(self.literal(low), "..", self.literal(high), Level.RANGE)
             case IntType(low):
                 return Piece("Int" if low is None or low < 0 else "Nat")
             case EnumType(name) | SortType(name):
-                return Piece(self.names[name])
+                return self.reference(name)
             case RecordType(name) if not is_tuple(name):
-                return Piece(self.names[name])
+                return self.reference(name)
             case RecordType(fields=fields):
                 sets = [self.set_of(each, span) for _, each in fields]
                 texts = [
@@ -137,115 +149,73 @@ class World:
                 return prefixed("SUBSET ", self.set_of(element, span), Level.APPLIED)
             case MapType(key, value):
                 keys, values = self.set_of(key, span), self.set_of(value, span)
-                inner = beside("[d -> ", values.text, "]")
+                d = self.local("d" * _nesting(type_))
+                inner = beside(f"[{d} -> ", values.text, "]")
                 return Piece(
-                    beside("UNION {", inner, r" : d \in SUBSET ", keys.at(Level.APPLIED), "}"),
+                    beside("UNION {", inner, rf" : {d} \in SUBSET ", keys.at(Level.APPLIED), "}"),
                     Level.APPLIED,
                 )
             case ListType(element, max_length):
                 if max_length is None:
                     return applied("Seq", self.set_of(element, span))
-                inner = beside("[1..n -> ", self.set_of(element, span).text, "]")
+                n = self.local("n" * _nesting(type_))
+                inner = beside(f"[1..{n} -> ", self.set_of(element, span).text, "]")
                 return Piece(
-                    beside("UNION {", inner, rf" : n \in 0..{max_length}", "}"), Level.APPLIED
+                    beside("UNION {", inner, rf" : {n} \in 0..{max_length}", "}"), Level.APPLIED
                 )
             case _:
                 raise SpecError(unsayable(f"the set of all values of {show_type(type_)}", span))
 
     def fields_of(self, type_: RecordType) -> Piece:
         """Give the set of all records of a type, by their fields."""
-        parts = [f'{self.tag} : {{"{type_.name}"}}'] if type_.name in self.tagged else []
-        rows = [beside(f"{name} : ", self.set_of(each).text) for name, each in type_.fields]
+        encoding, name = self.encoding, type_.name
+        parts = [f"{encoding.tag} : {{{string(name)}}}"] if name in encoding.tagged else []
+        rows = [
+            beside(f"{encoding.fields[field]} : ", self.set_of(each).text)
+            for field, each in type_.fields
+        ]
         return Piece(listed("[", [*parts, *rows], "]"))
 
 
-def world_of(module: Module, others: Iterable[str]) -> World:
+def world_of(module: Module, others: Iterable[str], encoding: Encoding) -> World:
     """Give the world of a module, which has `others`, names that no type or field has."""
-    every = list(_types_in(module))
-    types = {
-        each.name: each for each in every if isinstance(each, SortType | EnumType | RecordType)
-    }
-    tagged: set[str] = set()
-    apart: set[str] = set()
-    for union_ in every:
-        if not isinstance(union_, UnionType):
-            continue
-        records = [each.name for each in union_.options if isinstance(each, RecordType)]
-        if len(records) > 1:
-            tagged.update(records)
-        if any(not _is_name(each) for each in union_.options):
-            apart.update(each.name for each in union_.options if isinstance(each, EnumType))
-    fields = {
-        name for each in types.values() if isinstance(each, RecordType) for name, _ in each.fields
-    }
+    atoms = encoding.atoms.items()
+    taken = {*RESERVED, *(each for (of, _), each in atoms if of in encoding.model_values)}
+
+    def fresh(name: str) -> str:
+        found = unique(identifier(name), taken)
+        taken.add(found)
+        return found
+
     named = [each.type.name for each in module.named]
     named += [each.name for each in (*module.constants, *module.fields)]
-    return World(
-        _distinct([*named, *others]),
-        types,
-        frozenset(tagged),
-        next(each for each in ("type", "kind", "class", "record") if each not in fields),
-        frozenset(apart),
-    )
+    names = {name: fresh(name) for name in dict.fromkeys([*named, *others])}
+    ordered_types = (each.type for each in module.named if unordered_part(each.type) is None)
+    orders = {each.name: fresh(f"Less{names[each.name]}") for each in ordered_types}
+    return World(names, orders, frozenset(taken), encoding)
 
 
 def fields_by_variable(module: Module) -> dict[str, str]:
     """Give the fields of a spec by the names of their variables in its module."""
-    names = world_of(module, ()).names
+    names = world_of(module, (), encoding_of(module)).names
     return {names[each.name]: each.name for each in module.fields}
 
 
-def _is_name(type_: Type) -> bool:
-    """Tell whether TLC can compare the type's values with strings."""
-    return isinstance(type_, EnumType | NoneType) or (
-        isinstance(type_, SortType) and type_.symmetric
-    )
-
-
-def _distinct(names: Iterable[str]) -> dict[str, str]:
-    found: dict[str, str] = {}
-    taken = set(RESERVED)
-    for name in names:
-        if name in found:
-            continue
-        plain = name.replace(".", "_").replace(" ", "_").lstrip("_") or "x"
-        new, number = plain, 1
-        while new in taken:
-            number += 1
-            new = f"{plain}_{number}"
-        found[name] = new
-        taken.add(new)
-    return found
-
-
-def _types_in(module: Module) -> Iterator[Type]:
-    seen: set[Type] = set()
-    functions = [module.init, *(each.function for each in (*module.actions, *module.claims))]
-    pending: list[Type] = [each.type for each in (*module.named, *module.fields)]
-    pending += [each.type for function in functions for each in function.parameters]
-    while pending:
-        type_ = pending.pop()
-        if type_ in seen:
-            continue
-        seen.add(type_)
-        yield type_
-        pending += _parts(type_)
-
-
-def _parts(type_: Type) -> tuple[Type, ...]:
+def _nesting(type_: Type) -> int:
+    """Return how deeply dicts and lists nest in `type_`: each level binds its own name."""
     match type_:
-        case RecordType(fields=fields):
-            return tuple(each for _, each in fields)
-        case UnionType(options):
-            return options
-        case SetType(element) | ListType(element) | BagType(element) | StreamType(element):
-            return (element,)
         case MapType(key, value):
-            return (key, value)
-        case TupleType(items):
-            return items
+            return 1 + max(_nesting(key), _nesting(value))
+        case ListType(element):
+            return 1 + _nesting(element)
+        case SetType(element):
+            return _nesting(element)
+        case UnionType(options):
+            return max(map(_nesting, options))
+        case RecordType(name, fields) if is_tuple(name):
+            return max(_nesting(each) for _, each in fields)
         case _:
-            return ()
+            return 0
 
 
 def union(sets: list[Piece]) -> Piece:

@@ -28,6 +28,8 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from modelcheck.export.traces.told import Raw
 
 _TAGS = ("type", "kind", "class", "record", "is")
@@ -50,6 +52,8 @@ def typed(raw: Raw, type_: Type) -> Value:  # a way for each type
             return None
         case EnumType(name, members) if raw in members:
             return Atom(name, str(raw), members.index(str(raw)))
+        case EnumType(name) if isinstance(raw, str) and raw.startswith(f"{name}."):
+            return typed(raw.removeprefix(f"{name}."), type_)
         case SortType():
             return _element(raw, type_)
         case RecordType():
@@ -70,6 +74,19 @@ def typed(raw: Raw, type_: Type) -> Value:  # a way for each type
             raise _misfit(raw, type_)
         case _:
             assert_never(type_)
+
+
+def renamed(raw: Raw, names: Mapping[str, str]) -> Raw:
+    """Return `raw` with its strings and record fields replaced according to `names`."""
+    match raw:
+        case str():
+            return names.get(raw, raw)
+        case Pairs(items):
+            return Pairs(tuple((renamed(k, names), renamed(v, names)) for k, v in items))
+        case tuple():
+            return tuple(renamed(each, names) for each in raw)
+        case _:
+            return raw
 
 
 def _as_variant(raw: Raw, type_: Type) -> tuple[str, Raw] | None:
@@ -154,7 +171,8 @@ def _record(raw: Raw, type_: RecordType) -> Value:
 
 
 def _one_of(raw: Raw, options: tuple[Type, ...]) -> Value:
-    for option in options:
+    # Beside integers, a number is an integer: the elements of an ordered sort have names there.
+    for option in sorted(options, key=lambda each: isinstance(each, SortType)):
         try:
             return typed(raw, option)
         except UnreadableError:

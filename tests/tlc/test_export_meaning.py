@@ -1,0 +1,54 @@
+"""`mc export` keeps the meaning of a spec: TLC gives its verdicts, and TLC's traces replay."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from asking_tlc import Answer, ask_tlc, needs_tlc
+from engines import program_of
+
+from modelcheck.cli.main import run
+from modelcheck.explicit.reference.explore import explore
+from modelcheck.semantics.verdict import Holds, Violated
+
+SPECS = Path(__file__).with_name("export_specs")
+
+
+def run_tlc(spec: str, module: str, folder: Path) -> Answer:
+    assert run(["export", spec, "-o", str(folder), "--symmetry", "off"]) == 0
+    return ask_tlc(folder, f"{module}.tla", f"{module}.cfg")
+
+
+@needs_tlc
+@pytest.mark.parametrize(("file", "name"), [("verdicts", "Blink"), ("constructs", "Constructs")])
+def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
+    path = SPECS / f"{file}.py"
+    found = explore(program_of(path, name))
+    assert all(isinstance(each.verdict, Holds) for each in found.properties)
+    answer = run_tlc(f"{path}::{name}", name, tmp_path)
+    assert answer.verdict is Holds
+    assert (answer.distinct, answer.depth) == (found.figures.distinct, found.figures.depth)
+
+
+@needs_tlc
+@pytest.mark.parametrize(
+    ("file", "name", "module", "message"),
+    [
+        ("verdicts", "Rides", "Rides", "Temporal properties were violated"),
+        ("verdicts", "Counting", "Counting", "Temporal properties were violated"),
+        ("verdicts", "Lamp", "Lamp", "of module Lamp is violated"),
+        ("user_text", "Naturals", "Naturals_2", "Invariant PROPERTY_2 is violated"),
+    ],
+)
+def test_tlc_finds_the_violation_and_its_trace_replays(
+    file: str, name: str, module: str, message: str, tmp_path: Path, capsys
+) -> None:
+    path = SPECS / f"{file}.py"
+    found = explore(program_of(path, name))
+    assert sum(isinstance(each.verdict, Violated) for each in found.properties) == 1
+    assert run_tlc(f"{path}::{name}", module, tmp_path).verdict is Violated
+    output = tmp_path / f"{module}.cfg.out"
+    assert message in output.read_text(encoding="utf-8")
+    code = run(["replay", f"{path}::{name}", str(output)])
+    assert code == 0, capsys.readouterr()

@@ -1,0 +1,73 @@
+"""TLC gives the explorer's verdicts and state counts on the exports of generated specs."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from agreeing import compare_verdicts
+from asking_tlc import needs_tlc
+from depth import IS_FULL, made_up
+from made_up.pen import Pen, roll_of
+from made_up.specs import written
+
+from modelcheck.commands.opening import program_of
+from modelcheck.explicit.reference.claims import assumptions
+from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.export.tla.module import export
+from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.lower import lower
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Typed
+from modelcheck.semantics.verdict import Holds, Limits, Violated
+from modelcheck.source.diagnostic import SpecError
+
+SEED = 27
+MAX_STATES = 400
+NUMBERS = range(made_up(0)) if IS_FULL else (2, 8)
+
+
+def with_exportable_claims(module: Typed) -> Typed:
+    """Return `module` without the temporal claims about steps that TLC cannot check."""
+    kept = []
+    for claim in module.temporal:
+        try:
+            export(replace(module, temporal=(claim,)))
+        except SpecError:
+            continue
+        kept.append(claim)
+    return replace(module, temporal=tuple(kept))
+
+
+@needs_tlc
+@pytest.mark.parametrize("number", NUMBERS)
+def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
+    spec = written(Pen(roll_of(SEED, number), is_brief=True), of_runs=True)
+    path = tmp_path / "generated.py"
+    path.write_text(spec.text, encoding="utf-8")
+    program = program_of(lower(open_spec(path, {}), spec.name))
+    if not all(each.holds for each in assumptions(program)):
+        pytest.skip("an assumption is false")
+    found = explore(program, Options(Limits(states=MAX_STATES), keep_going=True))
+    violated = {each.name for each in found.properties if isinstance(each.verdict, Violated)}
+    if found.figures.distinct >= MAX_STATES or "evaluation" in violated:
+        pytest.skip("too many states, or an evaluation error, at which TLC stops")
+    module = with_exportable_claims(program.module)
+    is_constrained = bool(module.of_kind(ClaimKind.CONSTRAINT))
+    # Under a constraint, the explorer also refutes a temporal claim by a prefix that is cut off.
+    temporal = {each.name for each in module.temporal} - (violated if is_constrained else set())
+    claims = [
+        each
+        for each in found.properties
+        if each.kind is not ClaimKind.TEMPORAL or each.name in temporal
+    ]
+    exported = export(module, with_symmetry=False)
+    if re.search(r"\d{10}", exported.text):
+        pytest.skip("TLC's integers have 32 bits")
+    answer, differences, _ = compare_verdicts(exported, claims, tmp_path)
+    assert answer.verdict is Holds
+    assert differences == []
+    if not is_constrained:  # TLC does not count the states outside
+        assert (answer.distinct, answer.depth) == (found.figures.distinct, found.figures.depth)
