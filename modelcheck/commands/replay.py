@@ -26,7 +26,7 @@ from modelcheck.explicit.reference.replay import Accepted, Differs, Disallowed, 
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.given import Given
-from modelcheck.report.errors import ValueMisfit
+from modelcheck.report.errors import NotAReport, ValueMisfit
 from modelcheck.report.saved import SavedRun, other_constants, read_saved, shown_by, trace_of
 from modelcheck.semantics.trace import Binding, Trace, differing
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
@@ -72,7 +72,13 @@ def reported(path: Path, name: str | None) -> str:
     Of several it is the first that is violated, with a run for the claim or cover `name`.
     Raises: `ConfigError` when it has no run (MC307, MC330 to MC336).
     """
-    return read_saved(text_of(path), str(path), "", name, of_others=True).target
+    target = read_saved(text_of(path), str(path), "", name, of_others=True).target
+    try:
+        Path(target).is_dir()
+    except OSError as error:
+        why = f'its "spec" is not a usable path: {error.strerror}'
+        raise ConfigError(NotAReport(str(path), why)) from error
+    return target
 
 
 def own_or_other(spec: str, given: Given, path: Path, name: str | None) -> Run | Elsewhere:

@@ -36,6 +36,8 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, State
 
+_MAX_NESTING: Final = 100
+"""Values are decoded recursively; no report comes near this depth."""
 _SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FILE`"
 
 
@@ -211,7 +213,19 @@ def _checked(report: object, path: str) -> Mapping[str, object]:
         raise ConfigError(OtherSchema(path, schema, SCHEMA))
     if not isinstance(report.get("spec"), str):
         raise ConfigError(NotAReport(path, 'it has no "spec"'))
+    if _nesting(report) > _MAX_NESTING:
+        raise ConfigError(NotAReport(path, "it is nested too deep"))
     return report
+
+
+def _nesting(document: object) -> int:
+    """Return the depth of a JSON document, without recursion."""
+    depth, level = 0, [document]
+    while level:
+        depth += 1
+        items = [item for each in level if _is_list(each) for item in each]
+        level = items + [item for each in level if _is_object(each) for item in each.values()]
+    return depth
 
 
 def _runs(report: Mapping[str, object]) -> dict[str, Mapping[str, object]]:

@@ -411,6 +411,14 @@ def test_a_lasso_written_as_itf_is_replayed_with_its_own_length(capsys) -> None:
     assert "3 steps of Looping" in capsys.readouterr().out
 
 
+REPORT: Final = json.dumps(
+    {
+        "schema": "modelcheck/1",
+        "spec": "s.py::Live",
+        "parameters": {},
+        "properties": [{"name": "three", "trace": [{}]}],
+    }
+)
 MALFORMED: Final = {
     "empty file": "",
     "prose": "no trace here\n",
@@ -450,6 +458,7 @@ MALFORMED: Final = {
     "huge range": "State 1: <Initial predicate>\nx = 1..99999999999999",
     "deep value": f"State 1: <Initial predicate>\nx = {'{' * 2000}",
     "tool without trace": "@!@!@STARTMSG 2193:0 @!@!@\nNo error\n@!@!@ENDMSG 2193 @!@!@\n",
+    "deep report": REPORT.replace("{}", '{"N": ' + "[" * 700 + "]" * 700 + "}", 1),
     "unfinished report": '{"schema": "modelcheck/1", "spec": "s.py::Live", "verdict": null}',
 }
 
@@ -462,6 +471,11 @@ def test_a_malformed_trace_gets_a_diagnostic_that_does_not_overwrite_it(name: st
     printed = capsys.readouterr().err
     assert printed.count("error[MC3") == 3
     assert "-o trace" not in printed
+
+
+def test_a_report_that_names_an_impossible_file_gets_a_diagnostic() -> None:
+    Path("trace").write_text(REPORT.replace("s.py", "s" * 300 + ".py"), encoding="utf-8")
+    assert run(["why", "trace"]) == 2
 
 
 @pytest.mark.parametrize("action", ["gone", {"?": 1}])

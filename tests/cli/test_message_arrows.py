@@ -130,6 +130,15 @@ def test_the_field_that_acts_is_in_the_column_who() -> None:
     assert any(row[:2] == ["3", "Node1"] and row[2].startswith("receive(") for row in rows)
 
 
+def test_by_cannot_name_an_item_of_a_tuple() -> None:
+    spec = POST.format(options="").replace(
+        "@action\n    def hello(self, n: Node) -> None:",
+        '@action(by="pair.0")\n    def hello(self, n: Node, pair: tuple[Node, bool]) -> None:',
+    )
+    Path("spec.py").write_text(HEAD + spec, encoding="utf-8")
+    assert run(["check", "spec.py"]) == 150
+
+
 @pytest.mark.parametrize("by", ["m.sender", "x.node", "m.node.name", "m."])
 def test_by_must_name_a_field_that_the_parameter_has(by: str, capsys) -> None:
     Path("spec.py").write_text(HEAD + POST.format(options=f'by="{by}"'), encoding="utf-8")

@@ -144,7 +144,7 @@ def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:
             for type_ in types
             for option in options_of(type_ or NEVER)
         ]
-    return None not in types
+    return None not in types and all(name.isidentifier() for name in fields)
 
 
 def _check_fairness(fair: object, method: Method, context: Context) -> None:
