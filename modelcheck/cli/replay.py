@@ -30,7 +30,8 @@ Examples:
   mc replay specs/isis.py --trace lecture.json --property overtaken
   mc replay specs/isis.py tlc.out      a run that TLC prints, or one in ITF
 \b
-Exit codes: 0 every step is allowed, 12 one is not, 20 a loop over omitted fields is undecided.
+Exit codes: 0 every step is allowed, 12 one is not,
+20 a loop over omitted fields is undecided.
 """
 
 
