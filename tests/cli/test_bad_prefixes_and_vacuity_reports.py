@@ -10,6 +10,7 @@ from typing import Any, Final
 import pytest
 from rooms import changed
 
+from modelcheck import check
 from modelcheck.cli.main import run
 
 HEAD: Final = """\
@@ -276,6 +277,56 @@ def test_a_fair_fault_action_is_named_only_if_the_claim_needs_it() -> None:
     spec = changed(spec, "happened()", "happened(self.vote) or happened(self.accept)")
     assert [each["faults"] for each in report(spec, *PYTHON)["untested"]] == [["lie"]]
     assert report(changed(spec, " and self.forged_vote", ""), *PYTHON)["untested"] == []
+
+
+ROUND: Final = changed(
+    FINISHES,
+    "    @constraint",
+    """    @action(fair="weak")
+    def reset(self) -> None:
+        require(self.n == 3)
+        self.n = 0
+
+    @constraint""",
+)
+
+
+@pytest.mark.parametrize("command", [PYTHON, NATIVE])
+def test_a_fair_cycle_is_a_witness_and_no_lasso_is_built_for_it(
+    command: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Building one in an SCC of a million states takes minutes."""
+    for module in ("modelcheck.explicit.lassos.search", "modelcheck.explicit.native.lassos.search"):
+        monkeypatch.setattr(f"{module}.run_in", None)
+    found = report(changed(ROUND, "self.done)", "self.n == 0)"), *command)
+    assert (found["verdict"], found.get("untested")) == ("holds within", None)
+
+
+def test_a_fair_refinement_without_a_fair_behaviour_is_vacuous() -> None:
+    spec = f"""{BLINK}
+
+class Stalls(Spec):
+    n: Annotated[int, Interval(ge=0, le=2)]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+    @action(fair="weak")
+    def step(self) -> None:
+        self.n += 1
+
+    @constraint(within=True)
+    def small(self) -> bool:
+        return self.n < 2
+
+    @refines(Blink, fair=True)
+    def blinks(self, abstract: Blink) -> None:
+        abstract.on = False
+"""
+    Path("spec.py").write_text(spec, encoding="utf-8")
+    (line,) = check("spec.py::Stalls", engine="python").vacuous
+    assert line.startswith("blinks: no fair behaviour stays within the constraint `small`")
 
 
 @pytest.mark.parametrize("form", ["html", "markdown", "sarif", "github"])

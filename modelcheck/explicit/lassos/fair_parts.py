@@ -36,6 +36,11 @@ def nearest_fair_part(product: Product, fair: Heeded) -> tuple[int, frozenset[in
     return best
 
 
+def sample(part: frozenset[int], size: int) -> list[int]:
+    """Return at most `size` evenly spaced nodes of an SCC."""
+    return sorted(part)[:: -(-len(part) // size)]
+
+
 def _missing(product: Product, fair: Heeded, part: frozenset[int]) -> int:
     """Give the sets that no step in a part is in, without the weak ones that it need not take."""
     missing = fair.sets

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 from modelcheck.explicit.lassos.around import run_in
 from modelcheck.explicit.lassos.automaton import Automaton
-from modelcheck.explicit.lassos.fair_parts import nearest_fair_part
+from modelcheck.explicit.lassos.fair_parts import nearest_fair_part, sample
 from modelcheck.explicit.lassos.graph import Graph, Run, Steps
 from modelcheck.explicit.lassos.heeded import Heeded, heeded
 from modelcheck.explicit.lassos.opposite import opposite
@@ -46,6 +46,17 @@ class Search:
             return Run(tuple(map(product.state, stem)), len(stem) - 1, tuple(ends))
         found = nearest_fair_part(product, fair)
         return None if found is None else run_in(product, fair, *found)
+
+    def fair_states(
+        self, fair: Heeded, rests: Callable[[int], bool], size: int
+    ) -> list[int] | None:
+        """Return up to `size` states in which a run of `fair_run` may stay, without building it."""
+        product = self._product
+        end = next(filter(rests, map(product.state, product.ends())), None)
+        if end is not None:
+            return [end]
+        found = nearest_fair_part(product, fair)
+        return None if found is None else [*map(product.state, sample(found[1], size))]
 
     def bad_prefix(self, cut_labels: Callable[[int], Iterable[int]]) -> list[int] | None:
         """Return a shortest bad prefix but for its last step: see `Product.universal_stem`."""

@@ -93,18 +93,19 @@ class VacuityCheck:
             return self._no_fair_behaviour
         # Prefixes decide a safety claim, whether or not a fair continuation was explored.
         needs_fair_behaviour = not is_safety(claim.formula)
-        if needs_fair_behaviour and self._no_fair_behaviour is not None:
-            return self._no_fair_behaviour
         for index, premise in enumerate(premises(claim.formula)):
             if premise.is_constant or (skip_reachability and premise.is_reachability):
                 continue
             if self._behaviours.has_fair_witness(claim, index):
+                self._no_fair_behaviour = None  # the witness is one, which saves a search
                 continue
+            if needs_fair_behaviour and self._no_fair_behaviour is not None:
+                break
             prefix = self._behaviours.witness_prefix(claim, index) if self._constraints else None
             if prefix is None or needs_fair_behaviour:
                 trace = self._trace_to_cut(prefix)
                 return UnsatisfiedPremise(premise.conditions[0], self._constraints, trace)
-        return None
+        return self._no_fair_behaviour if needs_fair_behaviour else None
 
     @cached_property
     def _no_fair_behaviour(self) -> NoFairBehaviour | None:

@@ -6,7 +6,6 @@ few that may object to a run are ever looked at.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from itertools import pairwise, product
 from math import prod
 from typing import TYPE_CHECKING, Final
@@ -88,13 +87,16 @@ class Fairness:
 
     def like(self, steps: Steps) -> list[Steps]:
         """Give the sets of the same method or action, if they are few, which mostly object too."""
-        module = self._machine.program.module
-        of = self._methods.get(steps.name)
-        function = of[0] if of else module.action(steps.name).function
+        return self.few(steps.name) or [steps]
+
+    def few(self, name: str) -> list[Steps]:
+        """Return all sets of a method or action if they are few, otherwise none."""
+        of = self._methods.get(name)
+        function = of[0] if of else self._machine.program.module.action(name).function
         many = prod(cardinality(each.type) for each in function.parameters)
         if many > _FEW or any(each.domain is not None for each in function.parameters):
-            return [steps]
-        return [replace(steps, arguments=each) for each in self._bindings(function)]
+            return []
+        return [Steps(name, each, self.kinds[name]) for each in self._bindings(function)]
 
     def of(self, name: str) -> list[Steps]:
         """Give the sets of a method, if runs are fair to them."""

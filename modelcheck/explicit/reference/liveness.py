@@ -53,6 +53,10 @@ if TYPE_CHECKING:
 _MOST: Final = 40
 """How many fair sets that object for one binding are heeded for the next from the start."""
 
+_WEAK_SAMPLE: Final = 8
+_STRONG_SAMPLE: Final = 1000
+"""In how many states of an SCC `_has_fair_run` looks for enabled fairness sets."""
+
 GOES_ON: Final = frozenset({Reason.CONSTRAINT, Reason.STATES, Reason.DEPTH})
 """Why a search may have missed states and still, runs are looked for in those that it has seen."""
 
@@ -313,6 +317,37 @@ def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str
         sets += [each for each in dict.fromkeys(like) if each not in sets]
 
 
+def _has_fair_run(looking: Looking, asked: Asked) -> bool:
+    """Return whether `_fair_run` would find a run, without the cost of building lassos.
+
+    Fairness sets are added from a sample of the SCC that was found.  Any sample shows each weak
+    set that the SCC violates, because that is enabled in all of its states.  A strong set that
+    `Fairness.few` does not list can be missed in a large SCC: that loses a note, never a verdict.
+    """
+    fairness = looking.fairness
+    listed_sets = {name: fairness.few(name) for name in fairness.kinds}
+    sets = [each for some in listed_sets.values() for each in some]
+    if len(sets) > _MOST:
+        sets = [each for each in sets if each.kind == "strong"]
+    is_listed = (listed_sets[name] for name, kind in fairness.kinds.items() if kind == "strong")
+    size = _WEAK_SAMPLE if all(is_listed) else _STRONG_SAMPLE
+    while len(sets) <= _MOST:
+        numbers = looking.finder.fair_states(asked, sets, fairness, size)
+        if numbers is None:
+            return False
+        states = [looking.reached.state(each) for each in numbers]
+        new = [
+            each
+            for each in fairness.beginning(states)
+            if each not in sets
+            and (each.kind == "strong" or all(fairness.is_possible(each, at) for at in states))
+        ]
+        if not new:
+            return True
+        sets += new
+    return _fair_run(looking, asked, [], set()) is not None
+
+
 def _vacuity_check(looking: Looking, completeness: Completeness) -> VacuityCheck | None:
     """Return `None` if a limit cut the search, since a witness may lie beyond it."""
     is_cut = completeness.cutoff is Reason.CONSTRAINT
@@ -330,7 +365,7 @@ class _ExploredBehaviours:
 
     def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
         queries = self._queries(claim, premise)
-        return any(_fair_run(self._looking, each, [], set()) is not None for each in queries)
+        return any(_has_fair_run(self._looking, each) for each in queries)
 
     def witness_prefix(self, claim: Temporal, premise: int | None) -> Sequence[Packed] | None:
         found = (shortest_bad_prefix(self._looking, each) for each in self._queries(claim, premise))

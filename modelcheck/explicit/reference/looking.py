@@ -73,6 +73,15 @@ class Finder(Protocol):
         """
         ...
 
+    def fair_states(
+        self, asked: Asked, sets: Sequence[Steps], fairness: Fairness, size: int, /
+    ) -> list[int] | None:
+        """Return up to `size` states of the SCC, or the last state, of a run as `find` has it.
+
+        That is much cheaper than building a lasso in a large SCC.
+        """
+        ...
+
     def bad_prefix(self, asked: Asked, /) -> list[int] | None:
         """Return a shortest bad prefix without its last step, which may lead beyond a cut.
 
@@ -124,6 +133,19 @@ class Searching:
 
         run = self._search(asked).fair_run(heeded(kinds, moments), cache(rests))
         return Answer(run, frozenset(blocking))
+
+    def fair_states(
+        self, asked: Asked, sets: Sequence[Steps], fairness: Fairness, size: int
+    ) -> list[int] | None:
+        """Return a sample of a fair accepting SCC: see `Finder`."""
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
+        fair = heeded(kinds, Moments(self._reached, asked, fairness, sets))
+
+        @cache
+        def rests(number: int) -> bool:
+            return fairness.first(self._reached.state(number)) is None
+
+        return self._search(asked).fair_states(fair, rests, size)
 
     def _search(self, asked: Asked) -> Search:
         if self._now is None or self._now[0] is not asked:

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from modelcheck.explicit.lassos.graph import Run
+    from modelcheck.explicit.lassos.heeded import Heeded
     from modelcheck.explicit.lassos.way_in import WayIn
     from modelcheck.explicit.native.lassos.judges import Judges
     from modelcheck.explicit.native.lassos.search import Functions
@@ -81,15 +82,26 @@ class CompiledFinder:
     def find(self, asked: Asked, sets: Sequence[Steps], fairness: Fairness) -> Answer:
         """Give a run that breaks what is asked, if there is one: see `Finder`."""
         nodes = self._nodes(asked)
-        names = self._bits(fairness.kinds)
-        self._links.heed(self._entries(sets), names, excludes_faults=fairness.excludes_faults)
-        steps = CompiledSteps(self._links, self._functions)
-        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
-        run = nodes.find(heeded(kinds, steps), self._functions, self._call)
+        run = nodes.find(self._heed(sets, fairness), self._functions, self._call)
         self._links.check()
         blocking = self._links.web[Web.BLOCKING] if run is None else 0
         named = (name for n, name in enumerate(self._judges.names) if blocking >> n & 1)
         return Answer(run, frozenset(named))
+
+    def fair_states(
+        self, asked: Asked, sets: Sequence[Steps], fairness: Fairness, size: int
+    ) -> list[int] | None:
+        """Return a sample of a fair accepting SCC: see `Finder`."""
+        nodes = self._nodes(asked)
+        states = nodes.fair_states(self._heed(sets, fairness), size, self._functions, self._call)
+        self._links.check()
+        return states
+
+    def _heed(self, sets: Sequence[Steps], fairness: Fairness) -> Heeded:
+        names = self._bits(fairness.kinds)
+        self._links.heed(self._entries(sets), names, excludes_faults=fairness.excludes_faults)
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
+        return heeded(kinds, CompiledSteps(self._links, self._functions))
 
     def bad_prefix(self, asked: Asked) -> list[int] | None:
         """Return a shortest bad prefix without its last step: see `Finder`."""

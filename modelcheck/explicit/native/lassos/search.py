@@ -13,6 +13,7 @@ from itertools import chain
 from typing import Any, Final, TypeAlias
 
 from modelcheck.explicit.lassos.around import run_in
+from modelcheck.explicit.lassos.fair_parts import sample
 from modelcheck.explicit.lassos.graph import Run
 from modelcheck.explicit.lassos.heeded import Heeded
 from modelcheck.explicit.lassos.way_in import WayIn, levels
@@ -303,6 +304,17 @@ class Nodes:
         if found is None:
             return None
         return run_in(_Around(self), fair, *found)
+
+    def fair_states(
+        self, fair: Heeded, size: int, functions: Functions, call: Call
+    ) -> list[int] | None:
+        """Return up to `size` states in which a run of `find` may stay, without building it."""
+        self.web[Web.SETS], self.web[Web.WEAK] = fair.sets, fair.weak
+        end = self._end(0, functions, call)
+        if end != NOWHERE:
+            return [self.state(end)]
+        found = self._nearest_part(fair, functions, call)
+        return None if found is None else [*map(self.state, sample(found[1], size))]
 
     def bad_prefix(
         self, starts: Iterable[int], functions: Functions, call: Call
