@@ -201,7 +201,7 @@ def test_a_true_claim_about_the_same_constructs_is_proved(name: str, tmp_path: P
     assert proved_for_all(write_spec(tmp_path, TRUE_INVARIANTS[name])) == {"never", "evaluation"}
 
 
-REGRESSIONS: Final = (13, 32, 277, 819)
+REGRESSIONS: Final = (13, 32, 597, 819)
 """Generated specs that expose a wrong encoding of: subsets of records beyond their bounds, a
 choice after a short circuit, `min` over an emptied dict, and an inner dict that lacks a key."""
 

@@ -7,9 +7,11 @@ records whose integers are out of bounds.
 
 from __future__ import annotations
 
+import ast
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from math import prod
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
@@ -46,6 +48,9 @@ class Count(NamedTuple):
 FIRST: Final = one(Proc)
 COUNTS: Final = frozenset({Count(0), Count(3)})
 """
+
+_MAX_BRANCHING: Final = 100
+"""Choices in nested loops have so many outcomes that the explorer takes minutes."""
 
 # In templates, `<bool>`, `<int>` and so on stand for random expressions of that kind.  `<x>` and
 # `<c>` are the process and the phase that a comprehension in the template binds.
@@ -234,6 +239,8 @@ def partial_protocol(pen: Pen) -> MadeUp:
     """Return a protocol over two of the fields above and a flag; `Proc` may have any size."""
     while True:
         made = _candidate(pen)
+        if _branching(ast.parse(made.text)) > _MAX_BRANCHING:
+            continue
         with TemporaryDirectory() as folder:
             path = Path(folder) / "made_up.py"
             path.write_text(made.text, encoding="utf-8")
@@ -242,6 +249,20 @@ def partial_protocol(pen: Pen) -> MadeUp:
             except SpecError:  # such as a choice in a loop over a set, or `require(False)`
                 continue
         return made
+
+
+def _branching(node: ast.AST) -> int:
+    """Estimate the outcomes of the widest statement, with three processes."""
+    parts = [_branching(each) for each in ast.iter_child_nodes(node)]
+    match node:
+        case ast.Module() | ast.ClassDef() | ast.FunctionDef():
+            return max(parts)
+        case ast.Call(ast.Name("oneof" | "subsets")):
+            return 3 * prod(parts)
+        case ast.GeneratorExp() | ast.SetComp() | ast.DictComp():
+            return prod(parts) ** 3
+        case _:
+            return prod(parts)
 
 
 def _candidate(pen: Pen) -> MadeUp:
