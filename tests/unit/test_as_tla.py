@@ -131,6 +131,7 @@ def done(tmp_path: Path, *lines: str, parameters: str = "") -> str:
         ("isinstance(self.mixed, Note)", r"mixed \notin Signal /\ mixed # None"),
         ("self.mixed == Signal.STOP", "mixed = STOP"),
         ("the(p for p in P if self.n == 1) in self.seen", r"The({p \in P : n = 1}) \in seen"),
+        ("len({p in self.seen for p in P}) == 2", r"Cardinality({(p \in seen) : p \in P}) = 2"),
         ("any(r in self.log for r in Rank)", r"\E r \in Rank : r \in Range(log)"),
     ],
 )
@@ -142,6 +143,7 @@ def test_a_condition_reads_as_in_tla(tmp_path: Path, python: str, tla: str) -> N
     ("lines", "tla"),
     [
         (["self.whole[p] += 1"], "whole' = [whole EXCEPT ![p] = @ + 1]"),
+        (["self.partly = {p: 1, the(self.seen): 2}"], "partly' = The(seen) :> 2 @@ p :> 1"),
         (["self.partly[p] = 1"], "partly' = (p :> 1) @@ partly"),
         (["require(p in self.seen)", "self.seen.remove(p)"], r"p \in seen /\ seen' = seen \ {p}"),
         (["self.seen.remove(p)"], r"seen' = seen \ {Present(p, seen)}"),
@@ -209,6 +211,7 @@ def test_a_twin_says_in_what_it_differs() -> None:
             "<>(n = 1 ~> n = 2)",
         ),
         ("implies(lambda: self.n == 1, always(lambda: self.n == 1))", "n = 1 => [](n = 1)"),
+        ("eventually(lambda: len(P) == 2)", r"<>(Cardinality(P) = 2 /\ vars = vars)"),
         ("always(eventually(lambda: happened(self.go)))", r"[]<><<\E p \in P : go(p)>>_vars"),
         (
             "eventually(always(lambda: not happened() or happened(self.go)))",
@@ -304,3 +307,13 @@ def test_a_union_of_a_list_and_a_dict_is_refused(tmp_path: Path) -> None:
     path.write_text(HEAD.replace("Note | Signal | None", either), "utf-8")
     with pytest.raises(SpecError, match="the difference between"):
         export(lower(open_spec(path, {}), "Things").module)
+
+
+def test_an_optional_dict_may_lack_keys(tmp_path: Path) -> None:
+    path = tmp_path / "things.py"
+    action = "    @action\n    def put(self, p: P) -> None:\n        if self.mixed is not None:\n"
+    action += "            self.n = 1 if self.mixed.get(p, False) else len(self.mixed)\n"
+    path.write_text(HEAD.replace("Note | Signal | None", "dict[P, bool] | None") + action, "utf-8")
+    module = export(lower(open_spec(path, {}), "Things").module)
+    assert "Given(mixed, p, FALSE)" in module.definitions["put"]
+    assert "Cardinality(DOMAIN mixed)" in module.definitions["put"]

@@ -25,6 +25,7 @@ from modelcheck.export.tla.rounds import (
     places,
     plus,
     subset,
+    unnarrowed,
 )
 from modelcheck.ir.expr import (
     Expr,
@@ -33,7 +34,6 @@ from modelcheck.ir.expr import (
     ListOf,
     Literal,
     MapValues,
-    Narrow,
     SetOp,
     Size,
     Slice,
@@ -54,8 +54,7 @@ _SETS: Final = {
 
 def size(operand: Expr, scope: Scope) -> Piece:
     """Give how many elements there are."""
-    while isinstance(operand, Narrow):
-        operand = operand.operand
+    operand = unnarrowed(operand)
     if isinstance(operand, ListOf):
         counted = places(operand, scope)
         if counted is not None:

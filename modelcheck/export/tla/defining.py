@@ -30,7 +30,13 @@ from modelcheck.export.tla.pieces import (
     junction,
     where,
 )
-from modelcheck.export.tla.rounds import as_sequence, bind_targets, elements, is_distinct
+from modelcheck.export.tla.rounds import (
+    as_sequence,
+    bind_targets,
+    elements,
+    is_distinct,
+    unnarrowed,
+)
 from modelcheck.export.tla.whole import carried_levels
 from modelcheck.export.tla.world import sequence, unsayable
 from modelcheck.ir.expr import (
@@ -294,7 +300,7 @@ def _going(
     These are the parameter for what is left, whether that is nothing, the definition of the
     element, what is left after it, what there is to begin with, and the place inside of a round.
     """
-    iterable = _bare(fold.iterable)
+    iterable = unnarrowed(fold.iterable)
     generator = Generator(fold.targets, fold.unpack, iterable, ())
     if isinstance(iterable, Range) and iterable.step == Literal(1, iterable.step.type):
         (target,) = fold.targets

@@ -228,7 +228,10 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
         case ListDisplay(items):
             return sequence([scope(each) for each in items])
         case MapDisplay(items):
-            return pairs_of([(scope(key), scope(value)) for key, value in items])
+            # Of equal keys, Python keeps the last and `@@` the first.
+            literals = {key.value for key, _ in items if isinstance(key, Literal)}
+            pairs = items if len(literals) == len(items) else items[::-1]
+            return pairs_of([(scope(key), scope(value)) for key, value in pairs])
         case Updated():
             return updated(expr, scope)
         case Removed():

@@ -23,7 +23,7 @@ from modelcheck.ir.walk import rewrite
 from modelcheck.passes.moments import opened
 from modelcheck.passes.normalise import value_of
 from modelcheck.passes.simplify import FALSE, TRUE, simplify
-from modelcheck.passes.still import looks_back, still
+from modelcheck.passes.still import looks_back, reads_state, still
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Piece] | No
 
     match of:
         case Now(condition):
-            return scope(_without_step(condition, module))
+            return _state_predicate(_without_step(condition, module), scope)
         case Over(outer, Over(inner, Now(condition) as now)) if (
             outer is not inner and _is_about_steps(now)
         ):
@@ -187,6 +187,16 @@ def _after_step(condition: Expr, module: Typed) -> Expr:
     return value_of(module, _function(condition))
 
 
+def _state_predicate(condition: Expr, scope: Scope) -> Piece:
+    """Return `condition` so that it mentions the state.
+
+    TLC 2.15 reports false violations of some temporal formulas with a constant operand.
+    """
+    if reads_state(condition):
+        return scope(condition)
+    return junction("/\\", [scope(condition), Piece("vars = vars", Level.COMPARE)])
+
+
 def _action(condition: Expr, module: Typed, scope: Scope) -> Text:
     """Return the condition as an action on the steps that change the state."""
 
@@ -201,7 +211,7 @@ def _infinitely_often(condition: Expr, module: Typed, scope: Scope) -> Piece:
     at_end = _without_step(condition, module)
     if at_end == FALSE:
         return steps
-    final = [] if at_end == TRUE else [_temporal("<>[]", scope(at_end))]
+    final = [] if at_end == TRUE else [_temporal("<>[]", _state_predicate(at_end, scope))]
     return junction("\\/", [steps, junction("/\\", [_ENDS, *final])])
 
 
@@ -214,14 +224,14 @@ def _at_both_ends(condition: Expr, scope: Scope) -> Piece:
     """Return that `condition` holds in the first state, and in the last if there is one."""
     if condition == TRUE:
         return _TRUE
-    return junction("/\\", [scope(condition), *_if_it_ends(condition, scope)])
+    return junction("/\\", [_state_predicate(condition, scope), *_if_it_ends(condition, scope)])
 
 
 def _if_it_ends(at_end: Expr, scope: Scope) -> list[Piece]:
     """Return the conjuncts for: a finite behaviour ends in a state where `at_end` holds."""
     if at_end == TRUE:
         return []
-    final = [] if at_end == FALSE else [_temporal("<>[]", scope(at_end))]
+    final = [] if at_end == FALSE else [_temporal("<>[]", _state_predicate(at_end, scope))]
     return [junction("\\/", [_NEVER_ENDS, *final])]
 
 

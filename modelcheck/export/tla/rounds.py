@@ -7,7 +7,7 @@ all(p in voted for p in Process)            \A p \in Process : p \in voted
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial, reduce
+from functools import partial
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.layout import beside, hung, listed, stacked
@@ -56,9 +56,9 @@ from modelcheck.ir.expr import (
     Subsets,
     TupleOf,
 )
-from modelcheck.ir.type_relations.joins import hull
 from modelcheck.ir.type_relations.parts import element_type, options_of, taken_apart
 from modelcheck.ir.types import (
+    NONE,
     BagType,
     EnumType,
     ListType,
@@ -69,6 +69,7 @@ from modelcheck.ir.types import (
     StreamType,
     TupleType,
     Type,
+    UnionType,
 )
 from modelcheck.ir.walk import walk
 from modelcheck.passes.ranges import bounds_of
@@ -116,7 +117,9 @@ def subset(name: str, of: Piece, test: Piece) -> Piece:
 
 def image(value: Piece, *heads: Text) -> Piece:
     r"""Give `{value : name \in of}`."""
-    return braces(hung(value.text, beside(": ", *_with_commas(heads)), by=1))
+    # `{x \in S : y \in T}` would be read as a subset of S.
+    text = value.text if value.level is Level.OPEN else value.at(Level.COMPARE)
+    return braces(hung(text, beside(": ", *_with_commas(heads)), by=1))
 
 
 def _with_commas(heads: tuple[Text, ...]) -> list[Text]:
@@ -154,9 +157,7 @@ def _round_of(each: Generator, scope: Scope, *, apart: bool) -> Round:
 
     With `apart`, equal elements of a list are told apart: the variable is their place.
     """
-    iterable = each.iterable
-    while isinstance(iterable, Narrow):
-        iterable = iterable.operand
+    iterable = unnarrowed(each.iterable)
     if isinstance(iterable, Items) and each.unpack:
         key, value = each.targets
         name, inside = scope.binding(key)
@@ -175,6 +176,13 @@ def _round_of(each: Generator, scope: Scope, *, apart: bool) -> Round:
     name, inside = bind_element(each, scope)
     target = None if each.unpack else each.targets[0]
     return Round(name, elements(iterable, scope), each.conditions, inside, target)
+
+
+def unnarrowed(collection: Expr) -> Expr:
+    """Return `collection` without the `Narrow`s that do not say which kind of collection it is."""
+    while isinstance(collection, Narrow) and not isinstance(collection.operand.type, UnionType):
+        collection = collection.operand
+    return collection
 
 
 def _entry(of: Callable[[Scope], Piece], key: str) -> Callable[[Scope], Piece]:
@@ -206,10 +214,10 @@ def bind_targets(each: Generator, element: Callable[[Scope], Piece], scope: Scop
 
 def is_distinct(iterable: Expr) -> bool:
     """Check whether `iterable` evidently yields no element twice."""
-    match iterable:
+    match unnarrowed(iterable):
         case Domain() | Keys() | Items() | Range() | Subsets():
             return True
-        case Narrow(operand) | Convert(operand, ListType()) | Reversed(operand) | Sorted(operand):
+        case Convert(operand, ListType()) | Reversed(operand) | Sorted(operand):
             return is_distinct(operand)
         case ListOf(Local(name), (Generator((target,), False, source),)):
             return name == target and is_distinct(source)
@@ -226,8 +234,9 @@ def as_sequence(iterable: Expr, scope: Scope) -> Piece:
 
     Unordered ones come in any order: the front end refuses a spec that could observe it.
     """
+    iterable = unnarrowed(iterable)
     match iterable:
-        case Narrow(operand) | Convert(operand, ListType()):
+        case Convert(operand, ListType()):
             return as_sequence(operand, scope)
         case Domain(EnumType(name, members)):
             return sequence([scope.world.member(name, each) for each in members])
@@ -261,8 +270,9 @@ def _domain(operand: Expr, scope: Scope) -> Piece:
 
 def elements(iterable: Expr, scope: Scope) -> Piece:
     """Give the set of the elements of whatever can be gone through."""
+    iterable = unnarrowed(iterable)
     match iterable:
-        case Narrow(operand) | Keys(operand) | Reversed(operand) | Sorted(operand):
+        case Keys(operand) | Reversed(operand) | Sorted(operand):
             return elements(operand, scope)
         case Convert(operand, SetType() | ListType()):
             return elements(operand, scope)
@@ -291,7 +301,8 @@ def elements(iterable: Expr, scope: Scope) -> Piece:
             return choice(scope(test), elements(then, scope), elements(otherwise, scope))
         case _:
             pass
-    match reduce(hull, options_of(iterable.type)):
+    # A name that is assigned on some paths only has the type `T | None`.
+    match next((each for each in options_of(iterable.type) if each != NONE), NONE):
         case MapType():
             return _domain(iterable, scope)
         case ListType() | StreamType():

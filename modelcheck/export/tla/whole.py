@@ -31,6 +31,7 @@ from modelcheck.ir.expr import (
     Updated,
 )
 from modelcheck.ir.module import Bind
+from modelcheck.ir.type_relations.parts import options_of
 from modelcheck.ir.types import MapType, Type
 from modelcheck.ir.values import MapValue
 
@@ -71,7 +72,7 @@ def _lower(step: NormalStep, found: dict[str, int]) -> None:
 
 def levels(expr: Expr, known: Levels) -> int:
     """Give the levels of an expression."""
-    if not isinstance(expr.type, MapType) and not isinstance(expr, Conditional | Literal | Narrow):
+    if not any(isinstance(each, MapType) for each in options_of(expr.type)):
         return _ANY
     match expr:
         case Read(name) | Local(name):
