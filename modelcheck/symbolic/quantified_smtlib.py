@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import field
+from dataclasses import field, replace
 from typing import Final
 
+from modelcheck.semantics.verdict import Reason
 from modelcheck.source.quick import dataclass
-from modelcheck.symbolic.smtlib import legal_name
+from modelcheck.symbolic.smtlib import decide, legal_name
+from modelcheck.symbolic.solving import Answer, Clock, Unknown
 from modelcheck.symbolic.terms import Formula, Term, as_term, z3
 
 _OPERATORS: Final = {
@@ -38,6 +40,7 @@ _OPERATORS: Final = {
     z3.Z3_OP_MOD: "mod",
 }
 _ASSOCIATIVE: Final = frozenset({"and", "or", "+", "*"})
+_RESTARTS_S: Final = (0.5, 0.5, 0.5, 0.5, 1, 1, 1, 1, 2, 2, 4, 4, 8, 16)
 
 
 def quantified_script(formulas: Iterable[Formula], about: str) -> str:
@@ -50,6 +53,22 @@ def quantified_script(formulas: Iterable[Formula], about: str) -> str:
     assertions = [f"(assert {printer.with_lets(each, 0)})" for each in terms]
     logic = f"(set-logic {'UFLIA' if printer.is_linear else 'UFNIA'})"
     return "\n".join((f"; {about}", logic, *printer.declarations, *assertions, "(check-sat)\n"))
+
+
+def decide_quantified(text: str, clock: Clock, context: Term) -> Answer:
+    """Answer a script as `decide` does, with restarts, since it may be undecidable.
+
+    The time that quantifier instantiation takes varies by orders of magnitude with the seed, and
+    with whether E-matching is on.  With a deadline, a last attempt has the time that is left.
+    """
+    for seed, seconds in enumerate(_RESTARTS_S):
+        soon = replace(clock, deadline=clock.now() + min(seconds, clock.seconds))
+        answer = decide(text, soon, context, random_seed=seed, ematching=seed % 2 == 0)
+        if not isinstance(answer, Unknown) or clock.is_over:
+            return answer
+    if clock.deadline is None:
+        return Unknown(Reason.UNKNOWN, f"after {len(_RESTARTS_S)} attempts")
+    return decide(text, clock, context)
 
 
 @dataclass(eq=False)

@@ -46,12 +46,13 @@ def apart() -> Term:
     return z3.Context()
 
 
-def decide(text: str, clock: Clock, context: Term) -> Answer:
+def decide(text: str, clock: Clock, context: Term, **options: int) -> Answer:
     """Let a solver that knows nothing else answer a script, in a context that is `apart`.
 
     Raises: `ValueError` where the text is not a script.
     """
     solver = z3.Solver(ctx=context)
+    solver.set(**options)
     try:
         solver.from_string(text)
     except Z3Error as error:

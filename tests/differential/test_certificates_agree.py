@@ -56,7 +56,7 @@ UNKNOWN = "unknown"
 DECLARED = [
     path
     for path in find_specs(SPECS)
-    if (IS_FULL or path.stem in {"leases", "paxos_votes"})
+    if (IS_FULL or path.stem in {"leases", "lock_service"})
     and model_named(read_manifest(path), DEFAULT).expected.proved
 ]
 

@@ -8,7 +8,7 @@ import sys
 from dataclasses import replace
 from itertools import product
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import pytest
 from proofs import obligations_of
@@ -30,8 +30,10 @@ from modelcheck.semantics.certificate import (
 )
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.symbolic import quantified_smtlib
 from modelcheck.symbolic.obligations import UnfoundedError
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.smtlib import decide
+from modelcheck.symbolic.solving import Answer, Clock, Unknown
 from modelcheck.symbolic.terms import as_term, z3
 from modelcheck.symbolic.unsized.axioms import cardinality_axiom
 from modelcheck.symbolic.unsized.scope import Counted
@@ -40,7 +42,7 @@ from modelcheck.symbolic.unsized.world import size_of
 # `Bool`, `distinct` and `ite` are reserved in SMT-LIB.
 SPEC: Final = """
 from enum import Enum
-from typing import Final
+from typing import Any, Final
 
 from modelcheck.lang import *
 
@@ -153,8 +155,20 @@ def test_an_undecided_obligation_makes_a_recheck_inconclusive(
     certificate: Certificate, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     unknown = Unknown(Reason.UNKNOWN, "incomplete quantifiers")
-    monkeypatch.setattr("modelcheck.commands.proofs.recheck.decide", lambda *_: unknown)
+    monkeypatch.setattr(quantified_smtlib, "decide", lambda *_, **__: unknown)
     assert run(["prove", "--recheck", str(save(certificate))]) == 20
+
+
+def test_an_undecided_obligation_is_tried_again_with_another_seed(
+    certificate: Certificate, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def stuck_with_first_seed(*arguments: Any, **options: int) -> Answer:
+        if options["random_seed"] == 0:
+            return Unknown(Reason.TIME, "")
+        return decide(*arguments, **options)
+
+    monkeypatch.setattr(quantified_smtlib, "decide", stuck_with_first_seed)
+    assert recheck(save(certificate), None, None).open is None
 
 
 def with_hints(certificate: Certificate, name: str, hints: Hints) -> Certificate:

@@ -39,6 +39,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.induction import Theory, evaluation, goals
 from modelcheck.symbolic.obligations import UnfoundedError, every_size_starts, inductions, sizes
 from modelcheck.symbolic.pace import StoppedError, Tick, at_work, no_hurry
+from modelcheck.symbolic.quantified_smtlib import decide_quantified
 from modelcheck.symbolic.smtlib import apart, decide
 from modelcheck.symbolic.solving import Clock, Satisfied, Unknown, Unsatisfiable
 
@@ -46,8 +47,6 @@ if TYPE_CHECKING:
     from modelcheck.commands.proofs.every_size import EverySize
 
 _SORTS_VERSION: Final = 3
-_QUANTIFIED_TIMEOUT_S: Final = 60.0
-"""How long a solver has for a script with quantifiers, which it may never decide."""
 
 
 def certified(
@@ -187,13 +186,11 @@ def _answered(path: Path, certificate: Certificate, clock: Clock) -> Rechecked:
     """Let a solver that knows nothing answer each obligation."""
     number, proved = 0, list[str]()
     context = apart()  # one for all: making it takes longer than most answers
+    solve = decide_quantified if certificate.version == _SORTS_VERSION else decide
     every = [Induction((), 0, certificate.sizes), *certificate.inductions]
     for induction in every:
         for obligation in induction.obligations:
-            limit = clock
-            if certificate.version == _SORTS_VERSION and clock.deadline is None:
-                limit = Clock.of(_QUANTIFIED_TIMEOUT_S, clock.is_interrupted)
-            answer = decide(obligation.smtlib, limit, context)
+            answer = solve(obligation.smtlib, clock, context)
             if isinstance(answer, Unknown):
                 open_ = Unanswered(induction.claims, obligation.name, answer.reason, answer.says)
                 return Rechecked(certificate, tuple(proved), number, open_)
