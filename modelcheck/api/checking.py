@@ -55,7 +55,8 @@ def check(
         ("needs_fairness", needs_fairness),
         ("symmetry", symmetry),
     ):
-        _require(name, flag, flag in (True, False), "True or False")  # "off" would be true
+        # A false value such as `None` can only mean off, but "off" would be true.
+        _require(name, flag, not flag or flag in (True, False), "True or False")
     for name, limit, least in (
         ("workers", workers, 1),
         ("max_states", max_states, 1),

@@ -195,6 +195,14 @@ def test_an_argument_that_is_never_right_is_refused_at_once(arguments: dict, say
         modelcheck.check(**{"spec": "no_such_file.py", **arguments})
 
 
+def test_none_turns_a_flag_off() -> None:
+    flags: dict[str, Any] = dict.fromkeys(
+        ("keep_going", "regardless", "needs_fairness", "symmetry")
+    )
+    found = modelcheck.check(SPECS / "outbox.py", engine="python", **flags)
+    assert (found.verdict, found.figures) == ("holds", Figures(64, 273, 6))
+
+
 def test_the_cells_of_a_notebook_are_a_module_without_what_the_class_does_not_need(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
