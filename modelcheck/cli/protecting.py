@@ -54,7 +54,7 @@ def check_replaceable(path: Path, named: Sequence[str]) -> None:
     for each in map(_path, named):
         if _is_same(path, each):
             raise _refused(path, "which this call names as well")
-    if not path.is_file():
+    if not os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` can raise
         return
     if path.resolve().suffix.lower() in _SOURCES:
         raise _refused(path, "which is not a report")
@@ -104,11 +104,12 @@ def _is_same(path: Path, other: Path) -> bool:
     try:
         return path.samefile(other) and path.is_file()
     except (OSError, ValueError):
-        return path.resolve() == other.resolve()
+        return os.path.realpath(path) == os.path.realpath(other)
 
 
 def _sources(named: Iterable[Path]) -> Iterator[Path]:
     """Give the sources under the folders that are named, and beside the files."""
     for each in named:
-        found = each.rglob("*") if each.is_dir() else each.parent.glob("*")
-        yield from (one for one in found if one.suffix.lower() in _SOURCES)
+        with suppress(OSError):  # an unusable name is reported where it is read
+            found = each.rglob("*") if each.is_dir() else each.parent.glob("*")
+            yield from (one for one in found if one.suffix.lower() in _SOURCES)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -91,6 +92,10 @@ class NamedType(ParamType[str]):
         text = str(value)
         if not text.strip():
             self.fail("it is empty: name a spec's file, or a folder of specs", param, ctx)
+        try:
+            Path(text).is_dir()  # raises if the name is too long, or access is denied
+        except OSError as error:
+            self.fail(f"{error.strerror}: name a spec's file, or a folder of specs", param, ctx)
         return text
 
     def shell_complete(

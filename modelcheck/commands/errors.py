@@ -70,7 +70,7 @@ class UnwritableReport(Diagnostic):
     """The report cannot be written where the call wants it."""
 
     code: ClassVar[str] = "MC306"
-    says: ClassVar[str] = "the report cannot be written to `{path}`: {why}"
+    says: ClassVar[str] = "the output cannot be written to `{path}`: {why}"
     advises: ClassVar[str] = "name a file in a folder that exists and that you may write to"
 
     path: str
@@ -191,7 +191,7 @@ class OverwrittenFile(Diagnostic):
     """A report would replace a file that the run reads, or that somebody has written."""
 
     code: ClassVar[str] = "MC373"
-    says: ClassVar[str] = "the report would replace `{path}`, {what}"
+    says: ClassVar[str] = "the output would replace `{path}`, {what}"
     advises: ClassVar[str] = "{advice}"
 
     path: str

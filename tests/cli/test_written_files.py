@@ -99,7 +99,7 @@ def test_pages_do_not_replace_a_handwritten_file(name, capsys) -> None:
     before = {each: each.read_bytes() for each in Path().glob("*.*")}
     assert mc(WRITE) == 2
     said = capsys.readouterr().err
-    assert f"error[MC373]: the report would replace `{name}`, which `mc` has not written" in said
+    assert f"error[MC373]: the output would replace `{name}`, which `mc` has not written" in said
     assert "set `pages` to another name" in said
     assert {each: each.read_bytes() for each in Path().glob("*.*")} == before
 
@@ -245,3 +245,29 @@ def test_specs_whose_pages_would_have_one_name_get_a_page_each() -> None:
 def test_a_certificate_shares_its_file_with_nothing(call) -> None:
     assert mc(call) == 2
     assert not Path("out.json").exists()
+
+
+TOO_LONG = "a" * 300
+
+
+@posix_only
+@pytest.mark.parametrize("command", ["check", "bmc", "prove", "simulate", "doc", "export", "gate"])
+def test_a_spec_name_that_is_too_long_is_a_usage_error(command, capsys) -> None:
+    assert mc(f"{command} {TOO_LONG}.py") == 2
+    assert os.strerror(errno.ENAMETOOLONG) in capsys.readouterr().err
+
+
+@posix_only
+def test_a_spec_name_that_is_too_long_leaves_no_stale_report() -> None:
+    Path("run.json").write_text("stale", encoding="utf-8")
+    assert mc(f"check {TOO_LONG}.py --report json -o run.json") == 2
+    assert "stale" not in Path("run.json").read_text(encoding="utf-8")
+
+
+@posix_only
+@pytest.mark.parametrize("name", [TOO_LONG, "loop"], ids=["too long", "link to itself"])
+@pytest.mark.parametrize("command", ["check", "doc"])
+def test_an_unusable_output_name_is_reported(command, name, capsys) -> None:
+    Path("loop").symlink_to("loop")
+    assert mc(f"{command} room.py -o {name}") == 2
+    assert f"error[MC306]: the output cannot be written to `{name}`" in capsys.readouterr().err
