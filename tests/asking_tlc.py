@@ -84,6 +84,8 @@ def ask_tlc(folder: Path, module: str, config: str, *, may_end: bool = True) -> 
         _, status, used = os.wait4(asked.pid, 0)
         asked.returncode = os.waitstatus_to_exitcode(status)
     text = said.read_text(encoding="utf-8", errors="replace")
+    if "The spec is trivially false" in text:  # a property has a constant conjunct that is false
+        return Answer(Violated, None, None, 0)
     if asked.returncode not in _VERDICTS:
         raise UnansweredError(text)
     verdict = _VERDICTS[asked.returncode]

@@ -212,6 +212,13 @@ def test_a_twin_says_in_what_it_differs() -> None:
         ),
         ("implies(lambda: self.n == 1, always(lambda: self.n == 1))", "n = 1 => [](n = 1)"),
         ("eventually(lambda: len(P) == 2)", r"<>(Cardinality(P) = 2 /\ vars = vars)"),
+        (
+            (
+                "leads_to(implies(eventually(lambda: self.n == 1), lambda: self.n > 1), "
+                "lambda: self.n < 0)"
+            ),
+            r"[](n # 1) \/ n > 1 ~> n < 0",
+        ),
         ("always(eventually(lambda: happened(self.go)))", r"[]<><<\E p \in P : go(p)>>_vars"),
         (
             "eventually(always(lambda: not happened() or happened(self.go)))",

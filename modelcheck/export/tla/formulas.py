@@ -22,7 +22,7 @@ from modelcheck.ir.temporal import Applied, Each, Formula, Implies, Joined, Now,
 from modelcheck.ir.walk import rewrite
 from modelcheck.passes.moments import opened
 from modelcheck.passes.normalise import value_of
-from modelcheck.passes.simplify import FALSE, TRUE, simplify
+from modelcheck.passes.simplify import FALSE, TRUE, negation, simplify
 from modelcheck.passes.still import looks_back, reads_state, still
 from modelcheck.source.diagnostic import SpecError
 
@@ -87,11 +87,11 @@ def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Piece] | No
                 unsayable(what, next(filter(_reads_step, _conditions(of))).span, advice)
             )
         case Over(Quantifier.ALL, Implies(first, Over(Quantifier.ANY, then))):
-            return infix(operand(first), "~>", operand(then), Level.IMPLIES)
+            return infix(operand(_normal_form(first)), "~>", operand(then), Level.IMPLIES)
         case Over(quantifier, inner):
             return _temporal("[]" if quantifier is Quantifier.ALL else "<>", operand(inner))
         case Implies(first, then):
-            return infix(operand(first), "=>", operand(then), Level.IMPLIES)
+            return infix(operand(_normal_form(first)), "=>", operand(then), Level.IMPLIES)
         case Joined(Quantifier.ALL, parts):
             pieces = [_formula(each, module, scope, actions) for each in parts]
             return junction("/\\", pieces) if pieces else _TRUE
@@ -119,6 +119,32 @@ def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Piece] | No
             for parameter, argument in zip(parameters, arguments, strict=True):
                 inside = inside.aliasing(parameter.name, partial(scope.write, argument), scope)
             return _formula(inner, module, inside, actions)
+        case _:
+            assert_never(of)
+
+
+def _normal_form(of: Formula, *, is_negated: bool = False) -> Formula:
+    """Return `of`, or its negation, in negation normal form: without implications.
+
+    TLC 2.15 reports false violations if a premise has an implication between temporal formulas.
+    """
+    part = partial(_normal_form, is_negated=is_negated)
+
+    def dual(quantifier: Quantifier) -> Quantifier:
+        return Quantifier.ALL if (quantifier is Quantifier.ALL) != is_negated else Quantifier.ANY
+
+    match of:
+        case Now(condition):
+            return Now(negation(condition)) if is_negated else of
+        case Implies(first, then):
+            premise = _normal_form(first, is_negated=not is_negated)
+            return Joined(dual(Quantifier.ANY), (premise, part(then)))
+        case Joined(quantifier, parts):
+            return Joined(dual(quantifier), tuple(map(part, parts)))
+        case Over() | Each():
+            return replace(of, quantifier=dual(of.quantifier), of=part(of.of))
+        case Applied():
+            return replace(of, of=part(of.of))
         case _:
             assert_never(of)
 

@@ -20,6 +20,7 @@ from modelcheck.lang import (
     happened,
     implies,
     init,
+    leads_to,
     old,
     require,
     step_invariant,
@@ -146,6 +147,16 @@ class Blink(Spec):
     @temporal
     def cracking_keeps_the_light(self, on: bool) -> Formula:
         return always(lambda: not (happened(self.crack) and self.on == on) or old(self).on == on)
+
+    @temporal
+    def a_false_premise_with_an_implication(self) -> Formula:
+        return leads_to(
+            implies(eventually(lambda: not self.broken or self.is_broken()), self.never()),
+            lambda: self.on,
+        )
+
+    def never(self) -> Formula:
+        return always(lambda: self.is_broken() and not self.broken)
 
     def rests(self) -> Formula:
         return always(eventually(lambda: not happened(self.flip)))
