@@ -58,7 +58,11 @@ def why_text(
     foot = Rows(page)
     _add_idle(foot, module, explained.idle)
     is_fairness = found.kind is ClaimKind.REFINEMENT and _is_endless(found)
-    if not (is_cover or is_fairness):  # of fairness there, nobody looks for other ways
+    if found.kind is ClaimKind.TEMPORAL and not _is_endless(found):  # a bad prefix
+        foot.wrapped(
+            "lost", "after the last step at the latest, every continuation violates the claim"
+        )
+    elif not (is_cover or is_fairness):  # of fairness there, nobody looks for other ways
         _add_lost(foot, module, explained)
     parts = [head.text(), _table(module, explained, page)]
     return "\n\n".join(part for part in [*parts, foot.text()] if part)

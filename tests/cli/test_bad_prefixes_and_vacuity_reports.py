@@ -193,6 +193,8 @@ def test_a_bad_prefix_can_be_replayed_explained_and_shown_in_every_format(
     why = printed(capsys, "why", "run.json")
     assert "after step 2 this is false: self.n < 2" in why
     assert "all of its 2 steps" in why
+    assert "can still be kept" not in why
+    assert "after the last step at the latest, every continuation violates the claim" in why
     with monkeypatch.context() as patch:
         patch.setattr("sys.stdin", io.StringIO("p self.n + 40\nquit\n"))
         assert "41" in printed(capsys, "debug", "spec.py::Up", "--trace", "run.json")
