@@ -95,7 +95,7 @@ def prove_all(request: ProveRequest) -> Iterator[Checked]:
 
     def engine(spec: Ready, file: LoadedFile) -> Result:
         most = request.memory_bytes
-        with noting_interrupts() as interrupts, watched_memory(most) as is_full, at_work(is_full):
+        with noting_interrupts() as interrupts, watched_memory(most) as is_full:
             return _Proving(spec, file, request, interrupts, is_full).result()
 
     return examine(asked, engine)
@@ -133,7 +133,8 @@ class _Proving:
         self.made: list[Induction] = []
         self.small_models = NO_MODELS
         try:
-            return self._proved()
+            with at_work(self.is_full):
+                return self._proved()
         except StoppedError as error:  # there are no formulas yet
             self.work.stopped = error.reason
             return self._result_of([(each, self.work.untold) for each in self._named()], None)
