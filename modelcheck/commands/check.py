@@ -54,17 +54,19 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[C
     Raises: `ConfigError` when the request makes no sense before any spec is opened.
     """
     question = question_of(request)
-    known: list[tuple[Ready, Past]] = []
+    searches: list[tuple[Ready, Past | None]] = []
 
     def search(spec: Ready, options: Options) -> Result:
         result, past = explored(spec, options, request.means, observer)
-        if question is not None and past is not None:
-            known.append((spec, past))
+        if question is not None:
+            searches.append((spec, past))
         return _with_turns(spec, result) if request.has_pictures else result
 
     yield from check_by(request, search)
-    for spec, past in known:  # by now, whoever asked knows the result
-        if question is not None and len(known) == 1:
+    # By now, whoever asked knows the result.  A cached answer repeats only one search.
+    if question is not None and len(searches) == 1:
+        ((spec, past),) = searches
+        if past is not None:
             remember(question, spec, past)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import json
 import re
 import sys
 from pathlib import Path
@@ -278,3 +279,38 @@ def test_where_nothing_is_compiled_the_spec_is_read(
     monkeypatch.setattr(remembering, "why_not_compiled", lambda: "llvmlite is not installed")
     told(request)
     assert len(read) == 2
+
+
+@pytest.mark.parametrize(
+    ("guard", "lemma"),
+    [("True", "self.n < 1"), ("self.n < 69", "1 // (1 - self.n) > 0")],
+    ids=["the variant raises", "the lemma raises"],
+)
+def test_a_variant_with_lemmas_has_the_same_json_when_it_is_checked_again(
+    tmp_path: Path, guard: str, lemma: str
+) -> None:
+    path = tmp_path / "count.py"
+    path.write_text(
+        COUNT.replace("invariant, require", "invariant, require, variant")
+        + f"""
+    @invariant(lemma=True)
+    def low(self) -> bool:
+        return {lemma}
+
+
+@variant(breaks="evaluation")
+class Other(Count):
+    @action
+    def count(self) -> None:
+        require({guard})
+        self.n += 1
+""",
+        encoding="utf-8",
+    )
+
+    def report() -> tuple[object, object]:
+        (outcome,) = check(CheckRequest(f"{path}::Other", means=NATIVE, lists_lemmas=True))
+        assert isinstance(outcome, Outcome)
+        return outcome.exit_code, json.loads(json_report(outcome))["properties"]
+
+    assert report() == report()
