@@ -16,12 +16,15 @@ from modelcheck.commands import remembering
 from modelcheck.commands.again import check
 from modelcheck.commands.means import Engine, Means
 from modelcheck.commands.request import CheckRequest
+from modelcheck.explicit.reference import liveness
+from modelcheck.explicit.reference.watch import TimeOver
 from modelcheck.report.check_text import text_report
 from modelcheck.report.json_report import json_report
 from modelcheck.report.outcome import Outcome
 from modelcheck.report.rows import Page
 from modelcheck.report.style import plain
 from modelcheck.semantics.verdict import Limits
+from modelcheck.source.exits import Exit
 
 SPECS = Path(__file__).parents[2] / "specs"
 NATIVE = Means(Engine.NATIVE, workers=1)
@@ -314,3 +317,31 @@ class Other(Count):
         return outcome.exit_code, json.loads(json_report(outcome))["properties"]
 
     assert report() == report()
+
+
+def test_a_timeout_after_the_last_liveness_verdict_is_not_cached(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    path = tmp_path / "count.py"
+    text = COUNT.replace("import Spec,", "import Formula, Spec, eventually, temporal,")
+    path.write_text(
+        text.replace("@action", '@action(fair="weak")')
+        + """
+    @temporal
+    def ends(self) -> Formula:
+        return eventually(lambda: self.n == 69)
+""",
+        encoding="utf-8",
+    )
+
+    def exit_code() -> Exit:
+        (outcome,) = check(CheckRequest(str(path), means=NATIVE))
+        return outcome.exit_code
+
+    def time_out(_: object) -> None:
+        raise TimeOver
+
+    with monkeypatch.context() as patch:
+        patch.setattr(liveness, "idle", time_out)
+        assert exit_code() == Exit.INCONCLUSIVE
+    assert exit_code() == Exit.HOLDS

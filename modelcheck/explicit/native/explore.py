@@ -190,7 +190,7 @@ def _explore(
         whole = replace(whole, note=whole.note or f"{note}: {starts.left.advised}")
     if is_shared(found, code.bits) and whole.stopped not in BY_CHANCE:
         return _told_apart(program, options, native, group, watch, code, whole), None
-    is_by_chance = any(
+    is_by_chance = whole.liveness_cutoff in BY_CHANCE or any(
         isinstance(each.verdict, Inconclusive) and each.verdict.reason in BY_CHANCE
         for each in whole.properties
     )
