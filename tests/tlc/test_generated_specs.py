@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from agreeing import compare_verdicts
-from asking_tlc import needs_tlc
+from asking_tlc import UnansweredError, needs_tlc
 from depth import IS_FULL, made_up
 from made_up.pen import Pen, roll_of
 from made_up.specs import written
@@ -69,7 +69,12 @@ def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
     exported = export(module, with_symmetry=False)
     if re.search(r"\d{10}", exported.text):
         pytest.skip("TLC's integers have 32 bits")
-    answer, differences, _ = compare_verdicts(exported, claims, tmp_path)
+    try:
+        answer, differences, _ = compare_verdicts(exported, claims, tmp_path)
+    except UnansweredError as error:
+        if re.search(r"The constraint of \w+ is equal to FALSE|ran out of memory", str(error)):
+            pytest.skip("TLC refuses a constant constraint, or cannot expand so much fairness")
+        raise
     assert answer.verdict is Holds
     assert differences == []
     if not is_constrained:  # TLC does not count the states outside
