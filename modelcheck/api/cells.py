@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import ast
 import re
+from dataclasses import dataclass
 from symtable import SymbolTable, symtable
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.outline import marks
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

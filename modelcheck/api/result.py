@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from modelcheck.lang.values import Map
-from modelcheck.source.quick import dataclass, field
 
 if TYPE_CHECKING:
     from collections.abc import Collection

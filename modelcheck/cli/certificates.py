@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
@@ -18,7 +19,6 @@ from modelcheck.report.recheck_text import recheck_report
 from modelcheck.report.rows import Page
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 
 _FITTING = frozenset({"spec", "recheck", "seconds", "quiet", "color"})
 """What goes together with `--recheck`."""

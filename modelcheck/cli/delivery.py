@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import field
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -23,7 +23,6 @@ from modelcheck.cli.output import (
 from modelcheck.cli.protecting import check_replaceable
 from modelcheck.report.forms import PICTURES, TOGETHER, unjudged_part, whole
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.cli.endings import Ending
@@ -48,7 +47,7 @@ def tell_spec(found: Unjudged, form: str) -> str:
     return unjudged_part(found, {} if form == "json" else sources_of(found.findings), form)
 
 
-@dataclass()
+@dataclass
 class Delivery:
     """What is `shown` on standard output, and what is `saved` in the file at `path`, if any.
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -12,7 +13,6 @@ from modelcheck.report.errors import NoResult
 from modelcheck.report.unjudged import Why
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic

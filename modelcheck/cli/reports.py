@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
@@ -16,7 +16,6 @@ from modelcheck.report.forms import part, whole
 from modelcheck.report.progress import ProgressLine
 from modelcheck.report.rows import Page
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -40,7 +39,7 @@ class _Put(Enum):
     BLOCK = 2
 
 
-@dataclass()
+@dataclass
 class Reports:
     """Shows each outcome as it comes, and lets the file, if there is one, be written at the end.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.commands.bounded_runs import whole_runs
@@ -35,7 +35,6 @@ from modelcheck.semantics.verdict import (
     Result,
 )
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.bounded import Bounds, Explored, explore
 from modelcheck.symbolic.making import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from modelcheck.commands.opening import (
@@ -30,7 +30,6 @@ from modelcheck.passes.normalise import normalise
 from modelcheck.report.doc import Documented, DocumentedTwin
 from modelcheck.report.doc_text import spec_page
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 
 Lowered: TypeAlias = Callable[[SpecClass, Given], LoadedSpec]
 """Gives a class of a spec's file as typed IR, under these parameters."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
 
@@ -22,7 +23,6 @@ from modelcheck.report.saved import SavedRun, shown_by
 from modelcheck.report.steps import step_words
 from modelcheck.semantics.trace import Step
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

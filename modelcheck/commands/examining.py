@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 
 from modelcheck.commands.errors import (
@@ -50,7 +50,6 @@ from modelcheck.semantics.verdict import (
     Result,
 )
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -22,7 +22,6 @@ from modelcheck.explicit.reference.claims import assumptions
 from modelcheck.export.tla.module import Exported, export, twin_of
 from modelcheck.frontend.texts import texts_below
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.commands.request import Tell

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.errors import UnreadableTrace
@@ -15,7 +16,6 @@ from modelcheck.export.traces.told import Told, UnreadableError
 from modelcheck.export.traces.typed import renamed, typed
 from modelcheck.report.errors import ValueMisfit
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Mapping

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.engines import default_workers
@@ -18,7 +19,6 @@ from modelcheck.report.mutants import Fate, Mutant, Mutated
 from modelcheck.report.phrases import why_open
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.commands.opening import Ready

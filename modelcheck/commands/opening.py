@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from modelcheck.commands.errors import (
@@ -23,7 +23,6 @@ from modelcheck.frontend.text import read_source
 from modelcheck.ir.module import Typed
 from modelcheck.manifests.given import Given
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile
 from modelcheck.source.spelling import did_you_mean
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.judgement import exit_of
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

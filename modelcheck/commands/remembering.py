@@ -12,6 +12,7 @@ import os
 import sys
 import time
 from contextlib import suppress
+from dataclasses import dataclass
 from importlib.machinery import PathFinder, all_suffixes
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -20,7 +21,6 @@ from modelcheck.commands.engines import why_not_compiled
 from modelcheck.commands.means import Engine
 from modelcheck.explicit.native.cache import default_cache, key_of
 from modelcheck.host.build import build, is_changed
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

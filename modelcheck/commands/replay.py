@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -32,7 +32,6 @@ from modelcheck.semantics.trace import Binding, Trace, differing
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.commands.elsewhere import Elsewhere

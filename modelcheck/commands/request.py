@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import TypeAlias
 
 from modelcheck.commands.means import DEFAULT_MEANS, Means
 from modelcheck.manifests.given import Given
 from modelcheck.semantics.verdict import NO_LIMITS, Limits
-from modelcheck.source.quick import dataclass
 
 Tell: TypeAlias = Callable[[str], None]
 """Told what of a folder is passed over, a sentence at a time."""

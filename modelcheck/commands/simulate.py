@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from modelcheck.commands.engines import simulated
 from modelcheck.commands.examining import Checked, Opened, check_names, each_spec, outcome_of
@@ -24,7 +25,6 @@ from modelcheck.semantics.verdict import (
     Limits,
     Result,
 )
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass
 from itertools import product
 from math import prod
 from typing import TYPE_CHECKING, Final
@@ -24,7 +25,6 @@ from modelcheck.report.sweep import Axis, Cell, CellKind, Point, Sweep
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.watch import Observer

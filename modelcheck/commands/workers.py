@@ -9,6 +9,7 @@ from __future__ import annotations
 import signal
 import traceback
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from multiprocessing import get_context
 from multiprocessing.connection import wait
 from typing import Any, Final, Generic, TypeAlias, TypeVar
@@ -16,7 +17,6 @@ from typing import Any, Final, Generic, TypeAlias, TypeVar
 from modelcheck.host.endings import leave, outliving
 from modelcheck.host.pace import keep_pace
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 
 _T = TypeVar("_T")
 

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.semantics.untested import Untested

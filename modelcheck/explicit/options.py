@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from modelcheck.semantics.verdict import NO_LIMITS, Limits
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Iterable, Iterator
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
 from typing import Final, TypeAlias
@@ -18,7 +18,6 @@ from modelcheck.frontend.imports import Imported, Text, read_text
 from modelcheck.frontend.modules import Elsewhere, Module, Place, submodule
 from modelcheck.frontend.scope import statements
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 
 
 class Told(Enum):

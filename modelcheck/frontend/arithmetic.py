@@ -5,12 +5,11 @@ from __future__ import annotations
 import ast
 from collections.abc import Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from modelcheck.ir.expr import Arith, ArithOp, Constant, Domain, Expr, Literal, Negate, Size
 from modelcheck.ir.types import INT, IntType, SortType, StreamType
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile
 
 _OPERATORS: Final[Mapping[type[ast.operator], ArithOp]] = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import Final, cast
 
@@ -22,7 +22,6 @@ from modelcheck.frontend.parameters import Declarations, Declared, LiteralValue,
 from modelcheck.lang.order import field_names
 from modelcheck.lang.sorts import MAX_SIZE
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.spelling import did_you_mean
 
 _LONGEST: Final = 60
@@ -109,7 +108,7 @@ class _Found(Exception):  # carries a finding up to the parameter it is about
         self.diagnostic = diagnostic
 
 
-@dataclass()
+@dataclass
 class _Reader:
     declarations: Declarations
     given: Mapping[str, str]
@@ -139,7 +138,7 @@ class _Reader:
         return value
 
 
-@dataclass()
+@dataclass
 class _Expression:
     """The text of one parameter, being evaluated to the kind of value that its default has."""
 

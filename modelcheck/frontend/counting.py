@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from modelcheck.frontend.arithmetic import literal
@@ -14,7 +15,6 @@ from modelcheck.ir.expr import Arith, ArithOp, Expr
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import BagType, IntType, ListType, MapType, RecordType, Type
 from modelcheck.ir.unknowns import Between, Bounds, OfFields, OfValues, Unbounded
-from modelcheck.source.quick import dataclass
 
 _Side: TypeAlias = Literal["low", "high"]
 

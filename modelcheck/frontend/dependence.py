@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.frontend.arithmetic import Arithmetic
@@ -19,7 +20,6 @@ from modelcheck.frontend.words import Words, find_words
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import SortType
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile
 
 Roots: TypeAlias = Mapping[str, frozenset[str]]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
@@ -11,7 +12,6 @@ from modelcheck.frontend.imports import leads_to_language
 from modelcheck.frontend.loading import open_spec
 from modelcheck.frontend.text import read_source
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ import os
 import sys
 import traceback
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 from types import CodeType, FrameType, ModuleType
@@ -35,7 +35,6 @@ from modelcheck.host.restoring import ReplacedBuiltin
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.lang.values import LengthError
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.render import render
 from modelcheck.source.span import SourceFile, Span
 

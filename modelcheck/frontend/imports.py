@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -18,7 +19,6 @@ from modelcheck.frontend.modules import (
 from modelcheck.frontend.scope import statements
 from modelcheck.frontend.text import parse, read_source
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 
 _IMPORT: Final = re.compile(r"^[ \t]*(from|import)[ \t]+(.+)$", re.MULTILINE)
 _NAME: Final = re.compile(r"[\w.]+")

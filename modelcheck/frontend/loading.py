@@ -6,7 +6,7 @@ import ast
 import hashlib
 import sys
 from collections.abc import Iterable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import cache, cached_property
 from pathlib import Path
@@ -35,7 +35,6 @@ from modelcheck.frontend.written import misuses_in, read_written
 from modelcheck.lang import Spec
 from modelcheck.lang.marks import VARIANT, VariantMark
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
 from modelcheck.frontend.abstract import abstract_file, find_other_parameters
 from modelcheck.frontend.checks.all import find_violations
@@ -39,7 +39,6 @@ from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import Mark, Role
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile
 
 

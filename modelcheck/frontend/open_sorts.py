@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 
 from modelcheck.frontend.dependence import Dependence, depends, listed
 from modelcheck.frontend.errors.unknowns import NotFollowed, OtherAtSize
@@ -20,7 +21,6 @@ from modelcheck.ir.module import Module, Normal
 from modelcheck.ir.text_module import show_condition, show_step
 from modelcheck.ir.types import SortType, show_type
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

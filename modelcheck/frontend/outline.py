@@ -6,11 +6,11 @@ Nothing is executed.  What a class has from another file is not seen.
 from __future__ import annotations
 
 import ast
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.scope import classes
 from modelcheck.frontend.text import parse
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -16,7 +16,7 @@ import os
 import sys
 from collections.abc import Callable, Container, Generator, Mapping
 from contextlib import contextmanager
-from dataclasses import field
+from dataclasses import dataclass, field
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from types import CodeType, ModuleType
@@ -24,7 +24,6 @@ from typing import Any, TypeAlias
 
 from modelcheck.frontend.authored import authored_modules, place_of
 from modelcheck.frontend.holding import Holding, is_submodule
-from modelcheck.source.quick import dataclass
 
 _Key: TypeAlias = tuple[object, ...]
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from modelcheck.frontend.words import Words, find_words
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile, Span
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 from functools import lru_cache
 from importlib.util import resolve_name
 from types import FunctionType
@@ -19,7 +20,6 @@ from typing import Final, TypeAlias
 
 from modelcheck.frontend.execution import LocalModule
 from modelcheck.frontend.nodes import inner_nodes
-from modelcheck.source.quick import dataclass
 
 _KEPT: Final = 512
 """Of how many parts of texts the names are kept: the specs of a file have most in common."""

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck import FOR_PROGRAMS, lang
 from modelcheck.frontend.errors.loading import UnknownWord
 from modelcheck.frontend.nodes import nodes_of
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
 

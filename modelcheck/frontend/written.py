@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from dataclasses import dataclass
 from functools import lru_cache
 from types import CodeType
 from typing import Final
@@ -15,7 +16,6 @@ from modelcheck.frontend.refined import refined_modules
 from modelcheck.frontend.text import compile_tree, parse
 from modelcheck.frontend.words import check_words
 from modelcheck.source.diagnostic import Diagnostic, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile, Span
 
 _KEPT: Final = 16

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.judgement import judge
@@ -21,7 +21,6 @@ from modelcheck.manifests.manifest import LOOP, Expectation, Length, ResultKind
 from modelcheck.report.untested import untested_message
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:

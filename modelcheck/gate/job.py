@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.manifests.given import Given
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.shell import typed
 
 if TYPE_CHECKING:

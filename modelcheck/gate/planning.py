@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -34,7 +34,6 @@ from modelcheck.manifests.toml_places import whole
 from modelcheck.report.gate import NotRun, Row
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE
 
 if TYPE_CHECKING:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 
 from modelcheck.semantics.verdict import NO_LIMITS, Limits
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tomllib
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -32,7 +32,6 @@ from modelcheck.manifests.toml_places import whole
 from modelcheck.report.gate import Row
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping

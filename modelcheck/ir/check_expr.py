@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TypeAlias, assert_never
 
@@ -88,7 +88,6 @@ from modelcheck.ir.types import (
     show_type,
 )
 from modelcheck.ir.walk import children, is_expr
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 _ITERABLE = (SetType, MapType, ListType, BagType, StreamType, NeverType)

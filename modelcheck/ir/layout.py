@@ -6,9 +6,8 @@ otherwise breaks at every one of its own line ends.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

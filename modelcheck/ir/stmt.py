@@ -5,11 +5,10 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import Type
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:

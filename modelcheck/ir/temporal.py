@@ -8,11 +8,10 @@ is `Over(ALL, Implies(Now(r in unsat[c]), Over(ANY, Now(r in alloc[c]))))`.  Wha
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from modelcheck.ir.stmt import Function
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:

@@ -12,6 +12,7 @@ is a `Fold`.  Spans are never shown.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import (
@@ -81,7 +82,6 @@ from modelcheck.ir.layout import SPACE, Doc, Group, Nest, enclosed, flat_text, j
 from modelcheck.ir.precedence import Level, level_of
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, StreamType, show_type
 from modelcheck.ir.values import is_tuple, part_text, show
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Generator

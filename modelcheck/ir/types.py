@@ -6,11 +6,10 @@ expressions and locals only, never to fields.
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from modelcheck.ir.values import is_tuple, tuple_name
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

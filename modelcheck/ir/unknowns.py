@@ -14,9 +14,8 @@ parameters' values.  Nothing may be concluded from them where a parameter is unk
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr

@@ -8,13 +8,12 @@ recursive-looking walk would see the same body once per call.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import fields, replace
 from typing import Any, TypeAlias, TypeGuard, TypeVar, cast, get_args
 
 from modelcheck.ir.expr import Expr, Generator
 from modelcheck.ir.module import Clause
 from modelcheck.ir.stmt import Place, Stmt
-from modelcheck.source.quick import names_of
 
 Node: TypeAlias = Expr | Generator | Place | Stmt | Clause
 
@@ -28,7 +27,8 @@ _LEAVES = frozenset(
 """Fields that hold no nodes, in whatever kind they are."""
 
 _INNER: dict[type, tuple[str, ...]] = {
-    kind: tuple(name for name in names_of(kind) if name not in _LEAVES) for kind in get_args(Node)
+    kind: tuple(field.name for field in fields(kind) if field.name not in _LEAVES)
+    for kind in get_args(Node)
 }
 
 

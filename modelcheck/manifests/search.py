@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
 from typing import Final
@@ -14,7 +14,6 @@ from modelcheck.frontend.discovery import Unsure, is_spec
 from modelcheck.frontend.errors.loading import FolderWithoutSpecs, UnreadableFile
 from modelcheck.manifests.folder import FOLDER_MANIFEST, FolderManifest, read_folder_manifest
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 
 _OF_TOOLS: Final = ("__pycache__", "node_modules", "site-packages")
 """Folders that tools fill, beside the hidden ones and virtual environments."""

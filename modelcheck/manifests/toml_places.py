@@ -9,10 +9,9 @@ from __future__ import annotations
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.toml import Toml
 

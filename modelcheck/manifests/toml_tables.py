@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, TypeGuard, TypeVar
 
 from modelcheck.manifests.errors import MissingKey, UnknownKey, WrongEntry
 from modelcheck.manifests.manifest import LOOP
-from modelcheck.source.quick import dataclass
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:

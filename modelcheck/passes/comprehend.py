@@ -8,7 +8,7 @@ for m in log: if f(m): out.append(m)     out' = out + [m for m in log if f(m)]
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import (
@@ -37,7 +37,6 @@ from modelcheck.ir.types import ListType, MapType, SetType, TupleType
 from modelcheck.ir.walk import rewrite
 from modelcheck.passes.facts import chooses, is_trivial, uses
 from modelcheck.passes.simplify import negation
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.types import Type

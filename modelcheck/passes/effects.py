@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import Call, Literal
@@ -25,7 +26,6 @@ from modelcheck.ir.stmt import (
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.types import NONE
 from modelcheck.ir.walk import walk
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function

@@ -10,7 +10,7 @@ gives one expression.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import (
@@ -60,7 +60,6 @@ from modelcheck.passes.simplify import (
 from modelcheck.passes.tidy import tidy
 from modelcheck.passes.trail import Checked, Left, Mark, Named, Path, Refused, as_expression
 from modelcheck.passes.translate import Translator
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:
@@ -76,7 +75,7 @@ class _Moment:
     path: Path | None
 
 
-@dataclass()
+@dataclass
 class _Frame:
     """A helper that is being run in place: where the path was, and how it returned."""
 

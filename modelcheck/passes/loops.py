@@ -14,6 +14,7 @@ than one answer.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import (
@@ -38,7 +39,6 @@ from modelcheck.passes.comprehend import comprehensions
 from modelcheck.passes.effects import Effects, effects
 from modelcheck.passes.shape import Ending, Ends, Places, Shape
 from modelcheck.passes.simplify import FALSE, TRUE
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -15,7 +15,7 @@ to be.
 
 from __future__ import annotations
 
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import (
@@ -35,7 +35,6 @@ from modelcheck.ir.module import Claim
 from modelcheck.ir.stmt import Break, Continue, For, If, Return, Stmt
 from modelcheck.ir.walk import walk
 from modelcheck.semantics.untested import Decided, Left, Nothing, Since, Unasked
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

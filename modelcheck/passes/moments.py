@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
@@ -13,7 +13,6 @@ from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.temporal import Applied, Each, Implies, Joined, Now, Over
 from modelcheck.ir.types import BOOL
 from modelcheck.passes.still import looks_back, still
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -7,13 +7,12 @@ This is antecedent failure: D. Beatty and R. Bryant, DAC 1994.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.expr import Quantifier
 from modelcheck.ir.temporal import Applied, Each, Implies, Joined, Now, Over, Temporal
 from modelcheck.passes.still import reads_state
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

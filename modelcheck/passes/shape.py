@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from enum import Enum
 from typing import TypeAlias
 
 from modelcheck.ir.expr import Expr, ListDisplay, Literal, OneOf, SetDisplay, The
 from modelcheck.ir.types import NONE, ListType, SetType, Type
-from modelcheck.source.quick import dataclass
 
 Places: TypeAlias = Mapping[str, Expr]
 """What fields, or locals, are at a point of the body."""

@@ -15,7 +15,7 @@ require(all(n[p] > p for p in P))               for p in P:
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.expr import (
@@ -37,7 +37,6 @@ from modelcheck.ir.walk import Node, is_expr, walk
 from modelcheck.passes.facts import chooses, fails_by_itself
 from modelcheck.passes.partly import of_a_part
 from modelcheck.passes.simplify import substitute
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function

@@ -11,7 +11,7 @@ step, and only to a place that is evaluated exactly when the name was.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, assert_never
 
@@ -33,7 +33,6 @@ from modelcheck.ir.walk import children, is_expr
 from modelcheck.passes.facts import chooses, is_small, is_total, locals_in, uses
 from modelcheck.passes.simplify import negation, simplify, substitute
 from modelcheck.passes.trail import Checked, Left, Mark, Named, Path, Refused
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,7 +11,7 @@ for a value only under it.
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias, assert_never
 
 from modelcheck.ir.expr import Conditional, Expr, Let, Literal, Local, Narrow
@@ -21,7 +21,6 @@ from modelcheck.ir.types import NONE
 from modelcheck.passes.facts import is_total
 from modelcheck.passes.shape import Ends
 from modelcheck.passes.simplify import conjunction, disjunction, negation, simplify, substitute
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ that is in use around them.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, cast
 
 from modelcheck.ir.expr import (
@@ -29,7 +29,6 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.types import BagType
 from modelcheck.ir.walk import replace_children
 from modelcheck.passes.simplify import simplify_top
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.passes.names import Names

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.report.changes import changes
@@ -9,7 +10,6 @@ from modelcheck.report.replay_text import Differences, steps_in_words
 from modelcheck.report.rows import Rows
 from modelcheck.report.steps import change_text, step_table
 from modelcheck.report.style import Tone
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed

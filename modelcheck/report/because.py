@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import textwrap
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
@@ -33,7 +34,6 @@ from modelcheck.semantics.because import (
 from modelcheck.semantics.env import Env, EvaluationError
 from modelcheck.semantics.interpret import bindings, claim_holds
 from modelcheck.semantics.verdict import PropertyResult, Violated
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

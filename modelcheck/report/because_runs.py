@@ -8,6 +8,7 @@ self.holder == c
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import show
@@ -25,7 +26,6 @@ from modelcheck.semantics.formula import (
 )
 from modelcheck.semantics.grounding import Ground, grounded, lasso_of
 from modelcheck.semantics.lasso import Lasso, is_true
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -8,12 +8,12 @@ inbox[Receiver1]: - Message1 from the front, + Message3
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, ordered, part_text, show
 from modelcheck.report.edits import Edit, edits
 from modelcheck.semantics.trace import differing
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

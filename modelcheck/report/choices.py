@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -16,7 +17,6 @@ from modelcheck.report.targets import Target, targets_in
 from modelcheck.semantics.env import Disabled, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import named_fields
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

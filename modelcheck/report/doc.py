@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 
 from modelcheck.ir.module import Normal, NormalStep
 from modelcheck.ir.temporal import FairKind
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

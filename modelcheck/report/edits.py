@@ -5,9 +5,8 @@ From [A, B, C] to [B, C, D], A is cut at 0 and D is put at 2.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
-
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,10 +6,9 @@ Of the steps a, b, c, b, c, b, c, d the fourth to the seventh repeat the second 
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final, TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.verdict import PropertyResult, Result
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import SourceFile
 
 

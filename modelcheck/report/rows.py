@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import textwrap
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from modelcheck.report.style import Paint, Tone, plain
-from modelcheck.source.quick import dataclass
 
 _HEADLINE = 80
 _LABEL = 11

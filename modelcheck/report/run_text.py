@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import show
@@ -14,7 +15,6 @@ from modelcheck.report.steps import step_table
 from modelcheck.report.style import Tone
 from modelcheck.report.untested import cut_text, run_to, untested_line
 from modelcheck.semantics.verdict import Loop, Violated
-from modelcheck.source.quick import dataclass
 from modelcheck.source.visible import visible
 
 if TYPE_CHECKING:

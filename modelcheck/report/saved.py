@@ -7,6 +7,7 @@ written by hand may leave out the figures, and in its steps the states and choic
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeGuard
 
 from modelcheck.ir.expr import Call, OneOf
@@ -25,7 +26,6 @@ from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import MisfitError, decode, encode, shown_json
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

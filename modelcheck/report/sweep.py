@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.semantics.verdict import Figures

@@ -5,12 +5,12 @@ Whoever reads a report, and not the exit code, learns from it that nothing was e
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
 
 from modelcheck.report.findings_json import finding_json, json_line
 from modelcheck.report.json_report import SCHEMA
-from modelcheck.source.quick import dataclass
 from modelcheck.source.render import render
 from modelcheck.source.visible import visible
 

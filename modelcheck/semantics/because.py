@@ -8,7 +8,7 @@ way, since `not` needs it.  Expressions carry their spans; showing them is the r
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.expr import (
@@ -35,7 +35,6 @@ from modelcheck.semantics.env import Env, EvaluationError
 from modelcheck.semantics.evaluate import evaluate, iterate, truth
 from modelcheck.semantics.execute import Ending, Jump, enter, execute
 from modelcheck.semantics.interpret import claim_env, claim_holds
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,10 +8,9 @@ Nothing here says that the obligations are those of a spec: `mc prove --recheck`
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
-
-from modelcheck.source.quick import dataclass
 
 
 class Expected(Enum):

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.semantics.operations import parts
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:

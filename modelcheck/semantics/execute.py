@@ -5,7 +5,7 @@ Values are immutable: `self.log[p].append(m)` puts a new list into a new map int
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import Enum
 from typing import TYPE_CHECKING, TypeAlias, assert_never
 
@@ -31,7 +31,6 @@ from modelcheck.semantics import operations
 from modelcheck.semantics.env import Disabled, Env, EvaluationError
 from modelcheck.semantics.evaluate import evaluate, iterate, truth
 from modelcheck.semantics.order import OperationError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Call, Expr

@@ -6,9 +6,8 @@ What they mean is written in `lasso.py`.  `leads_to(f, g)` is `Always(Implies(f,
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, assert_never
 
@@ -23,7 +24,6 @@ from modelcheck.semantics.formula import (
 )
 from modelcheck.semantics.interpret import named_fields
 from modelcheck.semantics.lasso import Lasso, Moment
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

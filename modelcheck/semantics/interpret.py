@@ -6,7 +6,7 @@ and must agree with every step given here, in their order too.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import ordered
@@ -15,7 +15,6 @@ from modelcheck.semantics.evaluate import iterate
 from modelcheck.semantics.execute import Returned, execute
 from modelcheck.semantics.membership import all_values, fits, is_instance
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -5,6 +5,7 @@ This is the definition: it is written to be read, and searches for runs must agr
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Literal, TypeAlias, assert_never
 
 from modelcheck.semantics.formula import (
@@ -16,7 +17,6 @@ from modelcheck.semantics.formula import (
     Formula,
     Implies,
 )
-from modelcheck.source.quick import dataclass
 
 Fairness: TypeAlias = tuple[Literal["weak", "strong"], ...]
 """How a run is to be fair to each set of steps, in the order of their numbers."""

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final, TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 Column: TypeAlias = int
 """A bit for each state, the first state's lowest."""

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.trace import Binding, Trace
-from modelcheck.source.quick import dataclass
 
 BOUNDS: Final = "bounds of "
 """Begins the names of lemmas that nobody writes: that the integers of a field keep their bounds."""

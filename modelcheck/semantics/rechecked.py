@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from modelcheck.semantics.certificate import Certificate
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,9 +6,8 @@ reachable state, `self.shipped` is never asked, and the claim says nothing.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimKind

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import zip_longest
 from typing import Final
 
 from modelcheck.ir.types import EnumType, SortType
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.numbers import Number, Numbers, count, known, truth_as_number
 from modelcheck.symbolic.pace import Tick, no_hurry
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, either, neg, same

@@ -6,8 +6,8 @@ The arguments and choices of these steps are taken away: see `exists`.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra
 from modelcheck.symbolic.exists import exists
 from modelcheck.symbolic.system import Transition, Variable, leading

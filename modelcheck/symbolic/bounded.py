@@ -8,13 +8,12 @@ found is a shortest one.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step, Trace
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.pace import StoppedError, Tick, at_work, no_hurry
 from modelcheck.symbolic.reordering import in_order

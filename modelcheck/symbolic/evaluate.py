@@ -7,6 +7,7 @@ under its path; a loop is unrolled over all that it might run over.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
 from modelcheck.ir.expr import (
@@ -79,7 +80,6 @@ from modelcheck.ir.types import (
     Type,
 )
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic import containers, operators, rows
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.numbers import Number, known, total
@@ -360,7 +360,7 @@ def _membership(element: Expr, container: Expr, scope: Scope) -> Formula:
 # Iteration
 
 
-@dataclass()
+@dataclass
 class _Going:
     """Whether whoever asks for the rounds of a comprehension asks for another one."""
 

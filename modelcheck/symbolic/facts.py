@@ -13,10 +13,10 @@ properties, analysis and applications", Proceedings of the IEEE 77(4), 1989.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from fractions import Fraction
 from math import lcm
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import Goal, Theory, inductive_lemmas, lemmas
 from modelcheck.symbolic.leaves import Bit
 from modelcheck.symbolic.linear import Sum, number_sum, sum_of

@@ -8,11 +8,10 @@ conjuncts that this induction can do without.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.facts import Facts, facts
 from modelcheck.symbolic.horn import Found, Reached, query_for, search

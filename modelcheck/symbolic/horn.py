@@ -21,10 +21,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import Goal
 from modelcheck.symbolic.rules import Rule, Rules
 from modelcheck.symbolic.solving import Clock, Unknown

@@ -15,14 +15,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.proof import BOUNDS
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.numbers import BitVectors
 from modelcheck.symbolic.smaller import of_small_sizes, smaller_model, values_in

@@ -12,13 +12,12 @@ import signal
 import time
 from collections.abc import Generator
 from contextlib import contextmanager
-from dataclasses import field
+from dataclasses import dataclass, field
 from threading import Lock, current_thread, main_thread
 from typing import Final
 
 from modelcheck.host.aside import aside
 from modelcheck.host.interrupts import noting_interrupts
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import Term
 
 _AGAIN_S: Final = 0.02

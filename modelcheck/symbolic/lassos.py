@@ -10,7 +10,7 @@ TACAS 1999.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TypeAlias, assert_never
 
@@ -25,7 +25,6 @@ from modelcheck.semantics.env import Env
 from modelcheck.semantics.grounding import grounded
 from modelcheck.semantics.interpret import Unbounded, bindings
 from modelcheck.semantics.trace import Binding, Trace
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.asking import Steps
 from modelcheck.symbolic.making import ReachableSteps
 from modelcheck.symbolic.solving import Clock, Satisfied, Solver, Unknown

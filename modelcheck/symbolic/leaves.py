@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import islice, product
 from typing import Final, TypeAlias
@@ -31,7 +31,6 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, ordered, show
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra, BeyondError, options
 from modelcheck.symbolic.numbers import Number, at_most, known
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj_all, either, neg

@@ -6,9 +6,9 @@ z3 writes the same condition in many ways; here there is one.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from enum import Enum
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import Formula, Term, conj, neg, z3
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import chain, product
 from math import prod
 from typing import Final
@@ -24,7 +24,6 @@ from modelcheck.ir.unknowns import Unknowns
 from modelcheck.ir.values import Value
 from modelcheck.semantics.membership import all_values
 from modelcheck.semantics.trace import State
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra, BeyondError
 from modelcheck.symbolic.asking import Steps
 from modelcheck.symbolic.boundless import boundless, bounds_of

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra, BeyondError
 from modelcheck.symbolic.numbers import Number
 from modelcheck.symbolic.terms import Formula, Term

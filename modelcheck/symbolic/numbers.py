@@ -6,10 +6,10 @@ many bits as its result may need.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import reduce
 from typing import TYPE_CHECKING, Final, Protocol
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import (
     Formula,
     Term,

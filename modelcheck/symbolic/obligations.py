@@ -11,10 +11,9 @@ a proof.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from modelcheck.semantics.certificate import Expected, Induction, Obligation
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import EVALUATION, Goal, Theory, evaluation, goals, lemmas
 from modelcheck.symbolic.pace import Tick, no_hurry
 from modelcheck.symbolic.smtlib import script

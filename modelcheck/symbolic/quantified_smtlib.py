@@ -8,11 +8,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.smtlib import decide, legal_name
 from modelcheck.symbolic.solving import Answer, Clock, Unknown
 from modelcheck.symbolic.terms import Formula, Term, as_term, z3

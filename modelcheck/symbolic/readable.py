@@ -6,10 +6,10 @@ self.ready[Value.ONE] == 0 or 2 * (self.echoed[Value.ONE] + F) > N + T
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from math import gcd
 from typing import Final
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.linear import Condition, Sign, Sum, atoms, condition_of, number_sum
 from modelcheck.symbolic.shorter import parts_of, pushed

@@ -10,7 +10,8 @@ Source: C. Wang, Z. Yang, V. Kahlon and A. Gupta, "Peephole partial order reduct
 
 from __future__ import annotations
 
-from modelcheck.source.quick import dataclass
+from dataclasses import dataclass
+
 from modelcheck.symbolic.exists import constants_in
 from modelcheck.symbolic.system import System, Transition
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj_all, neg

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra, BeyondError
 from modelcheck.symbolic.numbers import Number, Numbers, at_most, known
 from modelcheck.symbolic.terms import Formula, conj, disj, disj_all, neg

@@ -9,9 +9,8 @@ one rule, and what is said twice is said once:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.facts import Facts
 from modelcheck.symbolic.induction import Goal, Theory
 from modelcheck.symbolic.linear import sum_of, without_division

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Protocol
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra
 from modelcheck.symbolic.containers import part_values
 from modelcheck.symbolic.leaves import Bit, Figure, Leaf
@@ -31,7 +30,7 @@ class Chosen:
     value: Symbolic
 
 
-@dataclass()
+@dataclass
 class Notes:
     """What the evaluation of one body has met.
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.interruptible import checked
 from modelcheck.symbolic.pace import StoppedError, never
 from modelcheck.symbolic.terms import Formula, Term, Z3Error, as_term, z3

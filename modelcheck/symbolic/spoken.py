@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from modelcheck.ir.module import Module
 from modelcheck.ir.types import (
@@ -18,7 +18,6 @@ from modelcheck.ir.types import (
     show_type,
 )
 from modelcheck.ir.values import Atom, Value
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.leaves import keys
 from modelcheck.symbolic.system import System

@@ -15,6 +15,7 @@ state has a name with `the` before it where a field or an action could have that
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from functools import cached_property
 
 from modelcheck.ir.claims import ClaimKind
@@ -22,7 +23,6 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Normal
 from modelcheck.ir.types import Type
 from modelcheck.semantics.trace import Binding
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import Algebra
 from modelcheck.symbolic.evaluate import truth
 from modelcheck.symbolic.exists import exists

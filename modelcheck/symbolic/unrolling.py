@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import Binding, State, Step, Trace
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.leaves import Bit, Figure, Leaf, decode
 from modelcheck.symbolic.models import Reading
 from modelcheck.symbolic.system import System, Transition

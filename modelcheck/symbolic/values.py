@@ -7,6 +7,7 @@ values, known, and whether they are there is not.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
 from modelcheck.ir.types import (
@@ -27,7 +28,6 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, order_key, ordered
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.numbers import Number, known
 from modelcheck.symbolic.terms import Formula
 

@@ -7,7 +7,7 @@ from typing import get_args, get_type_hints
 
 from modelcheck.ir import expr, stmt, types, values, walk
 from modelcheck.ir.walk import Node
-from modelcheck.source.quick import names_of
+from dataclasses import fields
 
 KINDS = get_args(Node)
 NAMES = {name: each for part in (values, types, expr, stmt) for name, each in vars(part).items()}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.commands.engines import why_not_compiled
@@ -17,7 +17,6 @@ from modelcheck.explicit.reference.simulate import ByClass
 from modelcheck.explicit.reference.steps import Machine
 from modelcheck.explicit.reference.watch import Watch
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.program import Program

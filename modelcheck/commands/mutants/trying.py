@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
@@ -24,7 +24,6 @@ from modelcheck.semantics.within import answered_within
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.edits import replaced
 from modelcheck.source.exits import Exit
-from modelcheck.source.quick import dataclass
 from modelcheck.source.shell import typed
 
 if TYPE_CHECKING:

@@ -7,6 +7,7 @@ before the proof: then no limit can leave a proof that was not cross-checked.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.commands.engines import explore
@@ -17,7 +18,6 @@ from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import Limits, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import EVALUATION, Theory
 from modelcheck.symbolic.smaller import smallest_values
 from modelcheck.symbolic.solving import Clock

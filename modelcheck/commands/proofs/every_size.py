@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import product
 from typing import Final
@@ -24,7 +24,6 @@ from modelcheck.passes.normalise import normalise
 from modelcheck.semantics.proof import Need, Numbers
 from modelcheck.semantics.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.induction import EVALUATION, Goal, Proof, Proved, Refuted, Stuck
 from modelcheck.symbolic.solving import Clock, Unknown, Unsatisfiable

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.commands.engines import explore
@@ -10,7 +11,6 @@ from modelcheck.commands.means import DEFAULT_MEANS, Engine, Means
 from modelcheck.commands.opening import Ready
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.semantics.verdict import Limits, PropertyResult, Reason, Violated
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.solving import Clock
 
 MOST_SECONDS: Final = 5.0

@@ -7,7 +7,7 @@ shows a run: of sizes that satisfy all other assumptions, found by z3 and taken 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
 
@@ -17,7 +17,6 @@ from modelcheck.ir.text import show_expr
 from modelcheck.semantics.proof import Need, Numbers
 from modelcheck.semantics.trace import Trace
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import (
     Goal,
     Proof,

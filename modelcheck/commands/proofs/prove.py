@@ -8,7 +8,7 @@ shown as a violation was taken again by the class.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
@@ -50,7 +50,6 @@ from modelcheck.semantics.verdict import (
     Result,
 )
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import (
     EVALUATION,
     Goal,

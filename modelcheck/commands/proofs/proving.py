@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from modelcheck.commands.opening import Ready
 from modelcheck.commands.proofs.theories import theory_of
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import (
     EVALUATION,
     Goal,

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from modelcheck.commands.opening import Tell, tell_nobody
 from modelcheck.semantics.verdict import (
     Method,
 )
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

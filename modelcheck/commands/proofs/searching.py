@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.commands.opening import Ready
@@ -11,7 +12,6 @@ from modelcheck.commands.proofs.theories import theory_of
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.finding import Finder, Invariant, find, finder
 from modelcheck.symbolic.induction import (

@@ -8,7 +8,7 @@ the spec that has these methods.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.commands.opening import Ready
@@ -21,7 +21,6 @@ from modelcheck.passes.normalise import normalise
 from modelcheck.semantics.population import Population
 from modelcheck.semantics.proof import FoundLemma
 from modelcheck.semantics.verdict import Limits, Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import (
     Goal,
     Proof,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
@@ -26,7 +27,6 @@ from modelcheck.semantics.verdict import (
     Verdict,
 )
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import (
     Goal,
     Proof,

@@ -8,6 +8,7 @@ way through the automaton bears each mark again and again.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from functools import reduce
 from typing import TypeAlias, assert_never
 
@@ -21,7 +22,6 @@ from modelcheck.semantics.formula import (
     Implies,
 )
 from modelcheck.semantics.lasso import Lasso, Moment, is_true
-from modelcheck.source.quick import dataclass
 
 _Owed: TypeAlias = frozenset[Formula]
 _Way: TypeAlias = tuple[_Owed, _Owed]

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Protocol
 
 from modelcheck.semantics.lasso import Lasso, Moment
-from modelcheck.source.quick import dataclass
 
 
 class Steps(Protocol):

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import cache
 
 from modelcheck.explicit.lassos.graph import FairSteps
 from modelcheck.semantics.lasso import Fairness
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

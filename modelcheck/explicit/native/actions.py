@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from modelcheck.explicit.native import llvm
@@ -17,7 +17,6 @@ from modelcheck.explicit.native.tries import choices_in, chooses, each_binding, 
 from modelcheck.explicit.native.unit import Unit, finish
 from modelcheck.explicit.native.writer import Writer
 from modelcheck.ir.module import Action
-from modelcheck.source.quick import dataclass
 
 NO_ROOM: Final = -1
 SLOW: Final = -2

@@ -8,7 +8,7 @@ that the class took to what was found.  A run counts only for the very states th
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NoReturn, TypeAlias
 
 from modelcheck.explicit.judged import joined
@@ -21,7 +21,6 @@ from modelcheck.explicit.native.searched import Effort
 from modelcheck.explicit.native.telling import Telling, Where
 from modelcheck.explicit.native.unsupported import Unforeseen
 from modelcheck.explicit.reference.watch import Watch
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.judged import Judged

@@ -17,11 +17,11 @@ import stat
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from modelcheck.explicit.native.pruning import note_use, prune
-from modelcheck.source.quick import dataclass
 
 _DIGEST: Final = hashlib.sha256().digest_size
 _ONLY_OWN: Final = 0o700

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
@@ -28,7 +28,6 @@ from modelcheck.explicit.native.writer import Writer
 from modelcheck.ir.expr import Happened, Possible
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.passes.marked import Marks
-from modelcheck.source.quick import dataclass
 
 SLOW_BIT: Final = 63
 """The bit that leaves a state to the reference engine."""

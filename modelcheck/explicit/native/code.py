@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from functools import cache as once
 from functools import partial
 from typing import Final
@@ -19,7 +20,6 @@ from modelcheck.explicit.native.meaning import Bits, bits_of
 from modelcheck.explicit.native.symmetry.permutations import Group
 from modelcheck.host.build import build
 from modelcheck.ir.module import Module
-from modelcheck.source.quick import dataclass
 
 _WORTH_S: Final = 3.5e-6
 """The seconds of search per byte of code compiled quickly after which better code is worth

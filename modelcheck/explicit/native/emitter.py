@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
 from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.binding import Native
-from modelcheck.source.quick import dataclass
 
 Value: TypeAlias = Any
 """A value, as `llvm.Operand`; here and below, what writes code does not say more of its types."""
@@ -33,7 +32,7 @@ def wide(bits: int) -> Kind:
     return llvm.integer(1 if bits <= 1 else max(8, 1 << (bits - 1).bit_length()))
 
 
-@dataclass()
+@dataclass
 class Emitter:
     """Writes one function.
 

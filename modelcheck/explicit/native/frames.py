@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
 from modelcheck.explicit.native.emitter import Block
 from modelcheck.explicit.native.values import Val
 from modelcheck.ir.types import Type
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

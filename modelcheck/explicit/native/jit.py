@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from enum import Enum
 from typing import Final, assert_never
 
 from modelcheck.explicit.native.binding import Native, binding
 from modelcheck.explicit.native.kernel.fields import LET_OTHERS_RUN
 from modelcheck.explicit.native.kernel.indexes import Indexes
-from modelcheck.source.quick import dataclass
 
 _EMPTY: Final = ""
 

@@ -19,12 +19,12 @@ leads to that is left out.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Field, Module
 from modelcheck.ir.size import bits
-from modelcheck.source.quick import dataclass
 
 WORD: Final = 64
 """The bits of a word."""

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import ctypes
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.native.resting import first_at_rest
 from modelcheck.explicit.native.unasked import UNASKED, words_of
 from modelcheck.explicit.reference.resting import may_be_hidden
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.code import Code

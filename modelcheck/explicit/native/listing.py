@@ -6,6 +6,7 @@ An entry has the number of a claim, and then the words of each value.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from itertools import islice
 from math import ceil
 from typing import Final
@@ -19,7 +20,6 @@ from modelcheck.explicit.native.values import Val, checked_width, is_word
 from modelcheck.ir import values
 from modelcheck.ir.module import Claim
 from modelcheck.ir.types import IntType, Type
-from modelcheck.source.quick import dataclass
 
 _WORD: Final = I64.width
 _MASK: Final = (1 << _WORD) - 1

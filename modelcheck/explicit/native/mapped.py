@@ -9,6 +9,7 @@ somewhere is noted as marks are: see `marks`.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.native import llvm
@@ -21,7 +22,6 @@ from modelcheck.explicit.native.marks import any_left, clear_mark
 from modelcheck.explicit.native.states import are_same, fields_of, write_state
 from modelcheck.explicit.native.tries import array_of, choices_in
 from modelcheck.explicit.native.unit import Unit, finish
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.explicit.native.kernel.fields import DEADLOCK, RAISED
 from modelcheck.explicit.native.searched import Found, Meaning
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
-from modelcheck.source.quick import dataclass
 
 Promise: TypeAlias = Claim | Refinement
 """What a bit stands for."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 import ctypes
 import mmap
 import sys
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.explicit.machine import SPARED_BYTES
 from modelcheck.host.machine import available_bytes, own_bytes, total_bytes
-from modelcheck.source.quick import dataclass
 
 _PAGE: Final = mmap.PAGESIZE
 _UNRESERVED: Final = 0x4000 if sys.platform == "linux" else 0

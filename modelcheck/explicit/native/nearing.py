@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from enum import IntEnum, auto
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -26,7 +27,6 @@ from modelcheck.explicit.native.memory import Region
 from modelcheck.explicit.native.starts import each_state
 from modelcheck.explicit.reference.shortest import FOLLOWED, On, Target, steps_on
 from modelcheck.explicit.reference.steps import Raised
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.cache import Cache

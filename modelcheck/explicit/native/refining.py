@@ -7,13 +7,13 @@ first of those that are mapped to one: the others are as good.
 from __future__ import annotations
 
 import ctypes
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.native.fallback import Asymmetric, Reference
 from modelcheck.explicit.native.layout import lay_out
 from modelcheck.explicit.native.mapped import YES, image_of
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable

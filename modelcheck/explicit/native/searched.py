@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Final, Protocol
 
 from modelcheck.explicit.native.arrays import Arrays
 from modelcheck.explicit.native.jit import Kernel
 from modelcheck.explicit.native.kernel.fields import Place
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason
-from modelcheck.source.quick import dataclass
 
 BY_CHANCE: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
 """What may end a search at one time, and not at another."""

@@ -13,7 +13,8 @@ What the spec means is unchanged; a state with more members is `Outgrown`.
 
 from __future__ import annotations
 
-from dataclasses import is_dataclass, replace
+from dataclasses import fields, is_dataclass, replace
+from functools import cache
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
 
 from modelcheck.explicit.native.unsupported import Unsupported
@@ -64,7 +65,6 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.source.quick import names_of
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
@@ -120,7 +120,7 @@ def _sets_in(thing: object, seen: set[int]) -> Iterator[SetType]:
     if type(thing) is tuple:
         inner = cast("tuple[object, ...]", thing)
     elif is_dataclass(thing) and not isinstance(thing, Span):
-        names = _PARTS if isinstance(thing, Module) else names_of(type(thing))
+        names = _PARTS if isinstance(thing, Module) else _field_names(type(thing))
         inner = tuple(getattr(thing, name) for name in names)
     else:
         return
@@ -179,7 +179,7 @@ class _Writer:
         if not is_dataclass(thing) or isinstance(thing, Span):
             return thing
         changed: dict[str, Any] = {}  # Any: what a field holds depends on the node
-        for name in names_of(type(thing)):
+        for name in _field_names(type(thing)):
             before = getattr(thing, name)
             after = self.of(before)
             if after is not before:
@@ -354,3 +354,8 @@ def _chosen(left: Local, right: Local, type_: ListType, *, are_there: bool) -> L
         within = Not(within, span=left.span)
     one = Generator((_MEMBER,), False, left, (within,), span=left.span)  # `unpack`
     return ListOf(member, (one,), type_, span=left.span)
+
+
+@cache
+def _field_names(node_class: Any) -> tuple[str, ...]:  # noqa: ANN401  # any dataclass
+    return tuple(each.name for each in fields(node_class))

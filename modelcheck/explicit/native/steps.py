@@ -14,6 +14,8 @@ state to the reference engine.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.actions import CUTS, Actions
 from modelcheck.explicit.native.claims import Claims
@@ -29,7 +31,6 @@ from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.passes.marked import marked
-from modelcheck.source.quick import dataclass
 
 
 def compile_actions(spec: Module, *, is_thorough: bool = False) -> Native:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from modelcheck.explicit.native.kernel.fields import DEADLOCK
@@ -10,7 +11,6 @@ from modelcheck.explicit.reference.findings import Finding, Findings, Hit
 from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import ActionCount, Figures, Method, Reason, Result, Symmetry
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.meaning import Bits

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from modelcheck.explicit.native import expressions, llvm
 from modelcheck.explicit.native.emitter import Block, Emitter, Native, Value
 from modelcheck.explicit.native.layout import Layout
 from modelcheck.explicit.native.writer import Writer
 from modelcheck.ir.module import Module
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, eq=False)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Any, Final, TypeGuard
 
 from modelcheck.explicit.native import llvm
@@ -27,7 +28,6 @@ from modelcheck.ir.types import (
     UnionType,
     show_type,
 )
-from modelcheck.source.quick import dataclass
 
 LARGEST: Final = 1 << 13
 """The bits of the largest collection that is kept in registers and on the stack."""

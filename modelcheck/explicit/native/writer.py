@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import TypeAlias
 
 from modelcheck.explicit.native.emitter import Emitter, Value
@@ -10,7 +11,6 @@ from modelcheck.explicit.native.frames import Frame
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.native.values import Val
 from modelcheck.ir.expr import Expr, Happened, Possible
-from modelcheck.source.quick import dataclass
 
 Evaluate: TypeAlias = Callable[["Writer", Expr, Frame], Val]
 """Writes an expression, and gives its value."""

@@ -8,7 +8,7 @@ was asked.  Of those that differ only in what a claim does not read, one is enou
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
 
 from modelcheck.passes.marked import Marks
@@ -17,7 +17,6 @@ from modelcheck.passes.unheeded import fields_read
 from modelcheck.semantics.env import Disabled, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import Unbounded, bindings, claim_env
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

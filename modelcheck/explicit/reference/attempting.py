@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.reference.mirror import value_of
@@ -17,7 +18,6 @@ from modelcheck.explicit.reference.replay import (
 from modelcheck.explicit.reference.running import running
 from modelcheck.explicit.reference.steps import INIT, Machine, Outcome, Raised, Taken
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.reference.domains import Arguments, listed
 from modelcheck.explicit.reference.raised import describe
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import AssumptionResult
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.mirror import Live

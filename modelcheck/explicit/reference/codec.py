@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from modelcheck.explicit.reference import freezing
@@ -34,7 +34,6 @@ from modelcheck.ir.values import is_tuple
 from modelcheck.lang import Map
 from modelcheck.semantics.membership import fits
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 
 Thaw: TypeAlias = Callable[[Live], Live]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import product
 from typing import TypeAlias
 
@@ -13,7 +14,6 @@ from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import EnumType, SortType, Type
 from modelcheck.lang.order import class_of, place_of
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 
 Arguments: TypeAlias = tuple[Live, ...]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextvars import Context, copy_context
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from operator import attrgetter
 
 from modelcheck.explicit.reference.mirror import Live, object_of, value_of
@@ -17,7 +17,6 @@ from modelcheck.ir.values import Value
 from modelcheck.lang.order import place_of
 from modelcheck.lang.running import OutsideRunError, current_run
 from modelcheck.semantics.trace import Binding, State, Trace
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.reference.asked_of_parts import Asked, OfPrefixes, OfRuns, OfSteps
@@ -14,7 +15,6 @@ from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
 from modelcheck.ir.temporal import Temporal
 from modelcheck.semantics.explained import Explained, Kept, Lost
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.program import Program

@@ -6,6 +6,7 @@ few that may object to a run are ever looked at.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import pairwise, product
 from math import prod
 from typing import TYPE_CHECKING, Final
@@ -15,7 +16,6 @@ from modelcheck.explicit.reference.mirror import object_of
 from modelcheck.explicit.reference.raised import describe
 from modelcheck.ir.size import cardinality
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

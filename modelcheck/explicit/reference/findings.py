@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 from modelcheck.ir.claims import IMPLIED, ClaimKind
@@ -20,7 +20,6 @@ from modelcheck.semantics.verdict import (
     Verdict,
     Violated,
 )
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.options import Options

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
 
@@ -11,7 +12,6 @@ from modelcheck.explicit.lassos.search import Search
 from modelcheck.explicit.reference.formulas import ConditionRaises
 from modelcheck.semantics.grounding import Ground, holds_at
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -6,11 +6,11 @@ is needed: without any one of them the run does not show the same.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.explicit.reference.mirror import value_of
 from modelcheck.explicit.reference.steps import INIT, Raised
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator

@@ -6,12 +6,11 @@ step for ever that stays possible all the time: otherwise a clock that ticks wou
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.reference.steps import Raised
 from modelcheck.explicit.reference.turning import NotKnown
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import wraps
 from operator import attrgetter
 
 from modelcheck.ir.module import Typed
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
-from modelcheck.source.quick import dataclass
 
 Domain = Callable[..., Iterable[object]]
 """Called with the spec's instance and the arguments before; gives the container's members."""

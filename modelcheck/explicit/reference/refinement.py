@@ -7,6 +7,7 @@ what leads from one is computed once.
 from __future__ import annotations
 
 from collections.abc import Container, Iterator
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.explicit.reference.findings import Hit
@@ -18,7 +19,6 @@ from modelcheck.explicit.reference.steps import INIT, Machine, Raised, Taken
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
 from modelcheck.semantics.verdict import Matched, Unmatched
-from modelcheck.source.quick import dataclass
 
 _MOST_IMAGES: Final = 1 << 17
 """Of how many states it is kept what they are mapped to: mostly they are met again soon."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.explicit.reference.mirror import value_of
@@ -9,7 +10,6 @@ from modelcheck.explicit.reference.running import running
 from modelcheck.explicit.reference.steps import INIT, Machine, Outcome, Raised, Taken
 from modelcheck.ir.values import Value, show
 from modelcheck.semantics.trace import Binding, Step, Trace, differing
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.program import Program

@@ -6,6 +6,7 @@ A lasso is unrolled until a candidate repeats on its own path, or no candidate i
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import chain, cycle
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -14,7 +15,6 @@ from modelcheck.explicit.reference.running import running
 from modelcheck.explicit.reference.steps import Machine, Raised
 from modelcheck.semantics.membership import fits
 from modelcheck.semantics.trace import Step, Trace
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -8,7 +8,7 @@ have changed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import field
+from dataclasses import dataclass, field
 from operator import attrgetter
 
 from modelcheck.explicit.reference.codec import Codec
@@ -17,7 +17,6 @@ from modelcheck.explicit.reference.mirror import Live, shown, value_of
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
-from modelcheck.source.quick import dataclass
 
 _LINE = 100
 """How long an instance may be that is shown on one line."""

@@ -7,6 +7,7 @@ Where the shortest runs lead, a `Nearing` knows; the runs themselves are steps o
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import cache, lru_cache, partial, reduce
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
@@ -16,7 +17,6 @@ from modelcheck.explicit.reference.judge import Judge
 from modelcheck.explicit.reference.steps import INIT, Machine, Raised, Taken
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 from random import Random
@@ -36,7 +36,6 @@ from modelcheck.semantics.verdict import (
     Result,
     Violated,
 )
-from modelcheck.source.quick import dataclass
 
 _NEARBY: Final = 1000
 """Among how many states shorter runs are looked for."""

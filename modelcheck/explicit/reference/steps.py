@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.explicit.reference.domains import Arguments, Bindings, Unbounded, bindings
@@ -20,7 +21,6 @@ from modelcheck.explicit.reference.ways import Ways
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

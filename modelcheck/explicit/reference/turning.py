@@ -5,11 +5,10 @@ A way on has no faults: that a crash could still make the claim true helps nobod
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 from modelcheck.explicit.reference.steps import Raised
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.explicit.machine import is_short
@@ -11,7 +12,6 @@ from modelcheck.host.alarm import Halt, watched
 from modelcheck.host.interrupts import interrupts
 from modelcheck.host.machine import own_bytes
 from modelcheck.semantics.verdict import Limits, Reason
-from modelcheck.source.quick import dataclass
 
 _BETWEEN_S = 0.2
 _SPARED_S: Final = 0.3

@@ -6,6 +6,7 @@ chosen as those of any other run: see `shortest`.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -14,7 +15,6 @@ from modelcheck.explicit.reference.given import breaks
 from modelcheck.explicit.reference.shortest import FOLLOWED, On, best_run
 from modelcheck.explicit.reference.steps import Raised
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
-
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.constants import Constant

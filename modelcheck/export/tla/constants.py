@@ -8,6 +8,7 @@ Symmetry == Permutations(...)    of the elements that nothing tells apart
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define
@@ -19,7 +20,6 @@ from modelcheck.export.tla.rounds import function, subset
 from modelcheck.export.tla.world import sequence, union
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Value
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ TLC looks at a name only where it is used, so that no name needs the condition f
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla.gathering import gathered
@@ -67,7 +67,6 @@ from modelcheck.ir.type_relations.order import iterates_in_order
 from modelcheck.ir.walk import walk
 from modelcheck.passes.facts import uses
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

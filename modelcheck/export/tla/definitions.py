@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla.identifiers import comment_text
 from modelcheck.export.tla.layout import filled, lines_of, stacked, symbols_in
 from modelcheck.export.tla.pieces import Piece, applied
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:

@@ -7,6 +7,7 @@ to compare a number or a string with a value of another kind; only model values 
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.identifiers import ascii_text, identifier, unique
@@ -29,7 +30,6 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 from modelcheck.ir.walk import is_expr, walk
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

@@ -10,10 +10,8 @@ which its part began.
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
-
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

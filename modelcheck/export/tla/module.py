@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla import behaviour, claims
@@ -30,7 +30,6 @@ from modelcheck.export.tla.whole import levels_of
 from modelcheck.export.tla.world import world_of
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.normalise import normalise
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed

@@ -6,11 +6,11 @@ people mix up are no tighter than each other here, and get parentheses.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.layout import Stacked, Text, Word, beside, flat, listed, stacked, symbol
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -6,7 +6,7 @@ all(p in voted for p in Process)            \A p \in Process : p \in voted
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -74,7 +74,6 @@ from modelcheck.ir.types import (
 from modelcheck.ir.walk import walk
 from modelcheck.passes.ranges import bounds_of
 from modelcheck.passes.simplify import substitute
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable

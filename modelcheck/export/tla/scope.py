@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.export.tla.pieces import Piece
@@ -12,7 +12,6 @@ from modelcheck.ir.expr import And, Compare, Expr, Literal, Local, Relation
 from modelcheck.ir.types import IntType, Type
 from modelcheck.passes.facts import uses
 from modelcheck.passes.ranges import bounds_of
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.world import World

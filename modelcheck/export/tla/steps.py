@@ -8,7 +8,7 @@ then  owner'[p] = chosen                             owner' = [owner EXCEPT ![p]
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.choosing import chooses, outcomes
@@ -43,7 +43,6 @@ from modelcheck.ir.module import Bind, Clause, Forbid, Guard
 from modelcheck.ir.walk import rewrite, walk
 from modelcheck.passes.facts import uses
 from modelcheck.passes.simplify import FALSE, TRUE, negation, simplify, substitute
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,6 +10,7 @@ set, dict, list      a set, a function, a sequence
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.encoding import Encoding, encoding_of
@@ -35,7 +36,6 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple, ordered
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 if TYPE_CHECKING:

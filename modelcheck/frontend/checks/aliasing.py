@@ -12,7 +12,7 @@ must not share it.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import combinations
 from typing import TypeAlias
 
@@ -58,7 +58,6 @@ from modelcheck.ir.stmt import (
 from modelcheck.ir.types import BagType, StreamType
 from modelcheck.ir.walk import Node, walk
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import NOWHERE, Span
 
 

@@ -7,6 +7,7 @@ Loops are repeated until nothing new is known at their start.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from dataclasses import dataclass
 from typing import Generic, TypeVar, assert_never
 
 from modelcheck.ir.expr import Expr, Literal
@@ -22,7 +23,6 @@ from modelcheck.ir.stmt import (
     Return,
     Stmt,
 )
-from modelcheck.source.quick import dataclass
 
 S = TypeVar("S")
 

@@ -7,7 +7,7 @@ a tainted condition decided that it is written.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
 from modelcheck.frontend.checks.bodies import steps
@@ -33,7 +33,6 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.walk import Node, walk
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 
@@ -64,7 +63,7 @@ def find_ghost_reads(module: Module) -> tuple[Diagnostic, ...]:
     return tuple(dict.fromkeys(search.findings))
 
 
-@dataclass()
+@dataclass
 class _Search:
     ghosts: frozenset[str]
     findings: list[Diagnostic] = field(default_factory=list[Diagnostic])

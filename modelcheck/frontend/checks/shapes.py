@@ -7,7 +7,7 @@ dict is new, and its values are those of the dict.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TypeAlias, assert_never
 
 from modelcheck.frontend.checks.sharing import (
@@ -85,7 +85,6 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.types import SetType
 from modelcheck.ir.walk import children, is_expr, walk
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ that are not told apart (those of one level of a field, those made at one place)
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import combinations, zip_longest
 from typing import TypeAlias
 
@@ -22,7 +22,6 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

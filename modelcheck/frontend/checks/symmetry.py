@@ -11,7 +11,7 @@ Then the rounds may run in any order, and elements stay interchangeable.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TypeAlias
 
@@ -69,7 +69,6 @@ from modelcheck.ir.type_relations.order import iterates_in_order
 from modelcheck.ir.types import RecordType, SortType
 from modelcheck.ir.walk import Node, walk
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 

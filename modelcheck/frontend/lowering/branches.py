@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from dataclasses import dataclass
 
 from modelcheck.frontend.errors.bodies import LoopElse, LoopOverUnordered
 from modelcheck.frontend.lowering import dispatch
@@ -20,7 +21,6 @@ from modelcheck.ir.type_relations.bounds import without_bounds
 from modelcheck.ir.type_relations.meeting import assignable
 from modelcheck.ir.type_relations.order import iterates_in_order
 from modelcheck.ir.types import BagType, SetType, Type
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
 from modelcheck.frontend.loading import LoadedFile
@@ -14,7 +14,6 @@ from modelcheck.ir.stmt import Function, Stmt
 from modelcheck.ir.types import Named, Type
 from modelcheck.lang import Spec
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Located, SourceFile, Span
 
 
@@ -27,7 +26,7 @@ class Found(Exception):  # carries a finding up to the statement it belongs to
         self.diagnostic = diagnostic
 
 
-@dataclass()
+@dataclass
 class Unit:
     """One source file that bodies come from."""
 
@@ -56,7 +55,7 @@ class Kinds:
     block: Callable[[list[ast.stmt], Any], tuple[tuple[Stmt, ...], bool]]
 
 
-@dataclass()
+@dataclass
 class Context:
     """The lowering of one spec class: what it has collected, and where it looks things up."""
 

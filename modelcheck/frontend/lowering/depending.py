@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import Enum
 from functools import cache
 from types import FunctionType
@@ -16,7 +16,6 @@ from modelcheck.frontend.parameters import ParameterValue
 from modelcheck.frontend.reaching import Name, Walk, overridden
 from modelcheck.lang import Spec
 from modelcheck.lang.sorts import Sort
-from modelcheck.source.quick import dataclass
 
 Plain: TypeAlias = int | bool | Enum | tuple[int, ...]
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import sys
 import types
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from functools import lru_cache
 from types import CodeType, FunctionType
 from typing import Annotated, Any, Final, ForwardRef, Union, cast, get_args, get_origin
 
 from modelcheck.frontend.lowering.context import Context
 from modelcheck.lang.formulas import Formula
-from modelcheck.source.quick import dataclass
 from modelcheck.source.spelling import did_you_mean
 
 if sys.version_info >= (3, 14):

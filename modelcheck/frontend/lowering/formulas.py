@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.frontend.errors.calls import StarredArgument
@@ -44,7 +45,6 @@ from modelcheck.ir.temporal import Applied, Each, Formula, Implies, Joined, Now,
 from modelcheck.ir.types import BOOL
 from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to
 from modelcheck.passes.still import reads_state
-from modelcheck.source.quick import dataclass
 
 _OVER: Final = ((always, Quantifier.ALL), (eventually, Quantifier.ANY))
 _JOINED: Final = ((all_of, Quantifier.ALL), (any_of, Quantifier.ANY))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
+from dataclasses import dataclass
 from inspect import Parameter, signature
 from types import FunctionType
 from typing import Never, NoReturn, TypeVar
@@ -39,7 +40,6 @@ from modelcheck.ir.type_relations.bounds import without_bounds
 from modelcheck.ir.types import NONE, Type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.formulas import Formula
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Final, TypeGuard, cast, get_args, get_origin
 
 from modelcheck.frontend.errors.components import (
@@ -31,7 +32,6 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Component, Elements
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import MARK, Mark, Role
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 MAKER: Final = "__init__"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterable, Iterator
 from copy import deepcopy
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import wraps
 from operator import attrgetter
 from types import CodeType
@@ -52,7 +52,6 @@ from modelcheck.ir.types import (
 from modelcheck.lang import require
 from modelcheck.lang.marks import Mark
 from modelcheck.passes.still import looks_back
-from modelcheck.source.quick import dataclass
 
 PyDomain = Callable[..., Iterable[object]]
 """The container of a record parameter, as a function of the instance and earlier arguments."""

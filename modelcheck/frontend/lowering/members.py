@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from types import FunctionType
 from typing import Final, Generic
 
@@ -34,7 +34,6 @@ from modelcheck.ir.module import Field
 from modelcheck.ir.types import show_type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Span
 
 _INSTEAD: Final = {

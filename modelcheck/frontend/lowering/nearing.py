@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.lowering.names import thing_of
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.frontend.lowering.scope import Scope

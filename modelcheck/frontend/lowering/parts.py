@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from modelcheck.ir.types import Type
 from modelcheck.lang.components import Wiring
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, eq=False)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import cast
 
 from modelcheck.frontend.errors.bodies import UnreachableStatement, UnsupportedPattern
@@ -46,7 +46,6 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import Atom
 from modelcheck.ir.walk import rewrite
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import Enum
 
 from modelcheck.frontend.lowering.context import Context, Unit
@@ -14,7 +14,6 @@ from modelcheck.frontend.lowering.parts import Part
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import Type
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.quick import dataclass
 from modelcheck.source.span import Located, Span
 
 
@@ -41,7 +40,7 @@ class Mapped:
         return f"{self.name}.{field_name}"
 
 
-@dataclass()
+@dataclass
 class Scope:
     """The names of one body while it is lowered, statement by statement."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.claims import ClaimKind
@@ -14,7 +15,6 @@ from modelcheck.report.sentences import first_sentence, own_sentence, what_is_cl
 from modelcheck.report.steps import step_words
 from modelcheck.report.untested import untested_message, untested_place
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

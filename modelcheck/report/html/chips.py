@@ -6,11 +6,11 @@ the width that a picture has on a large screen.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.report.html.fitting import fitted
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

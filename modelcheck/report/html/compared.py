@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import MapType, SetType, SortType
 from modelcheck.ir.values import Atom, BagValue, MapValue, Value, ordered, show
 from modelcheck.report.processes.items import is_scalar
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -6,11 +6,11 @@ Lanes are at percents of the width and steps at pixels, so one drawing fits ever
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.html.chips import chips
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

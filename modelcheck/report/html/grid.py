@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.report.sweep import CellKind
 from modelcheck.report.sweep_text import point_text
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.report.sweep import Cell, Sweep

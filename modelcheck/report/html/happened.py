@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -28,7 +29,6 @@ from modelcheck.semantics.because import (
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.grounding import grounded
 from modelcheck.semantics.interpret import claim_env
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

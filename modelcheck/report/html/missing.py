@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import Lookup, Membership, Read
@@ -14,7 +15,6 @@ from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.evaluate import evaluate
 from modelcheck.semantics.grounding import grounded
 from modelcheck.semantics.interpret import claim_env
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module

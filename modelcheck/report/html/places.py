@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
@@ -12,7 +13,6 @@ from modelcheck.ir.values import BagValue, MapValue, Value, ordered, show
 from modelcheck.report.html.shape import Cell, Place
 from modelcheck.report.processes.items import inside, is_link
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence

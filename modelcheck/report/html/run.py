@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import Call, Read
@@ -18,7 +19,6 @@ from modelcheck.report.processes.lanes import lanes, marking, processes
 from modelcheck.report.processes.messages import messages
 from modelcheck.report.processes.ran import ran
 from modelcheck.report.sentences import first_sentence
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

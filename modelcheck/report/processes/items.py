@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, SortType, Type
 from modelcheck.ir.values import BagValue, MapValue, Value, ordered
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

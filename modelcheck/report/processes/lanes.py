@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
 from modelcheck.ir.values import Atom, Value
 from modelcheck.semantics.membership import all_values
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

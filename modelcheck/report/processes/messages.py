@@ -6,14 +6,13 @@ step of another, or that such a step goes by: see `heard`.
 
 from __future__ import annotations
 
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Atom, Record, Value, show
 from modelcheck.report.processes.heard import heard
 from modelcheck.report.processes.items import Item, cells, is_link, items
 from modelcheck.report.processes.lanes import heard_by
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from modelcheck.ir.expr import Call, Literal, Marked
@@ -16,7 +16,6 @@ from modelcheck.ir.walk import Node, replace_children
 from modelcheck.semantics.env import Choices, Disabled, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import named_fields
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

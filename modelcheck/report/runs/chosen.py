@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import show
 from modelcheck.report.phrases import what_is_broken
 from modelcheck.report.sentences import sentence_of, what_is_claimed
 from modelcheck.semantics.verdict import Violated
-from modelcheck.source.quick import dataclass
 from modelcheck.source.visible import visible
 
 if TYPE_CHECKING:

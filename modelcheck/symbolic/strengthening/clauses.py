@@ -10,7 +10,7 @@ stand in the same order.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import islice, permutations, product
 from typing import Final, TypeAlias
 
@@ -18,7 +18,6 @@ from modelcheck.ir.types import BOOL, EnumType, IntType, SortType, Type
 from modelcheck.ir.values import Atom, Value
 from modelcheck.semantics.membership import all_values
 from modelcheck.semantics.population import Column
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.strengthening.covering import never_all_so
 from modelcheck.symbolic.strengthening.phrases import Phrase
 from modelcheck.symbolic.strengthening.vocabulary import Fact, Vocabulary

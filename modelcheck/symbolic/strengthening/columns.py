@@ -7,12 +7,11 @@ one state, `&`, `|` and `^` of long integers do to all.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property, reduce
 from typing import TypeAlias
 
 from modelcheck.semantics.population import Cell, Column, Population
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import Formula, Term, z3
 

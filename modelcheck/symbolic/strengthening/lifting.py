@@ -8,9 +8,9 @@ where the goal is false.  So no run reaches any of these.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import EVALUATION, Goal, Theory
 from modelcheck.symbolic.solving import Satisfied, Unknown
 from modelcheck.symbolic.strengthening.clauses import price_of

@@ -10,7 +10,7 @@ The first come from the types of the fields, the others from the spec's own guar
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
 from math import prod
@@ -76,7 +76,6 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import Atom
 from modelcheck.ir.walk import Node, rewrite, walk
-from modelcheck.source.quick import dataclass
 
 MOST_INSTANCES: Final = 256
 """A condition with more values of its parameters is not looked at."""

@@ -15,10 +15,10 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import EVALUATION, Goal, Theory
 from modelcheck.symbolic.solving import Answer, Satisfied, Unknown, Unsatisfiable
 from modelcheck.symbolic.strengthening.clauses import Clause, clauses

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import EVALUATION, Goal, Theory
 from modelcheck.symbolic.solving import Satisfied, Solver
 from modelcheck.symbolic.strengthening.lifting import Broken

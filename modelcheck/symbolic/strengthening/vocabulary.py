@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 
 from modelcheck.ir.expr import Membership
 from modelcheck.ir.values import Value
 from modelcheck.semantics.population import Column
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.strengthening.columns import Columns
 from modelcheck.symbolic.strengthening.phrases import Phrase, guarded

@@ -14,6 +14,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from itertools import starmap
 from textwrap import indent, wrap
 from typing import Final, TypeAlias
@@ -45,7 +46,6 @@ from modelcheck.ir.types import BOOL, INT, EnumType, IntType, SetType, SortType,
 from modelcheck.ir.values import Atom, is_tuple, ordered
 from modelcheck.ir.walk import rewrite, walk
 from modelcheck.semantics.proof import FoundLemma
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.strengthening.clauses import Clause, Kind, Said, Slot
 from modelcheck.symbolic.strengthening.phrases import Phrase
 from modelcheck.symbolic.strengthening.search import Lemma

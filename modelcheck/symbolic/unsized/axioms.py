@@ -10,10 +10,10 @@ Each is about the elements of a sort S that are inside some sets and outside oth
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from itertools import combinations
 
 from modelcheck.semantics.certificate import CardinalityAxiom
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import Formula, Substitution, Term, as_term, conj, implies, neg, z3
 from modelcheck.symbolic.unsized.scope import Counted
 from modelcheck.symbolic.unsized.world import applied, exists, forall, size_of

@@ -15,13 +15,12 @@ S. Krstic, "Finite model finding in SMT", CAV 2013.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Final
 
 from modelcheck.semantics.certificate import CardinalityAxiom
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.solving import Answer, Clock, Satisfied, Unknown, Unsatisfiable, ask_once
 from modelcheck.symbolic.terms import (
     Formula,

@@ -14,11 +14,11 @@ common, and looks for another world.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import combinations, permutations
 from typing import Final
 
 from modelcheck.semantics.certificate import CardinalityAxiom
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import (
     Formula,
     Substitution,

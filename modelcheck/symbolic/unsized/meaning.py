@@ -7,6 +7,7 @@ other is said here of all of them at once.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from itertools import combinations
 from typing import Final, TypeAlias
 
@@ -70,7 +71,6 @@ from modelcheck.ir.text import show_expr
 from modelcheck.ir.type_relations.joins import hull
 from modelcheck.ir.types import MapType, NeverType, SetType, StreamType, Type
 from modelcheck.ir.values import tuple_name
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import (
     Formula,

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.terms import Formula, Substitution, Term, disj, neg, z3
 from modelcheck.symbolic.unsized.laws import is_size
 

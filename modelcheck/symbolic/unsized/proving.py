@@ -7,14 +7,13 @@ not is dropped, and the queries that used it are solved again, until the rest is
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.certificate import CardinalityAxiom, Hints
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.induction import EVALUATION
 from modelcheck.symbolic.solving import Answer, Clock, Satisfied, Unknown, Unsatisfiable
 from modelcheck.symbolic.terms import Formula

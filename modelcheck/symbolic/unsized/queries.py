@@ -7,12 +7,11 @@ auxiliary symbols get the same names when a certificate is rechecked.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalClaim
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.induction import EVALUATION
 from modelcheck.symbolic.pace import Tick

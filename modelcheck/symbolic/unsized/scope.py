@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import Formula, Term, conj, disj, disj_all, neg
 from modelcheck.symbolic.unsized.values import UNDEFINED, Struct, Value

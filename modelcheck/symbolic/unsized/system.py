@@ -7,7 +7,7 @@ so there are terms for one state only.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import product
 
@@ -15,7 +15,6 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Bind, Claim, Forbid, Guard, Normal, NormalClaim, NormalStep
 from modelcheck.ir.types import IntType, MapType, RecordType, SetType, SortType, Type, UnionType
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import Formula, Term, as_term, conj, conj_all, disj, neg, z3
 from modelcheck.symbolic.unsized.kinds import is_of, within

@@ -10,12 +10,12 @@ Enums, Booleans and `None` are never terms: what may be one of several is writte
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 from itertools import product
 from typing import Final, TypeAlias
 
 from modelcheck.ir.type_relations.joins import hull
 from modelcheck.ir.types import Type
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import (
     Formula,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import count, product
 from typing import Final, TypeAlias
 
@@ -23,7 +23,6 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import Atom, MapValue, Record, ordered
 from modelcheck.ir.values import Value as Known
 from modelcheck.semantics.membership import all_values, is_instance
-from modelcheck.source.quick import dataclass
 from modelcheck.symbolic.algebra import BeyondError
 from modelcheck.symbolic.terms import (
     Formula,

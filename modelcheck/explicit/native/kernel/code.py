@@ -14,12 +14,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.emitter import Native
 from modelcheck.explicit.native.kernel.fields import LET_OTHERS_RUN
-from modelcheck.source.quick import dataclass
 
 _BIT: Final = llvm.integer(1)
 _INT: Final = llvm.integer(64)

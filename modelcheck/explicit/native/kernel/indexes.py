@@ -6,9 +6,8 @@ in time, is little more than its words, its parent and its part of the table.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final, Literal
-
-from modelcheck.source.quick import dataclass
 
 BUCKET: Final = 64
 """The bytes of a bucket of the table: a line of memory."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -13,7 +14,6 @@ from modelcheck.explicit.native.lassos.judges import Judges, judges_of
 from modelcheck.explicit.native.lassos.loading import load_functions
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.liveness import asked_of_runs
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.cache import Cache

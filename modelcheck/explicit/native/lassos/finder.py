@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.lassos.automaton import Automaton
@@ -18,7 +19,6 @@ from modelcheck.explicit.reference.mirror import value_of
 from modelcheck.passes.premises import ANY_BEHAVIOUR, witness_claim
 from modelcheck.semantics.grounding import Ground, grounded
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.native.lassos.fields import Web
@@ -9,7 +10,6 @@ from modelcheck.explicit.native.listing import Listed, entry, size_of
 from modelcheck.explicit.native.steps import Moments, compile_moments
 from modelcheck.explicit.reference.mirror import value_of
 from modelcheck.passes.moments import Condition, fair_sets, open_conditions, opened, rousing
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -6,7 +6,7 @@ one element is not so to another, and a run through orbits may change their plac
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
@@ -28,7 +28,6 @@ from modelcheck.explicit.reference.watch import ENDS, reason_of
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.verdict import Reason
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

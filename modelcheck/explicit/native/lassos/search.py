@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from typing import Any, Final, TypeAlias
@@ -35,7 +36,6 @@ from modelcheck.explicit.native.lassos.tables import Tables
 from modelcheck.explicit.native.memory import Region
 from modelcheck.explicit.native.searched import Found
 from modelcheck.explicit.native.unsupported import Unforeseen
-from modelcheck.source.quick import dataclass
 
 _ROOM: Final = 1 << 14
 """The most steps that a state may have here."""

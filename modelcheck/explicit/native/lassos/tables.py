@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from itertools import accumulate
 from typing import Final
 
@@ -9,7 +10,6 @@ from modelcheck.explicit.lassos.automaton import Automaton, Transition
 from modelcheck.explicit.lassos.connected import connected_parts
 from modelcheck.explicit.native.lassos.fields import OWED
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.source.quick import dataclass
 
 _MOST_ROWS: Final = 1 << 16
 """How many rows a table may have: one for each letter, for whatever is owed."""

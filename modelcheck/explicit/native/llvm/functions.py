@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 from modelcheck.explicit.native.llvm.kinds import Kind
 from modelcheck.explicit.native.llvm.values import Value, constants
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

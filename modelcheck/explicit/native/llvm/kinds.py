@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import cache
 from typing import Final
-
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,7 @@ Both depend on nothing but the orbit; nothing is decided by a hash.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.explicit.native import llvm
@@ -24,7 +25,6 @@ from modelcheck.explicit.native.symmetry.columns import Run, columns_of
 from modelcheck.explicit.native.symmetry.permutations import Classes, Group
 from modelcheck.explicit.native.symmetry.search import write_search
 from modelcheck.explicit.native.symmetry.sorting import Sorting
-from modelcheck.source.quick import dataclass
 
 _LARGEST_TABLE: Final = 4096
 """How many parts of columns are written out at most."""

@@ -11,6 +11,7 @@ arrangement is the sorted one.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from modelcheck.explicit.native.indexing import options_in_order, strides
 from modelcheck.explicit.native.layout import WORD, Layout
@@ -27,7 +28,6 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

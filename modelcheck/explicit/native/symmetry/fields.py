@@ -7,7 +7,7 @@ state: the buffers that `buffer` gives have one.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.explicit.native import llvm
@@ -17,7 +17,6 @@ from modelcheck.explicit.native.indexing import options_in_order, strides
 from modelcheck.explicit.native.layout import WORD
 from modelcheck.ir.size import bits, cardinality
 from modelcheck.ir.types import RecordType, Type, UnionType
-from modelcheck.source.quick import dataclass
 
 _UNROLLED: Final = 4
 """How many words of a set are looked at without a loop."""

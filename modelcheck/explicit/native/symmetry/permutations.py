@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from math import factorial, prod
 from typing import Final
 
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Value
-from modelcheck.source.quick import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ What comes in no order must be told apart by its keys.
 from __future__ import annotations
 
 import ast
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.errors.checks import OrderOfUnordered
@@ -47,7 +48,6 @@ from modelcheck.ir.types import (
     is_mutable,
     tuple_type,
 )
-from modelcheck.source.quick import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
