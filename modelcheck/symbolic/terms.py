@@ -6,7 +6,6 @@ z3 ships no types: here, and in what is made of it, a term is `Any`.
 from __future__ import annotations
 
 from importlib import import_module
-from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 if TYPE_CHECKING:
@@ -16,41 +15,6 @@ z3: Final[Any] = import_module("z3")  # it has no types, and mypy wants none of 
 """z3 itself."""
 Z3Error: Final[type[Exception]] = z3.Z3Exception
 """What z3 raises."""
-
-_SURE: Final = (
-    "Z3_dec_ref",
-    "Z3_func_decl_to_ast",
-    "Z3_get_app_arg",
-    "Z3_get_app_decl",
-    "Z3_get_app_num_args",
-    "Z3_get_ast_id",
-    "Z3_get_ast_kind",
-    "Z3_get_bv_sort_size",
-    "Z3_get_decl_kind",
-    "Z3_get_sort",
-    "Z3_get_sort_kind",
-    "Z3_inc_ref",
-    "Z3_is_eq_ast",
-    "Z3_is_finite_set_sort",
-    "Z3_sort_to_ast",
-)
-"""What of z3's library makes nothing, but looks at a term that is there, or counts who has it."""
-
-
-def _hurry(functions: ModuleType) -> None:
-    """Let z3's functions not ask after each of these calls whether it has failed: none can.
-
-    To ask takes longer than the call, and each term that is made has a dozen of them.
-    """
-    for name in _SURE:
-        called = getattr(functions, name, None)  # not all versions have all, nor in this form
-        *_, known = getattr(called, "__defaults__", None) or (None,)
-        itself = getattr(known, "f", None)
-        if itself is not None:
-            setattr(functions, name, itself)
-
-
-_hurry(z3.z3)
 
 Term: TypeAlias = Any
 """A term of z3, which has no types to say more."""
