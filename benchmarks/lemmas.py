@@ -15,14 +15,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from modelcheck.commands.opening import Target, opened, ready
-from modelcheck.commands.proofs.strengthening import strengthened
+from modelcheck.commands.opening import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.strengthening import prove_with_inferred_lemmas
 from modelcheck.ir.module import Typed
 from modelcheck.manifests.search import find_specs
 from modelcheck.semantics.verdict import NO_LIMITS
 from modelcheck.symbolic.induction import EVALUATION, Proved
-from modelcheck.symbolic.pace import StoppedError
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.pace import CancelledError
+from modelcheck.symbolic.solving import Deadline
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
 
@@ -31,18 +31,20 @@ def row(path: Path, seconds: float) -> str:
     """Give what is found for a spec: the claims that are proved, and from how many lemmas."""
     start = time.process_time()
     target = Target(path, None)
-    file, (found,) = opened(target, ())
-    spec = ready(target, (), file, found)
+    file, (found,) = load_target(target, ())
+    spec = prepare_spec(target, (), file, found)
     claims = tuple(each for each in spec.loaded.module.claims if not each.lemma)
     module = Typed(replace(spec.loaded.module, claims=claims))
-    names = [each.name for each in claims if each.kind.is_broken_by_runs]
+    names = [each.name for each in claims if each.kind.has_counterexamples]
     bare = replace(spec, loaded=replace(spec.loaded, module=module))
     proved, count = 0, "-"
     try:
-        result = strengthened(bare, file, [*names, EVALUATION], NO_LIMITS, Clock.of(seconds))
+        result = prove_with_inferred_lemmas(
+            bare, file, [*names, EVALUATION], NO_LIMITS, Deadline.of(seconds)
+        )
         proved = sum(isinstance(proof, Proved) for _, proof in result.proofs)
         count = str(len(result.found))
-    except StoppedError:
+    except CancelledError:
         pass
     spent = time.process_time() - start
     return f"| {path.stem} | {proved} of {len(names) + 1} | {count} | {spent:.1f} |"

@@ -18,17 +18,17 @@ from pathlib import Path
 from typing import Final
 
 from modelcheck.commands.opening import Target
-from modelcheck.commands.proofs.declared import proved
+from modelcheck.commands.proofs.declared import reprove_claims
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.module import Module
 from modelcheck.manifests.manifest import Expectation
-from modelcheck.manifests.reading import DEFAULT, manifest_path, model_named, read_manifest
+from modelcheck.manifests.reading import DEFAULT_MODEL, get_model, manifest_path, read_manifest
 from modelcheck.manifests.search import find_specs
 from modelcheck.report.outcome import Outcome
-from modelcheck.report.sentences import first_sentence
+from modelcheck.report.sentences import first_paragraph
 from modelcheck.semantics.verdict import Holds
 
 ROOT: Final = Path(__file__).parents[1]
@@ -99,7 +99,7 @@ def kept(text: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for _, name in ordered():
         path = SPECS / f"{name}.py"
-        expected = model_named(read_manifest(path), DEFAULT).expected
+        expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
         if name in cells and cells[name] == f"{_proof(module_of(path), expected)}{timed[name]}":
             found[name] = timed[name]
     return found
@@ -107,7 +107,7 @@ def kept(text: str) -> dict[str, str]:
 
 def module_of(path: Path) -> Module:
     """Read the spec of a file."""
-    file = open_spec(path, {})
+    file = load_spec_file(path, {})
     return lower(file, file.main().name).module
 
 
@@ -117,8 +117,8 @@ def table(timed: Mapping[str, str], read: Callable[[Path], Module] = module_of) 
     for group, name in ordered():
         path = SPECS / f"{name}.py"
         module = read(path)
-        expected = model_named(read_manifest(path), DEFAULT).expected
-        says, page = first_sentence(module.doc), f"docs/protocols/{path.stem}.md"
+        expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
+        says, page = first_paragraph(module.doc), f"docs/protocols/{path.stem}.md"
         cells = [
             "" if group == last else group,
             f"[`{name}`]({page})",
@@ -134,7 +134,7 @@ def _proof(module: Module, expected: Expectation) -> str:
     """Say what the manifest says of a proof, up to its seconds."""
     if not expected.proved:
         return ""
-    claims = [each for each in module.claims if each.kind.is_broken_by_runs and not each.lemma]
+    claims = [each for each in module.claims if each.kind.has_counterexamples and not each.lemma]
     missing = [each.name for each in claims if each.name not in expected.proved]
     lemmas = sum(each.lemma for each in module.claims)
     sizes = f"for every {', '.join(expected.for_all)}: " if expected.for_all else ""
@@ -154,11 +154,11 @@ def known(text: str) -> dict[str, str]:
 def measured(name: str) -> str:
     """Prove a spec as its manifest says, or search for a proof; give what depends on time."""
     path = SPECS / f"{name}.py"
-    expected = model_named(read_manifest(path), DEFAULT).expected
+    expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
     start = time.process_time()
     if expected.proved:
         names, for_all = expected.proved, expected.for_all
-        if {*names} - proved(Target(path, None), (), names, _MOST, for_all):
+        if {*names} - reprove_claims(Target(path, None), (), names, _MOST, for_all):
             message = f"{name} is not proved, though its manifest says so"
             raise ValueError(message)
         return f"{time.process_time() - start:.1f} s"

@@ -18,11 +18,11 @@ from asking_tlc import Answer, UnansweredError, ask_tlc
 from engines import natively
 from library import opened
 
-from modelcheck.commands.opening import Ready, fitting, ready_one
-from modelcheck.explicit.native.jit import Care
+from modelcheck.commands.opening import PreparedSpec, applicable_parameters, prepare_single_spec
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.claims import assumptions
-from modelcheck.export.tla.module import Exported, export
+from modelcheck.explicit.reference.claims import check_assumptions
+from modelcheck.export.tla.module import TlaModule, export
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call, OneOf, Or, Quantified
 from modelcheck.ir.module import Guard
@@ -82,10 +82,10 @@ def compare(path: Path, name: str, folder: Path) -> Row:
     """Compare a class of a file; TLC works in `folder`."""
     wanted = SMALLER.get(f"{path.stem}::{name}", SMALLER.get(path.stem, {}))
     with _ONE_AT_A_TIME:
-        given = dict(fitting(tuple(wanted.items()), opened(path).named(name)))
+        given = dict(applicable_parameters(tuple(wanted.items()), opened(path).named(name)))
         before = time.process_time()
-        spec = ready_one(f"{path}::{name}", tuple(given.items()))
-        found = natively(spec.program, Options(keep_going=True), 1, (Care.QUICK,))
+        spec = prepare_single_spec(f"{path}::{name}", tuple(given.items()))
+        found = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
         ours = time.process_time() - before
         module = _exported(spec)
     properties = [
@@ -119,7 +119,7 @@ def compare(path: Path, name: str, folder: Path) -> Row:
 
 
 def compare_verdicts(
-    module: Exported, properties: Sequence[PropertyResult], folder: Path
+    module: TlaModule, properties: Sequence[PropertyResult], folder: Path
 ) -> tuple[Answer, list[str], float]:
     """Run TLC on all claims that are not violated together, and on each violated one.
 
@@ -144,8 +144,8 @@ def compare_verdicts(
 
 def differences(path: Path, name: str, folder: Path) -> list[str]:
     """Give in what TLC differs, asked only once: about what is violated, or all else."""
-    spec = ready_one(f"{path}::{name}", ())
-    found = natively(spec.program, Options(keep_going=True), 1, (Care.QUICK,))
+    spec = prepare_single_spec(f"{path}::{name}", ())
+    found = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
     module = _exported(spec)
     _write(module, folder)
     broken = [each for each in found.properties if isinstance(each.verdict, Violated)]
@@ -154,12 +154,12 @@ def differences(path: Path, name: str, folder: Path) -> list[str]:
     return list(_counted(found, _ask(module, folder, set(map(_in_tla, found.properties)))))
 
 
-def _exported(spec: Ready) -> Exported:
-    false = [each.name for each in assumptions(spec.program) if not each.holds]
+def _exported(spec: PreparedSpec) -> TlaModule:
+    false = [each.name for each in check_assumptions(spec.program) if not each.holds]
     return export(spec.loaded.module, false=false, with_symmetry=False)
 
 
-def _write(module: Exported, folder: Path) -> None:
+def _write(module: TlaModule, folder: Path) -> None:
     (folder / f"{module.name}.tla").write_text(module.text, encoding="utf-8")
     for each in module.abstract:
         _write(each, folder)
@@ -170,7 +170,7 @@ def _in_tla(claim: PropertyResult) -> str:
 
 
 def _ask(
-    module: Exported, folder: Path, claims: Collection[str], watched: Sequence[str] = ()
+    module: TlaModule, folder: Path, claims: Collection[str], watched: Sequence[str] = ()
 ) -> Answer:
     """Ask TLC about these claims, and all states; it tells when others are false, and goes on."""
     unknown = set(claims) - {*module.config.invariants, *module.config.properties}
@@ -219,7 +219,7 @@ def _broken(claim: PropertyResult, theirs: Answer) -> Iterator[str]:
             yield f"{claim.name}: {theirs.depth} steps in TLC, not {depth}"
 
 
-def _otherwise(spec: Ready, found: Result, theirs: Answer) -> str | None:
+def _otherwise(spec: PreparedSpec, found: Result, theirs: Answer) -> str | None:
     """Give how TLC counts steps here: `None` if nothing in the spec is a reason for it.
 
     A guard with several ways to be true is a step for each of them to TLC; choices that come to the

@@ -15,17 +15,17 @@ from typing import Any, TypeAlias
 
 from reached import Reachable, Reached, different, of_actions, otherwise
 
-from modelcheck.explicit.reference.domains import listed
+from modelcheck.explicit.reference.domains import all_bindings
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import Packed, running
+from modelcheck.explicit.reference.running import InternedState, use_context
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.module import Claim, Module, Normal, Typed
-from modelcheck.ir.values import show
+from modelcheck.ir.module import Claim, Module, NormalModule, Typed
+from modelcheck.ir.values import format_value
 from modelcheck.passes.normalise import normalise
-from modelcheck.passes.sooner import with_guards_soon
-from modelcheck.semantics.env import Disabled, EvaluationError
+from modelcheck.passes.sooner import hoist_guards
+from modelcheck.semantics.env import ActionDisabled, EvaluationError
 from modelcheck.semantics.interpret import claim_holds, initial_states, successors
-from modelcheck.semantics.membership import all_values
+from modelcheck.semantics.membership import enumerate_type
 from modelcheck.semantics.normal import (
     normal_claim_holds,
     normal_initial_states,
@@ -63,7 +63,7 @@ class Comparison:
 
     def __init__(self, spec: Reachable, known: Module | None = None) -> None:
         self.module = spec.module if known is None else otherwise(spec.module, known)
-        self.normal: Normal = normalise(self.module)
+        self.normal: NormalModule = normalise(self.module)
         self._sooner = _sooner(self.module)
         self._spec = spec
         self._program = spec.program
@@ -116,12 +116,14 @@ class Comparison:
             if asked.claim.kind is ClaimKind.ASSUME:
                 self._agree_on(asked, object.__new__(self._program.spec_class), (), None)
 
-    def _agree_on_claims(self, state: State, packed: Packed, after: dict[State, Packed]) -> None:
+    def _agree_on_claims(
+        self, state: State, packed: InternedState, after: dict[State, InternedState]
+    ) -> None:
         """Ask the claims in a state, and those over steps in each state `after` it."""
         machine = self._machine
         view = machine.instances.over(packed)
         over_steps = [each for each in self._claims if each.claim.over_steps]
-        with running(machine.run):
+        with use_context(machine.run):
             for asked in self._claims:
                 if not asked.claim.over_steps and asked.claim.kind is not ClaimKind.ASSUME:
                     self._agree_on(asked, view, state, None)
@@ -152,7 +154,7 @@ class Comparison:
     def _of_ir(self, asked: _Asked, binding: Binding, state: State, old: State | None) -> Answer:
         try:
             return claim_holds(self.module, asked.claim, binding, state, old)
-        except (EvaluationError, Disabled):
+        except (EvaluationError, ActionDisabled):
             return RAISES
 
     def _of_normal(
@@ -160,19 +162,19 @@ class Comparison:
     ) -> Answer:
         try:
             return normal_claim_holds(self.normal, asked.normal, binding, state, old)
-        except (EvaluationError, Disabled):
+        except (EvaluationError, ActionDisabled):
             return RAISES
 
     def shown(self, state: State) -> str:
         """Give the state as a person reads it."""
         pairs = zip(self.module.fields, state, strict=bool(state))
-        return "\n".join(f"  {each.name} = {show(value)}" for each, value in pairs)
+        return "\n".join(f"  {each.name} = {format_value(value)}" for each, value in pairs)
 
 
 def _sooner(module: Typed) -> Typed | None:
     """Give the spec with its guards where they can decide, if any is elsewhere."""
     bodies = [module.init, *(each.function for each in module.actions)]
-    init, *others = map(with_guards_soon, bodies)
+    init, *others = map(hoist_guards, bodies)
     if [init, *others] == bodies:
         return None
     pairs = zip(module.actions, others, strict=True)
@@ -183,14 +185,14 @@ def _sooner(module: Typed) -> Typed | None:
 class _Asked:
     """A claim with all of its bindings, as CPython's objects and as values."""
 
-    def __init__(self, claim: Claim, program: Program, normal: Normal) -> None:
+    def __init__(self, claim: Claim, program: Program, normal: NormalModule) -> None:
         self.claim = claim
         self.method: Any = program.method(claim.name)  # Any: the author's method
         self.normal = next(each for each in normal.claims if each.name == claim.name)
         names = [each.name for each in claim.function.parameters]
-        values = product(*(all_values(each.type) for each in claim.function.parameters))
+        values = product(*(enumerate_type(each.type) for each in claim.function.parameters))
         found = [tuple(zip(names, each, strict=True)) for each in values]
-        self.bindings = list(zip(listed(claim.function, program.classes), found, strict=True))
+        self.bindings = list(zip(all_bindings(claim.function, program.classes), found, strict=True))
 
     def of_class(self, view: object, given: Iterable[object]) -> Answer:
         """Give what the author's method says, asked of an instance over a state."""
@@ -222,11 +224,11 @@ def _said(step: Step) -> tuple[object, ...]:
 
 
 def _shown(step: Step) -> str:
-    state = "no state" if step.state is None else ", ".join(map(show, step.state))
-    choices = ", ".join(map(show, step.choices))
+    state = "no state" if step.state is None else ", ".join(map(format_value, step.state))
+    choices = ", ".join(map(format_value, step.choices))
     error = "" if step.error is None else f" error: {step.error}"
     return f"{step.action}({_named(step.arguments)}) [{choices}] -> {state}{error}"
 
 
 def _named(binding: Binding) -> str:
-    return ", ".join(f"{name}={show(value)}" for name, value in binding)
+    return ", ".join(f"{name}={format_value(value)}" for name, value in binding)

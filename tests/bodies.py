@@ -45,37 +45,37 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Concat,
     Conditional,
     Expr,
     GetOr,
-    ListDisplay,
-    MapOf,
+    Index,
+    ListLiteral,
+    MapComprehension,
     Negate,
     Not,
     OneOf,
     Or,
     Range,
     Removed,
-    SetOf,
+    SetComprehension,
     Size,
     Sum,
 )
 from modelcheck.ir.stmt import (
     Break,
+    CallStmt,
     Continue,
     Fail,
     For,
     Function,
     If,
     LocalPlace,
-    Perform,
     Require,
     Return,
     Stmt,
 )
-from modelcheck.ir.types import BOOL, INT, ListType, MapType, SetType, StreamType
+from modelcheck.ir.types import BOOL, INT, IterableType, ListType, MapType, SetType
 from modelcheck.ir.values import Atom, MapValue, Value
 
 if TYPE_CHECKING:
@@ -146,7 +146,7 @@ def int_exprs(draw: st.DrawFn, around: Around) -> Expr:
         case "negate":
             return Negate(draw(int_exprs(inner)))
         case "choice":
-            return OneOf(ListDisplay(draw(some_ints(inner)), ListType(INT)), INT)
+            return OneOf(ListLiteral(draw(some_ints(inner)), ListType(INT)), INT)
         case "helper":
             return call(draw(st.sampled_from(around.pure)), draw(int_exprs(inner)))
         case _:
@@ -172,7 +172,7 @@ def element_exprs(draw: st.DrawFn, around: Around) -> Expr:
         case "local":
             return local(draw(st.sampled_from(around.elements)), P)
         case "item":
-            return At(read("log"), draw(int_exprs(around.deeper())), P)
+            return Index(read("log"), draw(int_exprs(around.deeper())), P)
         case "if":
             test = draw(bool_exprs(around.deeper()))
             then, otherwise = (draw(element_exprs(around.deeper())) for _ in range(2))
@@ -204,7 +204,7 @@ def set_exprs(draw: st.DrawFn, around: Around) -> Expr:
         case "of":
             inside = bound(inner, "q")
             generator = over("q", every(), draw(bool_exprs(inside)))
-            return SetOf(draw(element_exprs(inside)), (generator,), SetType(P))
+            return SetComprehension(draw(element_exprs(inside)), (generator,), SetType(P))
         case _:
             return read("seen")
 
@@ -278,7 +278,7 @@ def statement(draw: st.DrawFn, around: Around) -> list[Stmt]:
         case "add":
             return [to_field("seen", union(read("seen"), set_of(draw(element_exprs(inner)))))]
         case "log":
-            items = ListDisplay((draw(element_exprs(inner)),), ListType(P))
+            items = ListLiteral((draw(element_exprs(inner)),), ListType(P))
             return [to_field("log", Concat(read("log"), items, ListType(P)))]
         case "count":
             return [to_key("count", draw(element_exprs(inner)), draw(int_exprs(inner)))]
@@ -287,7 +287,9 @@ def statement(draw: st.DrawFn, around: Around) -> list[Stmt]:
         case "fill":
             inside = bound(inner, "q")
             generator = over("q", every())
-            value = MapOf(local("q", P), draw(int_exprs(inside)), (generator,), MapType(P, SMALL))
+            value = MapComprehension(
+                local("q", P), draw(int_exprs(inside)), (generator,), MapType(P, SMALL)
+            )
             return [to_field("count", value)]
         case "if":
             otherwise = draw(statements(inner)) if draw(st.booleans()) else ()
@@ -299,12 +301,12 @@ def statement(draw: st.DrawFn, around: Around) -> list[Stmt]:
         case "range":
             inside = replace(inner, ints=(*inner.ints, "i"), in_loop=True)
             stop = num(draw(st.integers(0, 3)))
-            iterable = Range(num(0), stop, num(1), StreamType(INT, ordered=True))
+            iterable = Range(num(0), stop, num(1), IterableType(INT, ordered=True))
             return [For(("i",), False, iterable, draw(statements(inside)))]
         case "perform":
             helper = draw(st.sampled_from(around.helpers))
             result = LocalPlace("k", INT) if draw(st.booleans()) else None
-            return [Perform(call(helper, draw(int_exprs(inner))), result)]
+            return [CallStmt(call(helper, draw(int_exprs(inner))), result)]
         case _:
             return [Fail("this must not happen")] if draw(st.integers(0, 2)) == 0 else []
 

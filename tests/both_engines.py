@@ -12,13 +12,13 @@ from unittest.mock import patch
 from engines import means, natively, program_of
 from made_up.specs import MadeUp
 
-from modelcheck.explicit.native.explore import explored_sparsely
-from modelcheck.explicit.native.jit import Care
-from modelcheck.explicit.native.starts import BAD_START, FEW
+from modelcheck.explicit.native.explore import explore_with_sparse_sets
+from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.explicit.native.starts import BAD_START, JIT_THRESHOLD
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.watch import Watch
+from modelcheck.explicit.reference.watch import LimitMonitor
 from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
@@ -56,10 +56,10 @@ def compare(
     except SpecError:
         return Counter(["refused"])
     options = options or options_of(number)
-    care = Care.FULL if number // 2 % 8 == 0 else Care.QUICK  # which takes half the time
-    few = FEW if number % 4 else 0  # without a few, `@init` is compiled
+    care = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.QUICK  # which takes half the time
+    few = JIT_THRESHOLD if number % 4 else 0  # without a few, `@init` is compiled
     try:
-        with patch("modelcheck.explicit.native.starts.FEW", few):
+        with patch("modelcheck.explicit.native.starts.JIT_THRESHOLD", few):
             found = natively(program, options, workers=1 + number % 5 % 2, cares=(care,))
     except Unsupported as unsupported:
         return Counter(["without a start" if unsupported.why == BAD_START else "left"])
@@ -79,9 +79,11 @@ def compare_sparse(made: MadeUp, folder: Path, number: int) -> Counter[str]:
         return compare(made, folder, number)
 
 
-def _sparsely(program: Program, options: Options, workers: int, cares: Sequence[Care]) -> Result:
+def _sparsely(
+    program: Program, options: Options, workers: int, cares: Sequence[OptLevel]
+) -> Result:
     native = means(workers, is_symmetric=False, care=cares[0])
-    found = explored_sparsely(program, options, native, Watch(options.limits, None))
+    found = explore_with_sparse_sets(program, options, native, LimitMonitor(options.limits, None))
     if found is None:
         raise Unsupported(program.module)
     return replace(found, engine="python", note=None)

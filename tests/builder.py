@@ -10,18 +10,18 @@ from modelcheck.ir.expr import (
     Compare,
     Domain,
     Expr,
+    FieldRead,
     Generator,
-    ListOf,
+    ListComprehension,
     Literal,
     Local,
     Lookup,
     Membership,
     Quantified,
     Quantifier,
-    Read,
     Relation,
     SetBinary,
-    SetDisplay,
+    SetLiteral,
     SetOp,
 )
 from modelcheck.ir.module import Action, Claim, Field, Module, Typed
@@ -40,13 +40,13 @@ from modelcheck.ir.types import (
     BOOL,
     INT,
     IntType,
+    IterableType,
     ListType,
     MapType,
-    Named,
     SetType,
     SortType,
-    StreamType,
     Type,
+    TypeDeclaration,
 )
 from modelcheck.ir.values import Atom
 
@@ -76,8 +76,8 @@ def element(index: int) -> Expr:
     return Literal(Atom("P", f"P{index + 1}", index), P)
 
 
-def read(name: str, *, old: bool = False) -> Read:
-    return Read(name, old, FIELDS[name])
+def read(name: str, *, old: bool = False) -> FieldRead:
+    return FieldRead(name, old, FIELDS[name])
 
 
 def local(name: str, type_: Type = INT) -> Local:
@@ -85,7 +85,7 @@ def local(name: str, type_: Type = INT) -> Local:
 
 
 def every() -> Domain:
-    return Domain(P, StreamType(P, ordered=True))
+    return Domain(P, IterableType(P, ordered=True))
 
 
 def plus(left: Expr, right: Expr) -> Expr:
@@ -114,7 +114,7 @@ def at(container: Expr, key: Expr) -> Expr:
 
 
 def set_of(*elements: Expr) -> Expr:
-    return SetDisplay(elements, SetType(P))
+    return SetLiteral(elements, SetType(P))
 
 
 def union(left: Expr, right: Expr) -> Expr:
@@ -138,7 +138,7 @@ def some(body: Expr, *generators: Generator) -> Expr:
 
 
 def stream(element_: Expr, *generators: Generator) -> Expr:
-    return ListOf(element_, generators, StreamType(element_.type, ordered=True))
+    return ListComprehension(element_, generators, IterableType(element_.type, ordered=True))
 
 
 def call(function: Function, *arguments: Expr, old: bool = False) -> Call:
@@ -189,7 +189,7 @@ def module(
             name="Sample",
             path="sample.py",
             doc=doc,
-            named=(Named(P),),
+            named=(TypeDeclaration(P),),
             constants=(),
             parameters=(("P", 3),),
             fields=tuple(Field(name, type_) for name, type_ in FIELDS.items()),

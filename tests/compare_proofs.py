@@ -30,17 +30,17 @@ from made_up.pen import Pen, roll_of
 from tabulate import tabulate
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import ready_one
-from modelcheck.commands.proofs.declared import proved
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import prepare_single_spec
+from modelcheck.commands.proofs.declared import reprove_claims
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.size import bits
-from modelcheck.manifests.given import Given
+from modelcheck.ir.size import bit_width
+from modelcheck.manifests.given import RawParameters
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Holds, Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -62,7 +62,7 @@ class Family:
 
     name: str
     make: Callable[[Pen], specs.MadeUp]
-    sizes: tuple[Given, ...]
+    sizes: tuple[RawParameters, ...]
     for_all: tuple[str, ...] = ()
     finds_for_all: bool = True
     """Whether lemmas are found for every size as well, or at the size that the text says."""
@@ -76,10 +76,10 @@ def _of_everything(pen: Pen) -> specs.MadeUp:
             path = Path(folder) / "made_up.py"
             path.write_text(made.text, encoding="utf-8")
             try:
-                fields = lower(open_spec(path, {}), made.name).module.fields
+                fields = lower(load_spec_file(path, {}), made.name).module.fields
             except SpecError:
                 continue
-        if sum(bits(each.type) for each in fields) <= methods.SMALL:
+        if sum(bit_width(each.type) for each in fields) <= methods.SMALL:
             return made
 
 
@@ -199,7 +199,9 @@ def compared(suite: Suite, made: specs.MadeUp, folder: Path, number: int) -> Cou
     claims = [each for each in next(iter(results.values())).properties if each.kind in _CLAIMS]
     names = {*(each.name for each in claims), EVALUATION}
     try:
-        shown = found | proved(ready_one(spec, size), sorted(names), _NO_HURRY, family.for_all)
+        shown = found | reprove_claims(
+            prepare_single_spec(spec, size), sorted(names), _NO_HURRY, family.for_all
+        )
     except ConfigError as error:
         if [each.code for each in error.diagnostics] != ["MC356"]:
             raise
@@ -235,9 +237,9 @@ def _methods(outcome: Outcome) -> Iterator[str]:
         yield f"{head}        return {line}"
 
 
-def _explored(spec: str, size: Given) -> Result:
+def _explored(spec: str, size: RawParameters) -> Result:
     """Look at the states of a spec, as the class in CPython has them."""
-    by = Means(Engine.PYTHON)  # to compile takes longer than so few states
+    by = EngineOptions(Engine.PYTHON)  # to compile takes longer than so few states
     limits = Limits(states=STATES)
     (outcome,) = check(CheckRequest(spec, size, limits, keep_going=True, means=by))
     assert isinstance(outcome, Outcome), outcome.error
@@ -347,12 +349,12 @@ def compare_all(
 @contextmanager
 def _short_searches() -> Generator[None]:
     """Let a proof for every size that takes long be given up, after the same work everywhere."""
-    before = proving._SHORT, proving._ROUNDS  # noqa: SLF001  # nobody else sets them
-    proving._SHORT, proving._ROUNDS = (30,), (30, 30)  # noqa: SLF001
+    before = proving._SHORT, proving._RESTART_SCHEDULE  # noqa: SLF001  # nobody else sets them
+    proving._SHORT, proving._RESTART_SCHEDULE = (30,), (30, 30)  # noqa: SLF001
     try:
         yield
     finally:
-        proving._SHORT, proving._ROUNDS = before  # noqa: SLF001
+        proving._SHORT, proving._RESTART_SCHEDULE = before  # noqa: SLF001
 
 
 def _known(kept: Path | None) -> dict[int, Counter[str]]:

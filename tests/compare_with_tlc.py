@@ -31,7 +31,7 @@ from library import names as library_names
 from made_up.pen import Pen, roll_of
 from made_up.runs import Question, question
 
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.reference.explore import explore
 
@@ -46,7 +46,7 @@ def compare_graph(asked: Question, folder: Path) -> str:
     program = program_of(folder / "graph.py", "Graph")
     options = Options(properties=frozenset({"claimed"}))
     theirs = ask_tlc(folder, "Graph.tla", "Graph.cfg").verdict
-    for found in (explore(program, options), natively(program, options, 1, (Care.QUICK,))):
+    for found in (explore(program, options), natively(program, options, 1, (OptLevel.QUICK,))):
         (claim,) = found.properties
         assert type(claim.verdict) is theirs, f"{claim}\n\nTLC: {theirs}\n\n{module_of(asked)}"
     return theirs.__name__

@@ -12,11 +12,11 @@ from library import spec_of
 
 from modelcheck.commands import opening
 from modelcheck.explicit.native.cache import default_cache
-from modelcheck.explicit.native.explore import Native, explore
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.explore import NativeOptions, explore
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.digest import digest_of
 from modelcheck.semantics.verdict import NO_SYMMETRY, Result
@@ -28,32 +28,34 @@ def program_of(path: Path, name: str, **parameters: str) -> Program:
     """Give what the class of a spec runs; files of the project are opened once."""
     if path.is_relative_to(_PROJECT):
         return opening.program_of(spec_of(path, name, *parameters.items()))
-    return opening.program_of(lower(open_spec(path, parameters), name))
+    return opening.program_of(lower(load_spec_file(path, parameters), name))
 
 
-def means(workers: int = 1, *, is_symmetric: bool = True, care: Care | None = None) -> Native:
+def means(
+    workers: int = 1, *, is_symmetric: bool = True, care: OptLevel | None = None
+) -> NativeOptions:
     """Tell how to explore; what is compiled is kept, as `mc check` does.
 
     Most specs share a kernel, and many tests a spec.
     """
-    return Native(workers, is_symmetric, default_cache(), care)
+    return NativeOptions(workers, is_symmetric, default_cache(), care)
 
 
-def one_of(program: Program) -> tuple[Care, ...]:
+def one_of(program: Program) -> tuple[OptLevel, ...]:
     """Give one way to compile a spec, the slow one for one in three.
 
     That is enough where many specs are alike; where all is compared, it gives both.
     """
     if IS_FULL:
-        return Care.QUICK, Care.FULL
-    return (Care.QUICK if int(digest_of(program.module), 16) % 3 else Care.FULL,)
+        return OptLevel.QUICK, OptLevel.FULL
+    return (OptLevel.QUICK if int(digest_of(program.module), 16) % 3 else OptLevel.FULL,)
 
 
 def natively(
     program: Program,
     options: Options,
     workers: int,
-    cares: Sequence[Care] = (Care.QUICK, Care.FULL),
+    cares: Sequence[OptLevel] = (OptLevel.QUICK, OptLevel.FULL),
 ) -> Result:
     """Give what compiled code finds without symmetry, under the other engine's name.
 

@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TypeAlias
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
-from modelcheck.frontend.unknowns import unknowns
+from modelcheck.frontend.unknowns import analyse_symbolic_parameters
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 
 Places: TypeAlias = list[tuple[int, str]]
@@ -40,7 +40,7 @@ def places_of(found: Iterable[Diagnostic]) -> Places:
 def diagnostics_of(path: Path) -> tuple[Diagnostic, ...]:
     """Give the findings in the main class of the file at `path`, and in its variants."""
     try:
-        loaded = open_spec(path, {}, shown=path.name)
+        loaded = load_spec_file(path, {}, shown=path.name)
         specs = [loaded.main(), *(each for each in loaded.specs if each.variant is not None)]
     except ModelcheckError as error:
         return error.diagnostics
@@ -49,7 +49,7 @@ def diagnostics_of(path: Path) -> tuple[Diagnostic, ...]:
         try:
             lowered = lower(loaded, spec.name)
             for names in _FOR_ALL.findall(loaded.source.text):
-                unknowns(loaded, lowered, tuple(names.split(", ")))
+                analyse_symbolic_parameters(loaded, lowered, tuple(names.split(", ")))
         except ModelcheckError as error:
             found.update(dict.fromkeys(error.diagnostics))
     return tuple(found)

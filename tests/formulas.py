@@ -13,14 +13,14 @@ from reached import states_after
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.types import Type
-from modelcheck.ir.values import Value, show
-from modelcheck.semantics.env import Disabled, EvaluationError
+from modelcheck.ir.values import Value, format_value
+from modelcheck.semantics.env import ActionDisabled, EvaluationError
 from modelcheck.semantics.interpret import claim_holds, initial_states, successors
-from modelcheck.semantics.membership import all_values
+from modelcheck.semantics.membership import enumerate_type
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
-from modelcheck.symbolic.leaves import Bit, Leaf, decode, leaves, write
-from modelcheck.symbolic.numbers import Number
-from modelcheck.symbolic.system import ClaimTerms, System, Transition
+from modelcheck.symbolic.leaves import BoolLeaf, Leaf, decode, flatten, leaves
+from modelcheck.symbolic.numbers import SymbolicInt
+from modelcheck.symbolic.system import ClaimTerms, Transition, TransitionSystem
 from modelcheck.symbolic.terms import Formula, Substitution, Term, as_term, z3
 from modelcheck.symbolic.unrolling import Unrolling
 from modelcheck.symbolic.values import lift
@@ -52,7 +52,7 @@ class Found:
 class Formulas:
     """The formulas of a spec, ready to be asked about a state."""
 
-    def __init__(self, system: System) -> None:
+    def __init__(self, system: TransitionSystem) -> None:
         self.system = system
         self.module = system.normal.module
         self._over_steps = [each for each in system.claims if each.claim.over_steps]
@@ -88,7 +88,7 @@ class Formulas:
     def agree_over(self, state: State, after: State) -> None:
         """Compare what claims say of a step."""
         values = (*self._values(state), *self._values(after))
-        constants = (*self.system.now, *self.system.then)
+        constants = (*self.system.now, *self.system.primed)
         ground = _Ground(zip(constants, values, strict=True))
         for each in self._over_steps:
             self._agree_on(each, ground, after, state)
@@ -116,12 +116,12 @@ class Formulas:
         """Give the states at the end of the runs of so many steps; of more than `most`, some."""
         unrolling, system = Unrolling(self.system), self.system
         solver = z3.SimpleSolver()
-        solver.add(as_term(unrolling.at(system.begins, 0)))
+        solver.add(as_term(unrolling.at(system.init, 0)))
         for place in range(depth):
             solver.add(as_term(unrolling.at(system.constraint, place)))
             solver.add(as_term(unrolling.at(system.step, place)))
             solver.add(as_term(unrolling.at(system.keeps_step, place)))
-        terms = [unrolling.called(each, depth) for each in system.now]
+        terms = [unrolling.variable_at(each, depth) for each in system.now]
         found: set[State] = set()
         for model, _ in islice(_models(solver, terms), most + 1):
             found.add(unrolling.state(model, depth))
@@ -130,7 +130,7 @@ class Formulas:
     def shown(self, state: State) -> str:
         """Give the state as a person reads it."""
         pairs = zip(self.module.fields, state, strict=bool(state))
-        return "\n".join(f"  {each.name} = {show(value)}" for each, value in pairs)
+        return "\n".join(f"  {each.name} = {format_value(value)}" for each, value in pairs)
 
     def _values(self, state: State) -> list[Term]:
         """Give what stands in each leaf of a state."""
@@ -142,13 +142,13 @@ class Formulas:
         algebra = self.system.algebra
         found: list[Term] = []
         for type_, value in zip(self.system.types, state, strict=True):
-            written = write(type_, lift(value), algebra)
+            written = flatten(type_, lift(value), algebra)
             assert written.fits is True
             for leaf, piece in zip(leaves(type_, ""), written.pieces, strict=True):
-                if isinstance(leaf, Bit):
+                if isinstance(leaf, BoolLeaf):
                     found.append(as_term(piece))
                 else:
-                    assert isinstance(piece, Number)
+                    assert isinstance(piece, SymbolicInt)
                     found.append(algebra.numbers.constant(piece, leaf.low, leaf.high))
         return found
 
@@ -161,7 +161,7 @@ class Formulas:
         parts = iter(
             [
                 bool(z3.is_true(value))
-                if isinstance(leaf, Bit)
+                if isinstance(leaf, BoolLeaf)
                 else leaf.low
                 if leaf.low is not None and leaf.low == leaf.high
                 else algebra.numbers.read(value, leaf.low)
@@ -204,7 +204,7 @@ class Formulas:
         claim = terms.claim
         where = f"{claim.name} in\n{self.shown(state)}"
         names = [each.name for each in claim.function.parameters]
-        values = product(*(all_values(each.type) for each in claim.function.parameters))
+        values = product(*(enumerate_type(each.type) for each in claim.function.parameters))
         bindings = [tuple(zip(names, each, strict=True)) for each in values]
         _same("the bindings", [each.binding for each in terms.instances], bindings, where)
         answers = ground.of(
@@ -260,7 +260,7 @@ def _answer(
     """Give what a claim says, or that it raises."""
     try:
         return claim_holds(module, claim, binding, state, old)
-    except (EvaluationError, Disabled):
+    except (EvaluationError, ActionDisabled):
         return RAISES
 
 
@@ -347,4 +347,4 @@ def _same(what: str, found: object, wanted: object, where: str) -> None:
 
 
 def _named(binding: Binding) -> str:
-    return ", ".join(f"{name}={show(value)}" for name, value in binding)
+    return ", ".join(f"{name}={format_value(value)}" for name, value in binding)

@@ -9,13 +9,13 @@ from typing import Final
 from made_up.runs import CONDITIONS, Question
 
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
 
 CONFIG: Final = "SPECIFICATION Spec\nPROPERTY Claimed\n"
@@ -79,7 +79,7 @@ def _braces(things: Iterable[object]) -> str:
 
 def _text(formula: Formula, conditions: list[str]) -> str:
     match formula:
-        case Condition(number=number):
+        case Proposition(number=number):
             return f"({conditions[number]})"
         case Always(of=of):
             return f"[]{_text(of, conditions)}"
@@ -88,9 +88,9 @@ def _text(formula: Formula, conditions: list[str]) -> str:
         case Implies(first=first, then=then):
             return f"({_text(first, conditions)} => {_text(then, conditions)})"
         # TLC 2.15 says that `<>TRUE` is violated: what is always true is said of the state.
-        case AllOf(of=parts):
+        case Conjunction(of=parts):
             return _joined(" /\\ ", parts, conditions, "at >= 0")
-        case AnyOf(of=parts):
+        case Disjunction(of=parts):
             return _joined(" \\/ ", parts, conditions, "at < 0")
 
 

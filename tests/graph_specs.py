@@ -8,16 +8,21 @@ from typing import Final
 from made_up.runs import Question
 
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
 
-_WORDS: Final = {Always: "always", Eventually: "eventually", AllOf: "all_of", AnyOf: "any_of"}
+_WORDS: Final = {
+    Always: "always",
+    Eventually: "eventually",
+    Conjunction: "all_of",
+    Disjunction: "any_of",
+}
 
 _HEAD: Final = """\
 from __future__ import annotations
@@ -111,12 +116,12 @@ def _numbers(numbers: Iterable[int]) -> str:
 
 def _text(formula: Formula, conditions: list[str]) -> str:
     match formula:
-        case Condition(number=number):
+        case Proposition(number=number):
             return f"lambda: self.came() in {conditions[number]}"
         case Always(of=of) | Eventually(of=of):
             return f"{_WORDS[type(formula)]}({_text(of, conditions)})"
         case Implies(first=first, then=then):
             return f"implies({_text(first, conditions)}, {_text(then, conditions)})"
-        case AllOf(of=parts) | AnyOf(of=parts):
+        case Conjunction(of=parts) | Disjunction(of=parts):
             listed = ", ".join(_text(each, conditions) for each in parts)
             return f"{_WORDS[type(formula)]}({listed})"

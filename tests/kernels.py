@@ -9,19 +9,19 @@ from functools import cache
 from itertools import pairwise
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.jit import Care, Kernel, compile_module, load_kernel
+from modelcheck.explicit.native.jit import Kernel, OptLevel, compile_module, load_kernel
 from modelcheck.explicit.native.kernel.build import add_kernel
-from modelcheck.explicit.native.kernel.code import Array, Code, Number, define
+from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder, define
 from modelcheck.explicit.native.kernel.fields import DEADLOCK, RAISED
-from modelcheck.explicit.native.kernel.indexes import NARROW, Indexes
-from modelcheck.explicit.native.searched import Effort, Expansion, Found, Meaning
+from modelcheck.explicit.native.kernel.indexes import IDS_32, StateIdFormat
+from modelcheck.explicit.native.searched import ClaimMasks, SearchConfig, SearchResult, Successors
 from modelcheck.semantics.verdict import Reason
 
 # The claims of graphs, as bits.
 OUTSIDE, FINAL, CLAIM, COVER = 1, 2, 4, 8
 STEP_CLAIM = 1
 ACTIONS = 3
-MEANING = Meaning(
+MEANING = ClaimMasks(
     violations=CLAIM | 1 << DEADLOCK | 1 << RAISED, outside=OUTSIDE, final=FINAL, steps=STEP_CLAIM
 )
 _NODES, _EDGES = 32, 8
@@ -68,10 +68,10 @@ class Graph:
 
     # The fallback
 
-    def expand(self, state: int) -> Expansion:
+    def expand(self, state: int) -> Successors:
         node = self.nodes[self.node(state)]
         steps = [(action, self.packed(after)) for action, after in node.steps]
-        return Expansion(steps, node.raises)
+        return Successors(steps, node.raises)
 
     def judge(self, state: int, seen: int) -> int:  # no covers here
         return self.nodes[self.node(state)].bits
@@ -90,18 +90,20 @@ class Graph:
 
 
 @cache
-def _graph_kernel(words: int, indexes: Indexes) -> tuple[Kernel, ctypes.Array[ctypes.c_int64]]:
+def _graph_kernel(
+    words: int, indexes: StateIdFormat
+) -> tuple[Kernel, ctypes.Array[ctypes.c_int64]]:
     """Give a kernel that reads its graph from memory, and the memory."""
     memory = (ctypes.c_int64 * (_NODES * _ROW))()
     address = ctypes.addressof(memory)
 
-    def row(code: Code, state: Array) -> Array:
+    def row(code: FunctionBuilder, state: Array) -> Array:
         number = state[0] if words == 1 else state[0] << 2 | state[words - 1]
         places = code.scratch(1)
         places[0] = address
         return places.array(0).from_(number * _ROW)
 
-    def expand(code: Code, state: Array, out: Array, actions: Array, room: Number) -> None:
+    def expand(code: FunctionBuilder, state: Array, out: Array, actions: Array, room: U64) -> None:
         node = row(code, state)
         with code.when(node[1].equals(-2)):
             code.give(-2)
@@ -117,10 +119,10 @@ def _graph_kernel(words: int, indexes: Indexes) -> tuple[Kernel, ctypes.Array[ct
                 out[at * words + (words - 1)] = after & 3
         code.give(node[1])
 
-    def judge(code: Code, state: Array) -> None:
+    def judge(code: FunctionBuilder, state: Array) -> None:
         code.give(row(code, state)[0])
 
-    def judge_step(code: Code, before: Array, after: Array) -> None:
+    def judge_step(code: FunctionBuilder, before: Array, after: Array) -> None:
         number = after[0] if words == 1 else after[0] << 2 | after[words - 1]
         code.give(row(code, before)[number + (3 + 2 * _EDGES)])
 
@@ -129,7 +131,7 @@ def _graph_kernel(words: int, indexes: Indexes) -> tuple[Kernel, ctypes.Array[ct
     define(module, "judge", (64,), judge, is_public=True)
     define(module, "judge_step", (64, 64), judge_step, is_public=True)
     add_kernel(module, words, indexes)
-    return load_kernel([compile_module(str(module), Care.PLAIN)], words, indexes), memory
+    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], words, indexes), memory
 
 
 def words_of(state: int, words: int) -> bytes:
@@ -137,7 +139,7 @@ def words_of(state: int, words: int) -> bytes:
     return state.to_bytes(8 * words, "little")
 
 
-def graph_kernel(graph: Graph, indexes: Indexes = NARROW) -> Kernel:
+def graph_kernel(graph: Graph, indexes: StateIdFormat = IDS_32) -> Kernel:
     """Give the kernel of a graph; it is that of the graph asked for last."""
     kernel, memory = _graph_kernel(graph.words, indexes)
     for at, node in enumerate(graph.nodes):
@@ -174,7 +176,7 @@ class Facts:
     """Of the runs to the first states."""
 
 
-def facts(found: Found, graph: Graph) -> Facts:
+def facts(found: SearchResult, graph: Graph) -> Facts:
     """Give what a search found."""
     number = {at: graph.node(found.arrays.state(at)) for at in range(found.arrays.stored)}
     for index in found.first.values():
@@ -205,7 +207,7 @@ class Search:
     """The same search, in the plainest way."""
 
     graph: Graph
-    effort: Effort
+    effort: SearchConfig
     depths: dict[int, int] = field(default_factory=dict[int, int])
     inside: list[int] = field(default_factory=list[int])
     first: dict[int, int] = field(default_factory=dict[int, int])
@@ -286,7 +288,7 @@ class Search:
 class NoFallback:
     """For specs that leave nothing to a fallback."""
 
-    def expand(self, state: int) -> Expansion:
+    def expand(self, state: int) -> Successors:
         raise AssertionError(state)
 
     def judge(self, state: int, seen: int) -> int:  # no covers here
@@ -306,11 +308,11 @@ class NoFallback:
 
 
 @cache
-def grid_kernel(counters: int, words: int, indexes: Indexes = NARROW) -> Kernel:
+def grid_kernel(counters: int, words: int, indexes: StateIdFormat = IDS_32) -> Kernel:
     """Give the kernel of counters from 0 to 7, each an action; bit 0: all are 7."""
     places = [(at * words // counters, at * 3) for at in range(counters)]
 
-    def expand(code: Code, state: Array, out: Array, actions: Array, room: Number) -> None:
+    def expand(code: FunctionBuilder, state: Array, out: Array, actions: Array, room: U64) -> None:
         with code.when(room < counters):
             code.give(-1)
         count = code.variable(0)
@@ -324,7 +326,7 @@ def grid_kernel(counters: int, words: int, indexes: Indexes = NARROW) -> Kernel:
                 count.set(now + 1)
         code.give(count.get())
 
-    def judge(code: Code, state: Array) -> None:
+    def judge(code: FunctionBuilder, state: Array) -> None:
         ends = _ends(places, words)
         missing = state[0] ^ ends[0]
         for word in range(1, words):
@@ -335,7 +337,7 @@ def grid_kernel(counters: int, words: int, indexes: Indexes = NARROW) -> Kernel:
     define(module, "expand", (64, 64, 16, 0), expand, is_public=True)
     define(module, "judge", (64,), judge, is_public=True)
     add_kernel(module, words, indexes)
-    return load_kernel([compile_module(str(module), Care.PLAIN)], words, indexes)
+    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], words, indexes)
 
 
 def _ends(places: Sequence[tuple[int, int]], words: int) -> list[int]:
@@ -343,22 +345,24 @@ def _ends(places: Sequence[tuple[int, int]], words: int) -> list[int]:
 
 
 @cache
-def bottomless_kernel(indexes: Indexes) -> tuple[Kernel, ctypes.Array[ctypes.c_uint64]]:
+def bottomless_kernel(indexes: StateIdFormat) -> tuple[Kernel, ctypes.Array[ctypes.c_uint64]]:
     """Give a kernel for which no room is enough, and where it writes for how much it asked."""
     asked = (ctypes.c_uint64 * 1)()
     address = ctypes.addressof(asked)
 
-    def expand(code: Code, _state: Array, _out: Array, _actions: Array, room: Number) -> None:
+    def expand(
+        code: FunctionBuilder, _state: Array, _out: Array, _actions: Array, room: U64
+    ) -> None:
         places = code.scratch(1)
         places[0] = address
         places.array(0)[0] = room
         code.give(-1)
 
-    def judge(code: Code, _state: Array) -> None:
+    def judge(code: FunctionBuilder, _state: Array) -> None:
         code.give(0)
 
     module = llvm.Module("bottomless")
     define(module, "expand", (64, 64, 16, 0), expand, is_public=True)
     define(module, "judge", (64,), judge, is_public=True)
     add_kernel(module, 1, indexes)
-    return load_kernel([compile_module(str(module), Care.PLAIN)], 1, indexes), asked
+    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], 1, indexes), asked

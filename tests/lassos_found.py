@@ -18,18 +18,25 @@ from itertools import combinations, pairwise
 
 from made_up.runs import MadeGraph, Question
 
-from modelcheck.explicit.lassos.graph import Run, moments_of
+from modelcheck.explicit.lassos.graph import StateLasso, positions_of
 from modelcheck.explicit.lassos.search import find_lasso
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.lasso import Lasso, Moment, is_fair, is_true, objections, where_true
+from modelcheck.semantics.lasso import (
+    Lasso,
+    Position,
+    is_fair,
+    satisfies,
+    truth_by_position,
+    violated_fairness,
+)
 
 Step = tuple[int, int]
 """The states before and after; where they are the same, no step led there."""
@@ -51,21 +58,21 @@ def compare(question: Question) -> Counter[str]:
 def compare_only_run(question: Question, lasso: Lasso) -> Counter[str]:
     """Compare what is found in a graph with only one fair run with what is true of that."""
     run = find_lasso(question.formula, question.kinds, question.graph)
-    assert (run is None) == is_true(question.formula, lasso), run
+    assert (run is None) == satisfies(question.formula, lasso), run
     if run is not None:
         judge(question, run)
     return Counter({"only runs": 1})
 
 
-def judge(question: Question, run: Run) -> None:
+def judge(question: Question, run: StateLasso) -> None:
     """Check that a run goes through the graph, is fair, and breaks the formula."""
     graph = question.graph
     assert run.states[0] in graph.starts
     assert all(after in graph.ways(before) for before, after in pairwise(run.states))
     assert run.has_ended or run.states[run.loop] in graph.ways(run.states[-1])
-    moments = moments_of(run, graph)
+    moments = positions_of(run, graph)
     assert is_fair(question.kinds, moments), f"{run} is not fair"
-    assert not is_true(question.formula, moments), f"{run} does not break the formula"
+    assert not satisfies(question.formula, moments), f"{run} does not break the formula"
 
 
 def is_broken(question: Question, sets: frozenset[int]) -> bool:
@@ -84,19 +91,19 @@ def is_broken(question: Question, sets: frozenset[int]) -> bool:
     for steps in _loops(graph):
         moments = tuple(_moment(graph, step) for step in steps)
         loop = Lasso(moments, 0)
-        if sets.isdisjoint(objections(question.kinds, loop)):
-            true = [where_true(part, loop) for part in parts]
+        if sets.isdisjoint(violated_fairness(question.kinds, loop)):
+            true = [truth_by_position(part, loop) for part in parts]
             for at, step in enumerate(steps):
                 add(step, tuple(each[at] for each in true), Lasso(moments[at:] + moments[:at], 0))
     while left:
         (state, _), lasso = left.pop()
         start = _after(_moment(graph, (state, state)), lasso)
-        if state in graph.starts and not is_true(question.formula, start):
+        if state in graph.starts and not satisfies(question.formula, start):
             return True
         for before in range(len(graph.steps)):
             if state in graph.ways(before):
                 longer = _after(_moment(graph, (before, state)), lasso)
-                add((before, state), tuple(is_true(part, longer) for part in parts), longer)
+                add((before, state), tuple(satisfies(part, longer) for part in parts), longer)
     return False
 
 
@@ -104,14 +111,14 @@ def parts_of(formula: Formula) -> Iterator[Formula]:
     """Give a formula and all formulas in it."""
     yield formula
     match formula:
-        case Condition():
+        case Proposition():
             pass
         case Always(of=of) | Eventually(of=of):
             yield from parts_of(of)
         case Implies(first=first, then=then):
             yield from parts_of(first)
             yield from parts_of(then)
-        case AllOf(of=parts) | AnyOf(of=parts):
+        case Conjunction(of=parts) | Disjunction(of=parts):
             for part in parts:
                 yield from parts_of(part)
 
@@ -146,11 +153,11 @@ def _around(steps: tuple[Step, ...]) -> list[Step] | None:
     return loop[:-1]
 
 
-def _moment(graph: MadeGraph, step: Step) -> Moment:
+def _moment(graph: MadeGraph, step: Step) -> Position:
     before, after = step
     taken = graph.taken(before, after) if before != after else 0
-    return Moment(graph.truths(before, after), taken, graph.possible(after))
+    return Position(graph.truths(before, after), taken, graph.possible(after))
 
 
-def _after(moment: Moment, lasso: Lasso) -> Lasso:
+def _after(moment: Position, lasso: Lasso) -> Lasso:
     return Lasso((moment, *lasso.moments), lasso.loop + 1)

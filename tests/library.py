@@ -9,7 +9,7 @@ from typing import Final
 import pytest
 from reached import Reachable
 
-from modelcheck.frontend.loading import LoadedFile, open_spec
+from modelcheck.frontend.loading import LoadedFile, load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
 from modelcheck.manifests.search import find_specs
 
@@ -25,7 +25,7 @@ BY_SPEC: Final = pytest.mark.parametrize(
 @cache
 def opened(path: Path, *given: tuple[str, str]) -> LoadedFile:
     """Give a file of the project, which no test changes, with these parameters."""
-    return open_spec(path, dict(given))
+    return load_spec_file(path, dict(given))
 
 
 @cache

@@ -16,15 +16,15 @@ from made_up.specs import MadeUp
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.check import check
-from modelcheck.commands.examining import Checked
-from modelcheck.commands.means import Engine, Means
+from modelcheck.commands.examining import SpecResult
+from modelcheck.commands.means import Engine, EngineOptions
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.size import bits
+from modelcheck.ir.size import bit_width
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Holds, Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
@@ -53,7 +53,7 @@ def limited_z3(effort: int = EFFORT) -> Generator[None]:
         z3.Z3_update_param_value(context, "rlimit", "0")
 
 
-def result_of(found: Iterator[Checked]) -> Result | None:
+def result_of(found: Iterator[SpecResult]) -> Result | None:
     """Give what is known of a spec; `None` where no formula is made of it."""
     (outcome,) = found
     if isinstance(outcome, Outcome):
@@ -110,7 +110,7 @@ def compare(spec: str, states: int) -> Counter[str]:
     Raises: `AssertionError` where two of them cannot both be right.
     """
     limits = Limits(states=states)
-    by = Means(Engine.PYTHON)  # to compile takes longer than so few states
+    by = EngineOptions(Engine.PYTHON)  # to compile takes longer than so few states
     explored = result_of(check(CheckRequest(spec, limits=limits, keep_going=True, means=by)))
     assert explored is not None
     return _bounded(spec, explored) + _proved(spec, explored)
@@ -122,10 +122,10 @@ def compare_made_up(made: MadeUp, folder: Path, number: int) -> Counter[str]:
     path = folder / "made_up.py"
     path.write_text(made.text, encoding="utf-8")
     try:
-        spec = lower(open_spec(path, {}), made.name)
+        spec = lower(load_spec_file(path, {}), made.name)
     except SpecError:
         return Counter(["refused"])
-    if sum(bits(each.type) for each in spec.module.fields) > SMALL:
+    if sum(bit_width(each.type) for each in spec.module.fields) > SMALL:
         return Counter(["not small"])
     return Counter(["compared"]) + compare(f"{path}::{made.name}", STATES)
 

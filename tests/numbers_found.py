@@ -15,13 +15,13 @@ from library import SPECS, main, opened
 
 from modelcheck.commands.check import check
 from modelcheck.commands.engines import explore
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import Ready, ready_one
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
 from modelcheck.commands.request import CheckRequest
 from modelcheck.explicit.options import Options
-from modelcheck.ir.claims import IMPLIED, ClaimKind
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.lang.marks import MARK, Mark, Role
-from modelcheck.manifests.manifest import Expectation, Time
+from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.reading import read_manifest
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Holds, Violated
@@ -43,9 +43,9 @@ class Numbers:
     covers: dict[str, int | None] = field(default_factory=dict[str, int | None])
 
 
-EVERY_STATE = Means(Engine.NATIVE, is_symmetric=False)
-ORBITS = Means(Engine.NATIVE)
-BY_CLASS = Means(Engine.PYTHON)
+EVERY_STATE = EngineOptions(Engine.NATIVE, is_symmetric=False)
+ORBITS = EngineOptions(Engine.NATIVE)
+BY_CLASS = EngineOptions(Engine.PYTHON)
 MANY = 2_600 if IS_FULL else 600
 """States, for which the class takes long."""
 NUMBERED = {Role.INVARIANT, Role.STEP_INVARIANT, Role.COVER, Role.REFINES}
@@ -84,7 +84,7 @@ def declared(spec: str, given: str) -> Expectation | None:
     usual = {(each.name, str(each.default)) for each in opened(path).parameters}
     wanted = {(each, value.lower()) for each, value in {*_pairs(given)} - usual}
     for model in read_manifest(path).models:
-        if model.time is Time.FAST and {*model.parameters} == wanted:
+        if model.time is TimeClass.FAST and {*model.parameters} == wanted:
             return {main(path): model.expected, **dict(model.twins)}.get(name or main(path))
     return None
 
@@ -106,7 +106,7 @@ def _numbers_of(spec: str, expected: Expectation, distinct: int) -> Numbers:
     )
 
 
-def numbers_by(spec: str, given: str, means: Means) -> Numbers:
+def numbers_by(spec: str, given: str, means: EngineOptions) -> Numbers:
     """Give the numbers that one engine finds."""
     expected = declared(spec, given) if means.engine is Engine.NATIVE else None
     if expected is not None:
@@ -133,9 +133,9 @@ def numbers_by(spec: str, given: str, means: Means) -> Numbers:
 
 
 @lru_cache(maxsize=1)
-def _ready(spec: str, given: str) -> Ready:
+def _ready(spec: str, given: str) -> PreparedSpec:
     """Give a spec under these parameters, which one engine explores after the other."""
-    return ready_one(str(ROOT / spec), _pairs(given))
+    return prepare_single_spec(str(ROOT / spec), _pairs(given))
 
 
 def whole_runs(spec: str, given: str) -> tuple[set[str], set[str]]:
@@ -155,7 +155,10 @@ def whole_runs(spec: str, given: str) -> tuple[set[str], set[str]]:
 
 def _with_numbers(spec: str) -> tuple[str, ...]:
     """Name the claims and covers whose runs have an end, and so a length."""
-    return (*IMPLIED, *(name for name, mark in _marks(spec).items() if mark.role in NUMBERED))
+    return (
+        *IMPLICIT_CLAIMS,
+        *(name for name, mark in _marks(spec).items() if mark.role in NUMBERED),
+    )
 
 
 def _marks(spec: str) -> dict[str, Mark]:

@@ -10,28 +10,28 @@ from typing import Any
 
 from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.binding import binding
-from modelcheck.explicit.native.layout import Layout, lay_out
+from modelcheck.explicit.native.layout import Layout, layout_fields
 from modelcheck.explicit.native.packing import pack_state, unpack_state
-from modelcheck.explicit.native.symmetry.canonical import write_canonical
-from modelcheck.explicit.native.symmetry.group import Classes, Group, symmetry_group
-from modelcheck.explicit.native.symmetry.renaming import Renaming, renamed_state
+from modelcheck.explicit.native.symmetry.canonical import emit_canonical
+from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
+from modelcheck.explicit.native.symmetry.renaming import Permutation, permute_state
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import Machine, Raised
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import StepError, TransitionSystem
 from modelcheck.ir.module import Field
 from modelcheck.semantics.trace import State
 
 WORD = 64
 
 
-def renamings(group: Group) -> Iterator[Renaming]:
+def renamings(group: SymmetryGroup) -> Iterator[Permutation]:
     """Give every permutation of a group, the one that changes nothing first."""
     ways = [list(_ways(classes)) for classes in group.sorts]
     for chosen in product(*ways):
         yield dict(zip(group.names, chosen, strict=True))
 
 
-def _ways(classes: Classes) -> Iterator[tuple[int, ...]]:
+def _ways(classes: SortPartition) -> Iterator[tuple[int, ...]]:
     for images in product(*(permutations(members) for members in classes.classes)):
         way = list(range(classes.sort.size))
         for members, after in zip(classes.classes, images, strict=True):
@@ -45,15 +45,15 @@ class Canonical:
     """The canonical states of a layout under a group, as the compiled code gives them."""
 
     layout: Layout
-    group: Group
+    group: SymmetryGroup
     call: Callable[[Any], None]  # Any: an array of C
     engine: Any  # of llvmlite, which has no types: it owns the code
 
     @staticmethod
-    def of(fields: tuple[Field, ...], group: Group) -> Canonical:
-        layout = lay_out(fields)
+    def of(fields: tuple[Field, ...], group: SymmetryGroup) -> Canonical:
+        layout = layout_fields(fields)
         module = llvm.Module("canonical")
-        write_canonical(module, layout, group)
+        emit_canonical(module, layout, group)
         binding.initialize_native_target()
         binding.initialize_native_asmprinter()
         parsed = binding.parse_assembly(str(module))
@@ -74,11 +74,11 @@ class Canonical:
         assert array[words] == 0xFEED
         return sum(array[word] << WORD * word for word in range(words))
 
-    def check(self, state: State, tried: Iterable[Renaming]) -> State:
+    def check(self, state: State, tried: Iterable[Permutation]) -> State:
         """Give the canonical state: it is in the orbit, and that of every permuted state."""
         found = unpack_state(self(pack_state(state, self.layout)), self.layout)
         least = pack_state(found, self.layout)
-        orbit = [pack_state(renamed_state(state, each), self.layout) for each in tried]
+        orbit = [pack_state(permute_state(state, each), self.layout) for each in tried]
         assert all(self(each) == least for each in orbit), state
         return found
 
@@ -98,7 +98,7 @@ def orbits_by_brute_force(program: Program) -> tuple[int, int, int]:
     left = set(states)
     while left:
         state = states[left.pop()]
-        images = (renamed_state(state, each) for each in everything)
+        images = (permute_state(state, each) for each in everything)
         orbit = {pack_state(each, canonical.layout) for each in images}
         assert orbit <= states.keys()
         left -= orbit
@@ -111,9 +111,9 @@ def orbits_by_brute_force(program: Program) -> tuple[int, int, int]:
 
 def reachable(program: Program, depth: int | None = None) -> Iterator[State]:
     """Give every reachable state, or those after up to `depth` steps, as CPython runs the spec."""
-    machine = Machine(program)
-    with running(machine.run):
-        level = [each for *_, each in machine.initial() if not isinstance(each, Raised)]
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        level = [each for *_, each in machine.initial() if not isinstance(each, StepError)]
         seen = set(level)
         while level:
             yield from map(machine.instances.state, dict.fromkeys(level))
@@ -121,6 +121,6 @@ def reachable(program: Program, depth: int | None = None) -> Iterator[State]:
                 return
             depth = None if depth is None else depth - 1
             steps = (after for now in level for *_, after in list(machine.steps(now)))
-            found = dict.fromkeys(each for each in steps if not isinstance(each, Raised))
+            found = dict.fromkeys(each for each in steps if not isinstance(each, StepError))
             level = [each for each in found if each not in seen]
             seen.update(level)

@@ -17,7 +17,7 @@ from operator import itemgetter
 from pathlib import Path
 from typing import TypeAlias
 
-from modelcheck.commands.init import new_files
+from modelcheck.commands.init import starter_files
 
 ROOT = Path(__file__).parents[1]
 DOCS = ROOT / "docs"
@@ -64,7 +64,7 @@ def sessions(page: Path) -> Iterator[Session]:
                 if command.startswith("mc "):
                     yield Session(command[3:], printed, dict(found))
                 if command.startswith("mc init "):
-                    made = new_files(command.split()[2])
+                    made = starter_files(command.split()[2])
                     found |= {str(path): made[path] for path in made}
 
 

@@ -4,39 +4,39 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.opening import one_target, opened, ready
-from modelcheck.commands.proofs.recheck import certified
-from modelcheck.commands.proofs.theories import theory_of
-from modelcheck.semantics.certificate import Certificate, Induction, Obligation
-from modelcheck.symbolic.induction import evaluation, goals, lemmas
-from modelcheck.symbolic.pace import no_hurry
-from modelcheck.symbolic.solving import Clock
+from modelcheck.commands.opening import load_target, one_target, prepare_spec
+from modelcheck.commands.proofs.recheck import build_certificate
+from modelcheck.commands.proofs.theories import encode_spec
+from modelcheck.semantics.certificate import Certificate, InductionProof, Obligation
+from modelcheck.symbolic.induction import goals, lemmas, no_error_goal
+from modelcheck.symbolic.pace import never_cancel
+from modelcheck.symbolic.solving import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from modelcheck.symbolic.pace import Tick
+    from modelcheck.symbolic.pace import CancellationCheck
 
 
 def certificate_of(
     spec: str,
     *for_all: str,
-    made: Iterable[Induction] | None = None,
-    tick: Tick = no_hurry,
+    made: Iterable[InductionProof] | None = None,
+    tick: CancellationCheck = never_cancel,
 ) -> Certificate:
     """Give the certificate of these inductions, which need not be proofs.
 
     Without any: of all lemmas together, and then of each claim, over one step.
     """
     target = one_target(spec)
-    file, (found,) = opened(target, ())
-    of = ready(target, (), file, found)
-    theory = theory_of(of, file, for_all, Clock(None))
+    file, (found,) = load_target(target, ())
+    of = prepare_spec(target, (), file, found)
+    theory = encode_spec(of, file, for_all, Deadline(None))
     if made is None:
-        together = Induction(tuple(each.name for each in lemmas(theory.system)), 1)
-        alone = (*goals(theory.system), evaluation(theory.system))
-        made = [together, *(Induction((each.name,), 1) for each in alone)]
-    return certified(of, theory, made, tick)
+        together = InductionProof(tuple(each.name for each in lemmas(theory.system)), 1)
+        alone = (*goals(theory.system), no_error_goal(theory.system))
+        made = [together, *(InductionProof((each.name,), 1) for each in alone)]
+    return build_certificate(of, theory, made, tick)
 
 
 def obligations_of(certificate: Certificate) -> list[Obligation]:

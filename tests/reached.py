@@ -9,8 +9,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from modelcheck.commands.opening import program_of
-from modelcheck.explicit.reference.running import Packed, running
-from modelcheck.explicit.reference.steps import Machine, Raised
+from modelcheck.explicit.reference.running import InternedState, use_context
+from modelcheck.explicit.reference.steps import StepError, TransitionSystem
 from modelcheck.frontend.lower import LoadedSpec
 from modelcheck.ir.module import Module, Typed
 from modelcheck.semantics.trace import State, Step
@@ -21,9 +21,9 @@ class Reached:
     """A state, the steps out of it, and how the states are kept that these lead to."""
 
     state: State
-    packed: Packed
+    packed: InternedState
     steps: Sequence[Step]
-    after: dict[State, Packed]
+    after: dict[State, InternedState]
 
 
 class Reachable:
@@ -32,8 +32,8 @@ class Reachable:
     def __init__(self, spec: LoadedSpec) -> None:
         self.module = spec.module
         self.program = program_of(spec)
-        self.machine = Machine(self.program)
-        with running(self.machine.run):
+        self.machine = TransitionSystem(self.program)
+        with use_context(self.machine.run):
             self.initial = [self.machine.step(each) for each in self.machine.initial()]
         self._states = states_after(self.initial)
         self._seen = set(self._states)
@@ -56,13 +56,13 @@ class Reachable:
         machine = self.machine
         packed = machine.instances.packed(state)
         steps: list[Step] = []
-        after: dict[State, Packed] = {}
-        with running(machine.run):
+        after: dict[State, InternedState] = {}
+        with use_context(machine.run):
             machine.run.previous = None
             for taken in machine.steps(packed):
                 step, outcome = machine.step(taken), taken[3]
                 steps.append(step)
-                if step.state is not None and not isinstance(outcome, Raised):
+                if step.state is not None and not isinstance(outcome, StepError):
                     after.setdefault(step.state, outcome)
         return Reached(state, packed, steps, after)
 

@@ -12,27 +12,27 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
     ArithOp,
     BagOp,
-    Component,
+    CoverageProbe,
     Expr,
     Extremum,
     Fold,
     Generator,
     Happened,
     Let,
-    Marked,
+    MakeTuple,
     Possible,
     Quantifier,
     Relation,
     SetOp,
-    TupleOf,
+    TupleItem,
 )
-from modelcheck.ir.module import Clause, Module, Normal
+from modelcheck.ir.module import Clause, Module, NormalModule
 from modelcheck.ir.stmt import Place, Stmt
 from modelcheck.ir.types import Type
-from modelcheck.passes.marked import marked
+from modelcheck.passes.marked import instrument_claims
 
 MADE_BY_PASSES: Final = frozenset(
-    each.__name__ for each in (Let, Fold, TupleOf, Component, *get_args(Clause))
+    each.__name__ for each in (Let, Fold, MakeTuple, TupleItem, *get_args(Clause))
 )
 """Nodes that are never written: they are seen in normal forms only."""
 
@@ -55,17 +55,19 @@ EVERYTHING: Final = (
     | frozenset(
         f"{operators.__name__}.{each.name}" for operators in _OPERATORS for each in operators
     )
-    | frozenset(f"{ClaimKind.__name__}.{each.name}" for each in ClaimKind if each.is_marked)
+    | frozenset(f"{ClaimKind.__name__}.{each.name}" for each in ClaimKind if each.has_decorator)
 )
 """The names of all kinds of nodes and types, and of all operators and kinds of claims."""
 
 
 def seen_in_module(module: Module) -> set[str]:
     """Give what a spec as written uses, by name, and whether its claims have marks."""
-    return set(_names(module)) | (set(_names(marked(module).claims)) & {Marked.__name__})
+    return set(_names(module)) | (
+        set(_names(instrument_claims(module).claims)) & {CoverageProbe.__name__}
+    )
 
 
-def seen_in_normal(normal: Normal) -> set[str]:
+def seen_in_normal(normal: NormalModule) -> set[str]:
     """Give what the normal form of a spec has that is never written."""
     found = set(_names((normal.init, normal.actions, normal.claims)))
     return found & MADE_BY_PASSES

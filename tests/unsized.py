@@ -15,21 +15,28 @@ from typing import Final, TypeAlias
 from agreement import DisagreementError
 from reached import Reachable, states_after
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
-from modelcheck.frontend.open_sorts import open_sorts
+from modelcheck.frontend.open_sorts import analyse_unbounded_sorts
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.expr import Expr, ListOf, MapOf, OneOf, Quantified, SetOf
-from modelcheck.ir.module import Bind, Module, NormalClaim, NormalStep
-from modelcheck.ir.types import MapType, RecordType, SetType, StreamType, Type, UnionType
-from modelcheck.ir.values import Atom, MapValue, Record, show
+from modelcheck.ir.expr import (
+    Expr,
+    ListComprehension,
+    MapComprehension,
+    OneOf,
+    Quantified,
+    SetComprehension,
+)
+from modelcheck.ir.module import Bind, GuardedCommand, Module, NormalClaim
+from modelcheck.ir.types import IterableType, MapType, RecordType, SetType, Type, UnionType
+from modelcheck.ir.values import Atom, MapValue, Record, format_value
 from modelcheck.ir.values import Value as Known
 from modelcheck.ir.walk import Node, walk
 from modelcheck.passes.facts import is_total
 from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.env import Disabled, EvaluationError
+from modelcheck.semantics.env import ActionDisabled, EvaluationError
 from modelcheck.semantics.interpret import claim_holds
-from modelcheck.semantics.membership import all_values, is_instance
+from modelcheck.semantics.membership import enumerate_type, is_instance
 from modelcheck.semantics.trace import State, Step
 from modelcheck.symbolic.terms import (
     Formula,
@@ -39,22 +46,27 @@ from modelcheck.symbolic.terms import (
     conj,
     conj_all,
     disj_all,
+    iff,
     neg,
-    same,
     z3,
 )
-from modelcheck.symbolic.unsized.laws import is_size
-from modelcheck.symbolic.unsized.scope import Counted
-from modelcheck.symbolic.unsized.system import Claimed, Moment, Taken, Unsized
+from modelcheck.symbolic.unsized.laws import is_cardinality
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition
+from modelcheck.symbolic.unsized.system import (
+    EncodedClaim,
+    FirstOrderSystem,
+    SymbolicState,
+    Transition,
+)
 from modelcheck.symbolic.unsized.values import (
     NOTHING,
     Cases,
     Element,
+    MapFunction,
     Member,
-    Members,
     Number,
+    SetPredicate,
     Struct,
-    Table,
     Truth,
     Value,
 )
@@ -68,22 +80,24 @@ SOONEST: Final = 12
 
 def unsized(path: Path, name: str | None, sorts: Mapping[str, int]) -> Small:
     """Give a spec whose `sorts` may have any size, to be looked at where they have these."""
-    loaded = open_spec(path, {sort: str(size) for sort, size in sorts.items()})
+    loaded = load_spec_file(path, {sort: str(size) for sort, size in sorts.items()})
     lowered = lower(loaded, name or loaded.main().name)
     module = lowered.module
-    opened = open_sorts(loaded, module, tuple(sorts))
-    spec = Unsized.of(normalise(module), opened.sorts, opened.integers, opened.definitions)
+    opened = analyse_unbounded_sorts(loaded, module, tuple(sorts))
+    spec = FirstOrderSystem.of(normalise(module), opened.sorts, opened.integers, opened.definitions)
     return Small(spec, sorts, Reachable(lowered))
 
 
 class Small:
     """A spec whose sorts may have any size, where they have a few elements."""
 
-    def __init__(self, spec: Unsized, sizes: Mapping[str, int], explorer: Reachable) -> None:
+    def __init__(
+        self, spec: FirstOrderSystem, sizes: Mapping[str, int], explorer: Reachable
+    ) -> None:
         self.spec = spec
         self.explorer = explorer
         self._is_exact = True
-        self._claims: dict[Moment, Sequence[tuple[NormalClaim, Claimed]]] = {}
+        self._claims: dict[SymbolicState, Sequence[tuple[NormalClaim, EncodedClaim]]] = {}
         self._known: dict[int, tuple[Term, Sequence[Term]]] = {}
         self._ground: Grounded = {}
         self._solver = z3.SimpleSolver()
@@ -98,7 +112,7 @@ class Small:
     def module(self) -> Module:
         return self.spec.normal.module
 
-    def claims(self, moment: Moment) -> Sequence[tuple[NormalClaim, Claimed]]:
+    def claims(self, moment: SymbolicState) -> Sequence[tuple[NormalClaim, EncodedClaim]]:
         """Return the claims about a state, and those about the step to it if there is one."""
         if moment not in self._claims:
             kinds = [ClaimKind.INVARIANT, ClaimKind.ASSUME]
@@ -132,8 +146,8 @@ class Small:
 
     def _agree_on_steps(
         self,
-        action: NormalStep,
-        taken: Taken,
+        action: GuardedCommand,
+        taken: Transition,
         steps: Sequence[Step],
         before: State | None,
         where: str,
@@ -162,8 +176,8 @@ class Small:
 
     def _agree_on_claims(
         self,
-        moment: Moment,
-        counted: Mapping[str, Counted],
+        moment: SymbolicState,
+        counted: Mapping[str, CardinalityDefinition],
         given: Sequence[Formula],
         states: tuple[State, State | None],
         place: str,
@@ -184,20 +198,20 @@ class Small:
         claim = self.spec.claim(normal.name)
         state = () if claim.kind is ClaimKind.ASSUME else state
         old = old if claim.over_steps else None
-        ways = product(*(all_values(each.type) for each in claim.function.parameters))
+        ways = product(*(enumerate_type(each.type) for each in claim.function.parameters))
         names = [each.name for each in claim.function.parameters]
         try:
             values = [
                 claim_holds(self.module, claim, tuple(zip(names, each, strict=True)), state, old)
                 for each in ways
             ]
-        except (EvaluationError, Disabled):
+        except (EvaluationError, ActionDisabled):
             return None
         return all(values)
 
     def _shown(self, state: State) -> str:
         pairs = zip(self.module.fields, state, strict=True)
-        return "".join(f"\n  {each.name} = {show(value)}" for each, value in pairs)
+        return "".join(f"\n  {each.name} = {format_value(value)}" for each, value in pairs)
 
     # States as formulas
 
@@ -215,7 +229,7 @@ class Small:
             case Cases(options), _, _:
                 return disj_all(conj(at, self.is_(each, known, type_)) for at, each in options)
             case Truth(formula), bool(), _:
-                return same(formula, known)
+                return iff(formula, known)
             case Element(term), Atom(name), _ if str(term.sort()) == name:
                 return term == self.elements[name][known.index]
             case Number(number), int(), _:
@@ -228,17 +242,17 @@ class Small:
                 assert names == others
                 of = [each for _, each in type_.fields]
                 return conj_all(map(self.is_, parts, values, of))
-            case Members(_, has), frozenset(), SetType(element):
+            case SetPredicate(_, has), frozenset(), SetType(element):
                 return conj_all(
-                    same(has(self.told(each)), each in known) for each in all_values(element)
+                    iff(has(self.told(each)), each in known) for each in enumerate_type(element)
                 )
-            case Table(_, has, at), MapValue(), MapType(key, held):
+            case MapFunction(_, has, at), MapValue(), MapType(key, held):
                 return conj_all(
                     conj(
-                        same(has(self.told(each)), each in known),
+                        iff(has(self.told(each)), each in known),
                         self.is_(at(self.told(each)), known[each], held) if each in known else True,
                     )
-                    for each in all_values(key)
+                    for each in enumerate_type(key)
                 )
             case _:
                 return value == NOTHING and known is None
@@ -262,10 +276,10 @@ class Small:
 
     # Formulas of a few elements
 
-    def _can_be(self, counted: Mapping[str, Counted], *formulas: Formula) -> bool:
+    def _can_be(self, counted: Mapping[str, CardinalityDefinition], *formulas: Formula) -> bool:
         """Tell whether formulas are true together where the sorts have these elements."""
         solver = self._solver
-        for each in map(as_term, (*self.spec.world.facts(), *self._sorts())):
+        for each in map(as_term, (*self.spec.world.axioms(), *self._sorts())):
             if each.get_id() not in self._there:
                 solver.add(*self._here(each, {}))
                 self._there.add(each.get_id())
@@ -277,7 +291,7 @@ class Small:
         assert answer != z3.unknown
         return bool(answer == z3.sat)
 
-    def _here(self, formula: Term, counted: Mapping[str, Counted]) -> Sequence[Term]:
+    def _here(self, formula: Term, counted: Mapping[str, CardinalityDefinition]) -> Sequence[Term]:
         """Give a formula without quantifiers, and what is known of the terms in it."""
         known = self._known.get(formula.get_id())
         if known is None:
@@ -285,7 +299,7 @@ class Small:
             seen: set[int] = set()
             for each in found:
                 for term in _terms(each, seen):
-                    if is_size(term):
+                    if is_cardinality(term):
                         number = self._number(counted[term.decl().name()], term.children())
                         found.append(term == number)
                     elif str(term.sort()) in self.elements:
@@ -306,7 +320,7 @@ class Small:
             for at, each in self.spec.world.named.get(name, {}).items():
                 yield each == terms[at]
 
-    def _number(self, of: Counted, terms: Sequence[Term]) -> Term:
+    def _number(self, of: CardinalityDefinition, terms: Sequence[Term]) -> Term:
         ones: list[Term] = []
         for each in self.elements[str(of.element.sort())]:
             into = Substitution([*zip(of.places, terms, strict=True), (of.element, each)])
@@ -354,7 +368,7 @@ def _may_fail_in_some_order(parts: Sequence[Expr]) -> bool:
         not is_total(node) if _is_lazy(node) else _chooses(node)
         for part in parts
         for node in walk(part)
-        if isinstance(node, Quantified | ListOf | SetOf | MapOf)
+        if isinstance(node, Quantified | ListComprehension | SetComprehension | MapComprehension)
     )
 
 
@@ -364,7 +378,7 @@ def _chooses_lazily(parts: Sequence[Expr]) -> bool:
 
 def _is_lazy(node: Node) -> bool:
     return isinstance(node, Quantified) or (
-        isinstance(node, ListOf) and isinstance(node.type, StreamType)
+        isinstance(node, ListComprehension) and isinstance(node.type, IterableType)
     )
 
 

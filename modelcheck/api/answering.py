@@ -6,49 +6,49 @@ import traceback
 from typing import TYPE_CHECKING
 
 from modelcheck.api.errors import CheckError, Finding
-from modelcheck.api.told import told
+from modelcheck.api.told import to_check_result
 from modelcheck.commands.again import check
 from modelcheck.commands.judgement import exit_of
-from modelcheck.commands.means import Engine, Means
+from modelcheck.commands.means import Engine, EngineOptions
 from modelcheck.commands.opening import one_target, sources_of
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.assignments import parameter_text
+from modelcheck.frontend.assignments import format_override
 from modelcheck.report.errors import NoResult
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 from modelcheck.source.render import render
 
 if TYPE_CHECKING:
-    from modelcheck.api.question import Answer, Question
+    from modelcheck.api.question import WorkerRequest, WorkerResponse
 
 
-def answer(question: Question) -> Answer:
+def handle_request(question: WorkerRequest) -> WorkerResponse:
     """Check what the question names; no exception leaves this."""
     try:
-        return _checked(question)
+        return _run_check(question)
     except (SpecError, ConfigError) as error:
-        return _refused(error.diagnostics, exit_of(error))
+        return _to_check_error(error.diagnostics, exit_of(error))
     except BaseException as error:  # noqa: BLE001  # whatever it is, it is told
         traceback.print_exc()
         why = f"the checker has a bug, {type(error).__name__}: {error}"
         advice = "report it, with what was printed on standard error"
-        return _refused((NoResult(why, advice),), Exit.BUG)
+        return _to_check_error((NoResult(why, advice),), ExitCode.BUG)
 
 
-def _checked(question: Question) -> Answer:
+def _run_check(question: WorkerRequest) -> WorkerResponse:
     one_target(question.spec)
     engine = Engine(question.engine)
     request = CheckRequest(
         spec=question.spec,
-        given=tuple((name, parameter_text(each)) for name, each in question.parameters),
+        given=tuple((name, format_override(each)) for name, each in question.parameters),
         limits=Limits(question.max_states, question.max_depth, question.time, question.memory),
         keep_going=question.keep_going,
         properties=question.claims,
         variant=question.variant,
-        means=Means(engine, question.symmetry, question.workers),
+        means=EngineOptions(engine, question.symmetry, question.workers),
         model=question.model,
         regardless=question.regardless,
         needs_fairness=question.needs_fairness,
@@ -57,13 +57,13 @@ def _checked(question: Question) -> Answer:
     )
     found: list[Outcome] = []
     for each in check(request):
-        if isinstance(each, Rejected):
-            return _refused(each.error.diagnostics, each.exit_code)
+        if isinstance(each, RejectedSpec):
+            return _to_check_error(each.error.diagnostics, each.exit_code)
         found.append(each)
-    return told(found[0], found[1:])
+    return to_check_result(found[0], found[1:])
 
 
-def _refused(findings: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
+def _to_check_error(findings: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
     """Say what is wrong, and show it in the source."""
     said = tuple(_finding(each) for each in findings)
     return CheckError(render(findings, sources_of(findings)), said, int(exit_code))

@@ -14,7 +14,7 @@ from typing import IO, TYPE_CHECKING, Final
 from modelcheck.api.errors import CheckError, Finding
 
 if TYPE_CHECKING:
-    from modelcheck.api.question import Answer, Question
+    from modelcheck.api.question import WorkerRequest, WorkerResponse
 
 _SERVE: Final = """
 import os, pickle, sys
@@ -41,7 +41,7 @@ class Checker:
         self._process: subprocess.Popen[bytes] | None = None
         self._printed: IO[bytes] | None = None
 
-    def ask(self, question: Question) -> Answer:
+    def ask(self, question: WorkerRequest) -> WorkerResponse:
         """Give the answer to a question; what the spec prints goes to standard error.
 
         Whoever is interrupted meanwhile ends the process.
@@ -101,7 +101,7 @@ class Checker:
                 sys.stderr.write(said)
 
 
-def asked(question: Question) -> Answer:
+def asked(question: WorkerRequest) -> WorkerResponse:
     """Ask a new process, and give its answer, as `Checker.ask` does."""
     checker = Checker()
     try:
@@ -118,13 +118,13 @@ def _send(process: subprocess.Popen[bytes], thing: object) -> None:
             process.stdin.flush()
 
 
-def _exchanged(process: subprocess.Popen[bytes], question: Question) -> Answer | None:
+def _exchanged(process: subprocess.Popen[bytes], question: WorkerRequest) -> WorkerResponse | None:
     """Put a question to the process, and wait for the answer; `None` if it ends without one.
 
     Its standard input stays open: when that is closed, nobody waits any more.
     """
     _send(process, (os.getcwd(), question))  # noqa: PTH109  # pathlib is slow to load
-    answer: Answer | None = None
+    answer: WorkerResponse | None = None
     if process.stdout is not None:
         with suppress(EOFError, pickle.UnpicklingError):
             answer = pickle.load(process.stdout)  # noqa: S301  # our own process made it

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from symtable import SymbolTable, symtable
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.frontend.outline import marks
+from modelcheck.frontend.outline import decorator_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -40,7 +40,7 @@ class _Statement:
     is_twin: bool = False
 
 
-def assembled(name: str, cells: Sequence[str], *, with_twins: bool = False) -> str:
+def assemble_module(name: str, cells: Sequence[str], *, with_twins: bool = False) -> str:
     """Give the text of a module that defines `name` as the cells do, which were run in this order.
 
     It defines the broken twins of that class as well, if it is to be `with_twins`.
@@ -51,7 +51,7 @@ def assembled(name: str, cells: Sequence[str], *, with_twins: bool = False) -> s
     statements = [each for cell in cells for each in _statements(cell)]
     everywhere = [number for number, each in enumerate(statements) if "*" in each.gives]
     kept = {*everywhere}
-    twins = _twins(name, statements) if with_twins else ()
+    twins = _variants(name, statements) if with_twins else ()
     waiting = [(each, len(statements)) for each in (name, *twins)]
     seen = set(waiting)
     while waiting:
@@ -75,7 +75,7 @@ def assembled(name: str, cells: Sequence[str], *, with_twins: bool = False) -> s
     return _FUTURE + "\n\n".join(statements[number].text for number in sorted(kept))
 
 
-def _twins(name: str, statements: Sequence[_Statement]) -> dict[str, None]:
+def _variants(name: str, statements: Sequence[_Statement]) -> dict[str, None]:
     """Give the variants of a class, and those of its variants."""
     found = dict[str, None]()
     for each in statements:
@@ -112,22 +112,22 @@ def _statements(cell: str) -> Iterator[_Statement]:
         if isinstance(each, ast.Import | ast.ImportFrom):  # each name apart: few are needed
             for name in each.names:
                 each.names = [name]
-                yield _Statement(ast.unparse(each), frozenset(_given(each)))
+                yield _Statement(ast.unparse(each), frozenset(_bound_names(each)))
             continue
         first = min((mark.lineno for mark in getattr(each, "decorator_list", ())), default=0)
         text = "\n".join(lines[(first or each.lineno) - 1 : each.end_lineno])
-        at_once, later = _names(each, text)
+        at_once, later = _free_names(each, text)
         yield _Statement(
             text,
-            frozenset(_given(each)),
+            frozenset(_bound_names(each)),
             at_once,
             later - at_once,
             isinstance(each, ast.AugAssign),
-            "variant" in marks(each),
+            "variant" in decorator_names(each),
         )
 
 
-def _given(statement: ast.stmt) -> Iterator[str]:
+def _bound_names(statement: ast.stmt) -> Iterator[str]:
     """Yield the names that a statement gives a value; `*` for those that nobody knows."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name):
@@ -143,12 +143,12 @@ def _given(statement: ast.stmt) -> Iterator[str]:
                     yield each.name
 
 
-def _names(statement: ast.stmt, text: str) -> tuple[frozenset[str], frozenset[str]]:
+def _free_names(statement: ast.stmt, text: str) -> tuple[frozenset[str], frozenset[str]]:
     """Give the names that a statement takes from its module: when it is run, and in its functions.
 
     Those of parameters and other locals are not among them.
     """
-    at_once, later = set[str](), set(_quoted(statement))
+    at_once, later = set[str](), set(_names_in_string_annotations(statement))
     waiting: list[tuple[SymbolTable, set[str]]] = [(symtable(text, "a cell", "exec"), at_once)]
     while waiting:
         table, names = waiting.pop()
@@ -164,7 +164,7 @@ def _names(statement: ast.stmt, text: str) -> tuple[frozenset[str], frozenset[st
     return frozenset(at_once), frozenset(later)
 
 
-def _quoted(statement: ast.stmt) -> Iterator[str]:
+def _names_in_string_annotations(statement: ast.stmt) -> Iterator[str]:
     """Yield the names in annotations that are written as texts."""
     for node in ast.walk(statement):
         for part in (getattr(node, "annotation", None), getattr(node, "returns", None)):

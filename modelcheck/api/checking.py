@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
 
 from modelcheck.api.asking import asked
 from modelcheck.api.errors import CheckError
-from modelcheck.api.question import Question
+from modelcheck.api.question import WorkerRequest
 
 if TYPE_CHECKING:
     from modelcheck.api.result import CheckResult
@@ -76,14 +76,16 @@ def check(
     claims, within = _names("claims", claims), _names("within", within)
     text = None
     if isinstance(spec, type):
-        from modelcheck.api.origin import origin  # a path needs none
+        from modelcheck.api.origin import locate_source  # a path needs none
 
-        spec, text = origin(spec, with_twins=variant is not None)
+        spec, text = locate_source(spec, with_twins=variant is not None)
     answer = asked(
-        Question(
+        WorkerRequest(
             spec=os.fspath(spec),
             text=text,
-            parameters=tuple((name, _plain(each)) for name, each in overrides.items()),
+            parameters=tuple(
+                (name, _serialize_parameter(each)) for name, each in overrides.items()
+            ),
             model=model,
             claims=claims,
             variant=variant,
@@ -125,10 +127,10 @@ def _names(argument: str, given: Iterable[str]) -> tuple[str, ...]:
     return names
 
 
-def _plain(value: object) -> object:
+def _serialize_parameter(value: object) -> object:
     """Give what another process understands: numbers and texts, others as they stand after `-p`."""
     if isinstance(value, bool | int | str):
         return value
-    from modelcheck.frontend.assignments import parameter_text  # slow to load
+    from modelcheck.frontend.assignments import format_override  # slow to load
 
-    return parameter_text(tuple(cast("list[object]", value)) if isinstance(value, list) else value)
+    return format_override(tuple(cast("list[object]", value)) if isinstance(value, list) else value)

@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 
 _NOTEBOOK: Final = "notebook.py"
 """What findings call the cells of a notebook."""
-_TYPED: Final = "<python-input-"
+_REPL_FILENAME_PREFIX: Final = "<python-input-"
 """How the files begin that stand for what was typed."""
 
 
-def origin(spec: type, *, with_twins: bool = False) -> tuple[str, str | None]:
+def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | None]:
     """Give `path.py::Class`, and the text of the file where there is none: that of a notebook.
 
     That has the broken twins of the class too, if it is to be `with_twins`.
@@ -33,7 +33,7 @@ def origin(spec: type, *, with_twins: bool = False) -> tuple[str, str | None]:
         )
         raise ValueError(message)
     module = sys.modules.get(spec.__module__)
-    cells, written = _cells(module), _file_of_methods(spec)
+    cells, written = _session_history(module), _file_of_methods(spec)
     if not (written and _is_source(written)):
         is_typed = cells is not None or (written or "").startswith("<")
         written = None if is_typed else getattr(module, "__file__", None)
@@ -45,9 +45,9 @@ def origin(spec: type, *, with_twins: bool = False) -> tuple[str, str | None]:
             "write it to a file, and import it from there"
         )
         raise ValueError(message)
-    from modelcheck.api.cells import assembled  # few are in a notebook
+    from modelcheck.api.cells import assemble_module  # few are in a notebook
 
-    return f"{_NOTEBOOK}::{name}", assembled(name, cells, with_twins=with_twins)
+    return f"{_NOTEBOOK}::{name}", assemble_module(name, cells, with_twins=with_twins)
 
 
 def _file_of_methods(spec: type) -> str | None:
@@ -60,7 +60,7 @@ def _is_source(path: str) -> bool:
     return path.endswith(".py") and os.path.isfile(path)  # noqa: PTH113  # pathlib is slow to load
 
 
-def _cells(module: ModuleType | None) -> Sequence[str] | None:
+def _session_history(module: ModuleType | None) -> Sequence[str] | None:
     """Give what was run in a notebook, or typed at Python's prompt, in that order.
 
     IPython keeps it in `In`, and Python since 3.13 where tracebacks look for lines.
@@ -68,8 +68,8 @@ def _cells(module: ModuleType | None) -> Sequence[str] | None:
     cells: object = getattr(module, "In", None)
     if isinstance(cells, list):
         return cast("Sequence[str]", cells)
-    typed = [each for each in linecache.cache if each.startswith(_TYPED)]
+    typed = [each for each in linecache.cache if each.startswith(_REPL_FILENAME_PREFIX)]
     if module is not sys.modules["__main__"] or not typed:
         return None
-    typed.sort(key=lambda each: int(each.removeprefix(_TYPED).rstrip(">")))
+    typed.sort(key=lambda each: int(each.removeprefix(_REPL_FILENAME_PREFIX).rstrip(">")))
     return ["".join(linecache.getlines(each)) for each in typed]

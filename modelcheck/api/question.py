@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Question:
+class WorkerRequest:
     """A check, in the words of `mc check`: each field is what the option of that name takes.
 
     `text` is what the file `spec` would have, where there is none: that of a notebook.  A
@@ -38,4 +38,4 @@ class Question:
     memory: int | None = None
 
 
-Answer: TypeAlias = "CheckResult | CheckError"
+WorkerResponse: TypeAlias = "CheckResult | CheckError"

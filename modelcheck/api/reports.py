@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.forms import part, whole
-from modelcheck.report.outcome import only
-from modelcheck.report.rows import Page
+from modelcheck.report.forms import join_reports, render_outcome
+from modelcheck.report.outcome import filter_outcome
+from modelcheck.report.rows import RenderOptions
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -16,5 +16,5 @@ if TYPE_CHECKING:
 
 def report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:
     """Give the report on a spec as a file has it; maybe only of the claims and covers `names`."""
-    told = outcome if names is None else only(outcome, names)
-    return whole([part(told, form, Page())], form, outcome.spec)
+    told = outcome if names is None else filter_outcome(outcome, names)
+    return join_reports([render_outcome(told, form, RenderOptions())], form, outcome.spec)

@@ -24,14 +24,14 @@ Value: TypeAlias = (
 A `Counter` is a `Map` from its elements to how often each is there.
 """
 
-_FRAME: Final = (
+_IFRAME_TEMPLATE: Final = (
     '<iframe srcdoc="{}" sandbox="allow-scripts" title="{}" '
     'style="width: 100%; height: {}px; border: 0"></iframe>'
 )
-_ABOVE: Final = 420
+_HEADER_HEIGHT_PX: Final = 420
 """How high a page is without the steps of its first run, in pixels."""
-_ROW: Final = 44
-_HIGHEST: Final = 900
+_ROW_HEIGHT_PX: Final = 44
+_MAX_HEIGHT_PX: Final = 900
 
 
 @dataclass(frozen=True)
@@ -187,5 +187,8 @@ class CheckResult:
     def _repr_html_(self) -> str:
         """Give the report with its diagram, for a notebook."""
         runs = [each.run for each in (*self.claims.values(), *self.covers.values()) if each.run]
-        height = min(_ABOVE + _ROW * max((each.depth for each in runs), default=0), _HIGHEST)
-        return _FRAME.format(escape(self.report("html")), escape(self.spec), height)
+        height = min(
+            _HEADER_HEIGHT_PX + _ROW_HEIGHT_PX * max((each.depth for each in runs), default=0),
+            _MAX_HEIGHT_PX,
+        )
+        return _IFRAME_TEMPLATE.format(escape(self.report("html")), escape(self.spec), height)

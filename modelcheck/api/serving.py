@@ -16,30 +16,30 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, BinaryIO
 
-from modelcheck.api.answering import answer
-from modelcheck.api.question import Question
-from modelcheck.host.aside import aside
-from modelcheck.host.endings import leave, outliving
-from modelcheck.host.pace import keep_pace
-from modelcheck.source.exits import Exit
+from modelcheck.api.answering import handle_request
+from modelcheck.api.question import WorkerRequest
+from modelcheck.host.aside import start_daemon_thread
+from modelcheck.host.endings import flush_and_exit, outliving
+from modelcheck.host.pace import tune_runtime
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Generator
 
-    from modelcheck.api.question import Answer
+    from modelcheck.api.question import WorkerResponse
 
 
 def serve(asking: BinaryIO) -> None:
     """Answer the questions in `asking`, until that is closed: nobody waits any more then."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # whoever asks hears it, and ends this process
-    keep_pace()
+    tune_runtime()
     answering = os.fdopen(os.dup(1), "wb")
     nothing = os.open(os.devnull, os.O_RDONLY)
     os.dup2(nothing, 0)
     os.dup2(2, 1)  # what the spec prints is not an answer
     sys.stdout = sys.stderr
-    waiting = SimpleQueue[tuple[str, Question]]()
-    aside(_read(asking, waiting))
+    waiting = SimpleQueue[tuple[str, WorkerRequest]]()
+    start_daemon_thread(_read(asking, waiting))
     with outliving():
         while True:
             folder, question = waiting.get()
@@ -48,19 +48,19 @@ def serve(asking: BinaryIO) -> None:
             answering.flush()
 
 
-def _read(asking: BinaryIO, waiting: SimpleQueue[tuple[str, Question]]) -> Generator[None]:
+def _read(asking: BinaryIO, waiting: SimpleQueue[tuple[str, WorkerRequest]]) -> Generator[None]:
     """Read questions while others are answered, and end the process where there are no more."""
     with suppress(EOFError):
         while True:
             waiting.put(pickle.load(asking))  # noqa: S301  # our own process made it
-    leave(Exit.INCONCLUSIVE)
+    flush_and_exit(ExitCode.INCONCLUSIVE)
     yield
 
 
-def _answer(question: Question) -> Answer:
+def _answer(question: WorkerRequest) -> WorkerResponse:
     if question.text is None:
-        return answer(question)
+        return handle_request(question)
     sys.path[:] = [os.path.abspath(each) for each in sys.path]  # noqa: PTH100  # that of "" too
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
         Path(question.spec.partition("::")[0]).write_text(question.text, encoding="utf-8")
-        return answer(question)
+        return handle_request(question)

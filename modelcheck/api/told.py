@@ -18,7 +18,7 @@ from modelcheck.api.result import (
 from modelcheck.ir.values import Atom, BagValue, MapValue, is_tuple
 from modelcheck.ir.values import Record as RecordValue
 from modelcheck.lang.values import Map
-from modelcheck.report.untested import untested_line
+from modelcheck.report.untested import vacuity_line
 from modelcheck.semantics.verdict import Holds, Inconclusive, Violated
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import PropertyResult
 
 
-def told(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
+def to_check_result(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
     """Give the result of a spec, with those of the twins that were checked beside it."""
     result, module = outcome.result, outcome.module
     figures = result.figures
@@ -51,12 +51,12 @@ def told(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
         complete=result.complete,
         engine=outcome.engine,
         note=result.note,
-        untested=tuple(untested_line(each, module, outcome.sources) for each in result.untested),
+        untested=tuple(vacuity_line(each, module, outcome.sources) for each in result.untested),
         breaks=None if outcome.declared is None else outcome.declared.breaks,
-        twins=tuple(told(each) for each in twins),
+        twins=tuple(to_check_result(each) for each in twins),
         seconds=outcome.seconds.total,
         _outcome=pickle.dumps(outcome),
-        vacuous=tuple(untested_line(each, module, outcome.sources) for each in vacuous),
+        vacuous=tuple(vacuity_line(each, module, outcome.sources) for each in vacuous),
     )
 
 

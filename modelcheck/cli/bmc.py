@@ -8,23 +8,23 @@ from typing import TYPE_CHECKING
 import click
 
 from modelcheck.cli.options import (
-    FORMS_OF_RUNS,
+    CHECK_FORMATS,
     color_option,
     full_option,
-    need_z3,
     parameter_option,
     report_options,
+    require_z3,
     spec_argument,
 )
 from modelcheck.cli.output import note
-from modelcheck.cli.reporting import Reporting
-from modelcheck.cli.values import SecondsType, SizeType
+from modelcheck.cli.reporting import ReportCommand
+from modelcheck.cli.values import DurationType, SizeType
 from modelcheck.commands.request import CheckRequest
 from modelcheck.semantics.verdict import Limits
 
 if TYPE_CHECKING:
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.manifests.given import Given
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -46,7 +46,7 @@ rejected, 2 wrong usage, 255 a bug of the checker.
 
 @click.command(
     "bmc",
-    cls=Reporting,
+    cls=ReportCommand,
     epilog=_EPILOG,
 )
 @spec_argument
@@ -79,7 +79,7 @@ rejected, 2 wrong usage, 255 a bug of the checker.
 @click.option(
     "--time",
     "seconds",
-    type=SecondsType(),
+    type=DurationType(),
     help="Stop after so many seconds, or as in 5m or 2h: inconclusive.",
 )
 @click.option(
@@ -87,13 +87,13 @@ rejected, 2 wrong usage, 255 a bug of the checker.
     type=SizeType(),
     help="Stop when the process takes more, as in 512M or 2G: inconclusive.",
 )
-@report_options(*FORMS_OF_RUNS)
+@report_options(*CHECK_FORMATS)
 @full_option
 @color_option
 def command(
     *,
     spec: str,
-    given: Given,
+    given: RawParameters,
     variant: str | None,
     keep_going: bool,
     properties: tuple[str, ...],
@@ -103,14 +103,14 @@ def command(
     max_depth: int,
     seconds: float | None,
     memory: int | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Look at the runs of SPEC of up to so many steps, the short ones first.
 
     SPEC is `path.py`, `path.py::Class`, or a folder: every spec in it.
     """
-    need_z3()
-    from modelcheck.cli.reports import Reports
+    require_z3()
+    from modelcheck.cli.reports import Reporter
     from modelcheck.commands.bmc import check_bounded
 
     limits = Limits(depth=max_depth, seconds=seconds, memory_bytes=memory)
@@ -127,7 +127,7 @@ def command(
         within=within,
         lists_lemmas=delivery.has_json,
     )
-    reports = Reports(
+    reports = Reporter(
         delivery,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,

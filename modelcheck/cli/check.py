@@ -8,24 +8,24 @@ from typing import TYPE_CHECKING
 import click
 
 from modelcheck.cli.options import (
-    FORMS_OF_RUNS,
+    CHECK_FORMATS,
     color_option,
     engine_options,
     full_option,
     limit_options,
-    means_of,
     parameter_option,
+    parse_engine_options,
     report_options,
     spec_argument,
 )
 from modelcheck.cli.output import note
-from modelcheck.cli.reporting import Reporting
+from modelcheck.cli.reporting import ReportCommand
 from modelcheck.commands.request import CheckRequest
 from modelcheck.semantics.verdict import Limits
 
 if TYPE_CHECKING:
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.manifests.given import Given
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -46,7 +46,7 @@ error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the checker.
 
 @click.command(
     "check",
-    cls=Reporting,
+    cls=ReportCommand,
     epilog=_EPILOG,
 )
 @spec_argument
@@ -75,13 +75,13 @@ error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the checker.
 @click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
 @limit_options
 @engine_options
-@report_options(*FORMS_OF_RUNS)
+@report_options(*CHECK_FORMATS)
 @full_option
 @color_option
 def command(
     *,
     spec: str,
-    given: Given,
+    given: RawParameters,
     variant: str | None,
     keep_going: bool,
     properties: tuple[str, ...],
@@ -96,16 +96,16 @@ def command(
     regardless: bool,
     within: tuple[str, ...],
     model: str | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Visit every reachable state of SPEC and judge its claims.
 
     SPEC is `path.py`, `path.py::Class`, or a folder: every spec in it.
     """
-    from modelcheck.cli.reports import Reports
+    from modelcheck.cli.reports import Reporter
     from modelcheck.commands.again import check
 
-    means = means_of(engine, symmetry, workers)
+    means = parse_engine_options(engine, symmetry, workers)
     limits = Limits(max_states, max_depth, seconds, memory)
     request = CheckRequest(
         spec,
@@ -123,7 +123,7 @@ def command(
         delivery.has_pictures,
         lists_lemmas=delivery.has_json,
     )
-    reports = Reports(
+    reports = Reporter(
         delivery,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,

@@ -14,7 +14,7 @@ import click
 from click.shell_completion import CompletionItem
 
 from modelcheck import __version__
-from modelcheck.cli.output import complain, complain_about
+from modelcheck.cli.output import print_diagnostics, print_error
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,12 +39,12 @@ _COMMANDS: Final = {
 }
 """The commands and what they do, in the order in which people need them."""
 
-_BY_SHELL: Final = "_MC_COMPLETE"
+_COMPLETE_ENV_VAR: Final = "_MC_COMPLETE"
 """The variable with which a shell asks how a line may go on: see `completing`."""
 _USAGE = 2
 
 
-class _Commands(click.Group):
+class _LazyGroup(click.Group):
     """The commands, each loaded from the module of its name when it is asked for."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # click's signature
@@ -71,66 +71,66 @@ class _Commands(click.Group):
 
 
 @click.group(
-    cls=_Commands,
+    cls=_LazyGroup,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
     epilog="`mc COMMAND --help` shows examples.",
 )
 @click.version_option(__version__, prog_name="mc")
-def commands() -> None:
+def mc_group() -> None:
     """Check designs of distributed protocols, written as typed Python classes."""
 
 
-def call(arguments: Sequence[str]) -> int:
+def dispatch(arguments: Sequence[str]) -> int:
     """Run the command that `arguments` name, and give the exit code; no exception leaves it."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
     try:
-        if _BY_SHELL in os.environ:
-            from modelcheck.cli.completing import answer  # only a shell asks
+        if _COMPLETE_ENV_VAR in os.environ:
+            from modelcheck.cli.completing import print_completions  # only a shell asks
 
-            answer(commands)
+            print_completions(mc_group)
             return 0
         if not arguments:
-            complain(
-                commands.get_help(
-                    click.Context(commands, info_name="mc", **commands.context_settings)
+            print_error(
+                mc_group.get_help(
+                    click.Context(mc_group, info_name="mc", **mc_group.context_settings)
                 )
             )
             return _USAGE
-        with commands.make_context("mc", list(arguments)) as context:
-            code: object = commands.invoke(context)
+        with mc_group.make_context("mc", list(arguments)) as context:
+            code: object = mc_group.invoke(context)
             return code if isinstance(code, int) else 0
     except click.exceptions.Exit as done:
         return done.exit_code
     except BrokenPipeError:  # of standard output, by what click writes
         return 0
     except (Exception, KeyboardInterrupt) as error:  # noqa: BLE001  # what is not known is a bug of ours
-        return _told(error, arguments)
+        return _report_exception(error, arguments)
 
 
-def _told(error: BaseException, arguments: Sequence[str]) -> int:
+def _report_exception(error: BaseException, arguments: Sequence[str]) -> int:
     """Say on standard error what ended the run, and give the exit code."""
-    from modelcheck.cli.endings import ending_of
-    from modelcheck.report.unjudged import Why
+    from modelcheck.cli.endings import classify_exception
+    from modelcheck.report.unjudged import NoVerdictReason
 
-    ending = ending_of(error)
+    ending = classify_exception(error)
     if isinstance(error, click.ClickException):
         with suppress(OSError):
             error.show()
-    elif ending.why is Why.INTERRUPTED:
-        complain("interrupted: nothing was established")
-    elif ending.why is Why.BUG:
+    elif ending.why is NoVerdictReason.INTERRUPTED:
+        print_error("interrupted: nothing was established")
+    elif ending.why is NoVerdictReason.BUG:
         _report_bug(arguments)
     else:
-        complain_about(ending.findings)
+        print_diagnostics(ending.findings)
     return ending.exit_code
 
 
 def _report_bug(arguments: Sequence[str]) -> None:
     called = " ".join(["mc", *arguments])
     versions = f"modelcheck {__version__} under Python {sys.version.split()[0]}"
-    complain(
+    print_error(
         f"{traceback.format_exc()}\n"
         f"This is a bug of {versions}, not of your spec.\n"
         f"Please report it with the lines above, the spec, and the call: {called}"

@@ -6,7 +6,7 @@ from typing import Final
 
 import click
 
-from modelcheck.cli.completing import BREAKS, LINE
+from modelcheck.cli.completing import LINE_ENV_VAR, WORDBREAKS_ENV_VAR
 from modelcheck.cli.output import emit
 
 _EPILOG = """\b
@@ -20,20 +20,20 @@ _SCRIPTS: Final = {
     "bash": f"""\
 _mc() {{
     local IFS=$'\\n'
-    COMPREPLY=($({LINE}="${{COMP_LINE:0:COMP_POINT}}" {BREAKS}="$COMP_WORDBREAKS" mc 2>/dev/null))
+    COMPREPLY=($({LINE_ENV_VAR}="${{COMP_LINE:0:COMP_POINT}}" {WORDBREAKS_ENV_VAR}="$COMP_WORDBREAKS" mc 2>/dev/null))
 }}
 complete -o nospace -F _mc mc""",
     "zsh": f"""\
 #compdef mc
 _mc() {{
     local -a found
-    found=("${{(@f)$({LINE}="${{(j: :)words[1,CURRENT]}}" mc 2>/dev/null)}}")
+    found=("${{(@f)$({LINE_ENV_VAR}="${{(j: :)words[1,CURRENT]}}" mc 2>/dev/null)}}")
     compadd -Q -S '' -- ${{found:#}}
 }}
 (( $+functions[compdef] )) || {{ autoload -Uz compinit && compinit }}
 compdef _mc mc""",
     "fish": f"""\
-complete -c mc -f -a '(env {LINE}=(commandline -cp) mc 2>/dev/null | string trim -r)'""",
+complete -c mc -f -a '(env {LINE_ENV_VAR}=(commandline -cp) mc 2>/dev/null | string trim -r)'""",
 }
 
 

@@ -12,22 +12,22 @@ import click
 from modelcheck.cli.options import (
     engine_options,
     limit_options,
-    means_of,
     parameter_option,
+    parse_engine_options,
     spec_argument,
 )
-from modelcheck.cli.output import complain, emit
+from modelcheck.cli.output import emit, print_error
 from modelcheck.commands.errors import ExclusiveOptions
 from modelcheck.semantics.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from types import FrameType, TracebackType
 
-    from modelcheck.explicit.reference.enter import Entry
-    from modelcheck.manifests.given import Given
+    from modelcheck.explicit.reference.enter import DebugCall
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -60,7 +60,7 @@ def command(
     step: int | None,
     trace: Path | None,
     model: str | None,
-    given: Given,
+    given: RawParameters,
     seconds: float | None,
     memory: int | None,
     max_depth: int | None,
@@ -74,9 +74,13 @@ def command(
     At its end: what the step changes, and what the claim says of it.  The run is the one that
     `mc check` shows with the same options.
     """
-    from modelcheck.commands.replay import found_run, saved_run, stop_at
+    from modelcheck.commands.replay import find_trace, saved_run, stop_at
     from modelcheck.explicit.reference.replay import Refused
-    from modelcheck.report.replay_text import after_text, asked_text, before_text
+    from modelcheck.report.replay_text import (
+        debug_claim_banner,
+        debug_step_banner,
+        debug_step_result,
+    )
 
     if trace is not None:
         if model is not None:
@@ -84,31 +88,31 @@ def command(
             raise ConfigError(ExclusiveOptions("--trace", "--model", why))
         run = saved_run(spec, given, trace, name)
     else:
-        means = means_of(engine, symmetry, workers)
+        means = parse_engine_options(engine, symmetry, workers)
         limits = Limits(max_states, max_depth, seconds, memory)
-        run = found_run(spec, given, name, means, limits, model)
+        run = find_trace(spec, given, name, means, limits, model)
     for note in run.notes:
-        complain(f"note: {note}")
+        print_error(f"note: {note}")
     stop = stop_at(run, step)
     module, entry = run.ready.loaded.module, stop.entry
     if isinstance(entry, Refused):
-        complain(f"step {entry.step} of the run is not allowed: {entry.why.message}")
-        return Exit.SAFETY
+        print_error(f"step {entry.step} of the run is not allowed: {entry.why.message}")
+        return ExitCode.SAFETY
     if stop.claim is not None:
-        emit(asked_text(module, run.trace, stop.claim, run.binding))
-        _walk_through(entry, "the claim", lambda returned: f"the claim gives {returned}")
-        return Exit.HOLDS
+        emit(debug_claim_banner(module, run.trace, stop.claim, run.binding))
+        _run_in_debugger(entry, "the claim", lambda returned: f"the claim gives {returned}")
+        return ExitCode.HOLDS
     before = run.trace.steps[stop.number - 1].state if stop.number else None
-    emit(before_text(module, run.trace, stop.number, run.name))
-    _walk_through(
+    emit(debug_step_banner(module, run.trace, stop.number, run.name))
+    _run_in_debugger(
         entry,
         "the step",
-        lambda _: after_text(module, before, entry.state(), run.name, run.binding),
+        lambda _: debug_step_result(module, before, entry.state(), run.name, run.binding),
     )
-    return Exit.HOLDS
+    return ExitCode.HOLDS
 
 
-_NOT_THE_AUTHORS = (
+_SKIPPED_MODULES = (
     *("modelcheck", "modelcheck.*", "bdb", "namedtuple_*"),
     *("abc", "_collections_abc", "collections", "enum", "functools", "typing"),
 )
@@ -121,7 +125,7 @@ class _Debugger(pdb.Pdb):
     has_quit = False
 
     def __init__(self) -> None:
-        super().__init__(skip=_NOT_THE_AUTHORS)
+        super().__init__(skip=_SKIPPED_MODULES)
 
     def set_quit(self) -> None:
         self.has_quit = True
@@ -137,10 +141,10 @@ class _Debugger(pdb.Pdb):
 
     def _is_skipped(self, frame: FrameType) -> bool:
         name = str(frame.f_globals.get("__name__"))
-        return any(fnmatch(name, pattern) for pattern in _NOT_THE_AUTHORS)
+        return any(fnmatch(name, pattern) for pattern in _SKIPPED_MODULES)
 
 
-def _walk_through(entry: Entry, what: str, told: Callable[[object], str]) -> None:
+def _run_in_debugger(entry: DebugCall, what: str, told: Callable[[object], str]) -> None:
     """Run the body in the debugger; `told` gives, of what it returned, what is said then."""
     debugger = _Debugger()
     try:

@@ -15,40 +15,40 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from modelcheck.cli.output import (
     check_writable,
     emit,
-    emit_for_machines,
-    page,
-    place_report,
+    emit_utf8,
+    terminal_options,
+    write_placeholder,
     write_report,
 )
-from modelcheck.cli.protecting import check_replaceable
-from modelcheck.report.forms import PICTURES, TOGETHER, unjudged_part, whole
+from modelcheck.cli.protecting import check_safe_to_overwrite
+from modelcheck.report.forms import DIAGRAM_FORMATS, TOGETHER, join_reports, render_no_verdict
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.cli.endings import Ending
-    from modelcheck.report.rows import Page
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.cli.endings import Failure
+    from modelcheck.report.rows import RenderOptions
+    from modelcheck.report.unjudged import NoVerdict
 
-_FOR_PEOPLE: Final = frozenset({"text", "summary"})
+_TEXT_FORMATS: Final = frozenset({"text", "summary"})
 """The forms whose findings are told on standard error, beside them."""
 
-Teller: TypeAlias = Callable[["Unjudged", str], str]
+NoVerdictFormatter: TypeAlias = Callable[["NoVerdict", str], str]
 """Gives the report of what has no verdict, in a form."""
 
 
-Joiner: TypeAlias = Callable[[Sequence[str], str, str | None], str]
+ReportJoiner: TypeAlias = Callable[[Sequence[str], str, str | None], str]
 """Gives what a file has in a form, from the parts that were told, and what the call is about."""
 
 
-def tell_spec(found: Unjudged, form: str) -> str:
+def format_spec_error(found: NoVerdict, form: str) -> str:
     """Give the report of a spec that has no verdict."""
     from modelcheck.commands.opening import sources_of  # slow to load
 
-    return unjudged_part(found, {} if form == "json" else sources_of(found.findings), form)
+    return render_no_verdict(found, {} if form == "json" else sources_of(found.findings), form)
 
 
 @dataclass
-class Delivery:
+class ReportWriter:
     """What is `shown` on standard output, and what is `saved` in the file at `path`, if any.
 
     `subject` is what the call is about, and `tell` reports that it has no verdict.  `join` makes a
@@ -56,12 +56,12 @@ class Delivery:
     """
 
     shown: str
-    page: Page
+    page: RenderOptions
     path: Path | None
     saved: str
     subject: str | None
-    tell: Teller
-    join: Joiner = whole
+    tell: NoVerdictFormatter
+    join: ReportJoiner = join_reports
     _parts: list[str] = field(default_factory=list[str])
     _shown: list[str] = field(default_factory=list[str])
     """What waits to be shown: one page has all of it."""
@@ -70,7 +70,7 @@ class Delivery:
     @property
     def has_pictures(self) -> bool:
         """Whether somebody looks at pictures of runs."""
-        return not PICTURES.isdisjoint({self.shown, self.saved})
+        return not DIAGRAM_FORMATS.isdisjoint({self.shown, self.saved})
 
     @property
     def has_json(self) -> bool:
@@ -85,20 +85,20 @@ class Delivery:
         """
         path, self.path = self.path, None
         if path is not None:
-            check_replaceable(path, named)
+            check_safe_to_overwrite(path, named)
             check_writable(path)
             self._place(path, self.tell)
         self.path = path
 
-    def keep_so_far(self, tell: Teller) -> None:
+    def keep_so_far(self, tell: NoVerdictFormatter) -> None:
         """Let the file say what was found until now, as `tell` does: the run may be killed."""
         if self.path is not None:
             with suppress(ConfigError):  # at the end, the same is told
                 self._place(self.path, tell)
 
-    def _place(self, path: Path, tell: Teller) -> None:
+    def _place(self, path: Path, tell: NoVerdictFormatter) -> None:
         unfinished = tell(_unfinished(self.subject), self.saved)
-        place_report(path, f"{self.join([unfinished], self.saved, self.subject)}\n")
+        write_placeholder(path, f"{self.join([unfinished], self.saved, self.subject)}\n")
 
     def show(self, text: str) -> None:
         """Write a text in the form that is shown to standard output; a page at the end."""
@@ -107,17 +107,17 @@ class Delivery:
             if self._is_over:
                 self._show_page()
             return
-        (emit if self.shown in _FOR_PEOPLE else emit_for_machines)(text)
+        (emit if self.shown in _TEXT_FORMATS else emit_utf8)(text)
 
     def keep(self, text: str) -> None:
         """Add a text in the form that is saved to what the file will have."""
         self._parts.append(text)
 
-    def refuse(self, found: Unjudged) -> None:
+    def refuse(self, found: NoVerdict) -> None:
         """Show and keep that something has no verdict."""
         if self.path is not None:
             self.keep(self.tell(found, self.saved))
-        if self.shown not in _FOR_PEOPLE:
+        if self.shown not in _TEXT_FORMATS:
             self.show(self.tell(found, self.shown))
 
     def finish(self) -> None:
@@ -134,20 +134,20 @@ class Delivery:
             self._show_page()
 
     def _show_page(self) -> None:
-        emit_for_machines(self.join(self._shown, self.shown, self.subject))
+        emit_utf8(self.join(self._shown, self.shown, self.subject))
 
-    def fail(self, ending: Ending) -> None:
+    def fail(self, ending: Failure) -> None:
         """Report an end without a verdict, after what was found until then."""
         if self._is_over:
             return
-        from modelcheck.report.unjudged import Unjudged
+        from modelcheck.report.unjudged import NoVerdict
 
         with suppress(ConfigError):  # the first error is the one to tell
-            self.refuse(Unjudged(self.subject, ending.why, ending.exit_code, ending.findings))
+            self.refuse(NoVerdict(self.subject, ending.why, ending.exit_code, ending.findings))
             self.finish()
 
 
-def report_to(
+def make_report_writer(
     form: str | None,
     path: Path | None,
     *,
@@ -155,12 +155,12 @@ def report_to(
     quiet: bool,
     color: str,
     subject: str | None = None,
-    tell: Teller = tell_spec,
-    join: Joiner = whole,
+    tell: NoVerdictFormatter = format_spec_error,
+    join: ReportJoiner = join_reports,
     beside: str = "summary",
     asked: Iterable[str] = (),
     is_full: bool = False,
-) -> Delivery:
+) -> ReportWriter:
     """Decide where a report goes, from the options that ask for it.
 
     Beside a file, standard output has the form `beside`.  It has the runs to the covers in
@@ -173,12 +173,14 @@ def report_to(
         shown = "summary"
     else:
         shown = saved if path is None else beside
-    return Delivery(shown, page(color, asked, is_full=is_full), path, saved, subject, tell, join)
+    return ReportWriter(
+        shown, terminal_options(color, asked, is_full=is_full), path, saved, subject, tell, join
+    )
 
 
-def _unfinished(subject: str | None) -> Unjudged:
+def _unfinished(subject: str | None) -> NoVerdict:
     from modelcheck.report.errors import NoResult  # slow to load: see `main`
-    from modelcheck.report.unjudged import Unjudged, Why
+    from modelcheck.report.unjudged import NoVerdict, NoVerdictReason
 
     finding = NoResult("the run goes on, or was killed", "wait for its end, or run it again")
-    return Unjudged(subject, Why.UNFINISHED, None, (finding,))
+    return NoVerdict(subject, NoVerdictReason.UNFINISHED, None, (finding,))

@@ -10,20 +10,20 @@ import click
 
 from modelcheck.cli.file_names import alternatives, folded
 from modelcheck.cli.options import (
-    file_or_output,
     parameter_option,
+    parse_output_path,
     spec_argument,
 )
-from modelcheck.cli.output import check_writable, complain_about, emit, note, write_file
-from modelcheck.cli.protecting import Generated, check_generated, check_replaceable
-from modelcheck.commands.judgement import worst
-from modelcheck.commands.rejected import Rejected
+from modelcheck.cli.output import check_writable, emit, note, print_diagnostics, write_file
+from modelcheck.cli.protecting import Generated, check_generated, check_safe_to_overwrite
+from modelcheck.commands.judgement import worst_exit_code
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.source.render import render
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -41,33 +41,33 @@ Examples:
     "path",
     type=click.Path(path_type=Path),
     metavar="PATH",
-    callback=file_or_output,
+    callback=parse_output_path,
     help="Write to this file; of a folder of specs, into this folder.",
 )
-def command(*, spec: str, given: Given, path: Path | None) -> int:
+def command(*, spec: str, given: RawParameters, path: Path | None) -> int:
     """Write what SPEC is for, its state, steps, claims and broken twins, as Markdown."""
-    from modelcheck.commands.doc import pages
-    from modelcheck.report.doc_text import refused_page
+    from modelcheck.commands.doc import generate_pages
+    from modelcheck.report.doc_text import error_page
 
     codes: list[int] = []
     if Path(spec).is_dir() and path is None:
         message = "name a folder for the pages: mc doc SPECS -o FOLDER"
         raise click.UsageError(message)
     files = {} if path is None else _files(spec, path)
-    for page in pages(spec, given, note):
-        if isinstance(page, Rejected):
+    for page in generate_pages(spec, given, note):
+        if isinstance(page, RejectedSpec):
             findings = page.error.diagnostics
-            complain_about(findings, page.sources)
+            print_diagnostics(findings, page.sources)
             codes.append(page.exit_code)
             if path is not None:
-                text = refused_page(page.spec, render(findings, page.sources))
+                text = error_page(page.spec, render(findings, page.sources))
                 write_file(files[page.spec], text, Generated.SPEC_PAGE)
         elif path is None:
             emit(page.text.rstrip("\n"))
         else:
             write_file(files[page.spec], page.text, Generated.SPEC_PAGE)
             emit(f"page in {files[page.spec]}")
-    return worst(codes)
+    return worst_exit_code(codes)
 
 
 def _files(spec: str, path: Path) -> dict[str, Path]:
@@ -82,7 +82,7 @@ def _files(spec: str, path: Path) -> dict[str, Path]:
     if Path(spec).is_dir():
         files = {each: path / name for each, name in _names(Path(spec), specs).items()}
     for each in files.values():
-        check_replaceable(each, [spec])
+        check_safe_to_overwrite(each, [spec])
         check_writable(each)
         check_generated(each, Generated.SPEC_PAGE)
     return files

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING
 import click
 
 from modelcheck.cli.options import (
-    need_z3,
     parameter_option,
+    require_z3,
     spec_argument,
 )
 from modelcheck.cli.output import emit
 from modelcheck.commands.engines import llvm_text
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.commands.opening import Ready
-    from modelcheck.manifests.given import Given
+    from modelcheck.commands.opening import PreparedSpec
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -39,15 +39,15 @@ Examples:
     show_default=True,
 )
 @parameter_option
-def command(*, spec: str, stage: str, given: Given) -> int:
+def command(*, spec: str, stage: str, given: RawParameters) -> int:
     """Print SPEC as it is after a stage of its translation."""
-    from modelcheck.commands.opening import ready_one
+    from modelcheck.commands.opening import prepare_single_spec
 
-    emit(_stage(ready_one(spec, given), stage).rstrip("\n"))
-    return Exit.HOLDS
+    emit(_stage(prepare_single_spec(spec, given), stage).rstrip("\n"))
+    return ExitCode.HOLDS
 
 
-def _stage(spec: Ready, stage: str) -> str:
+def _stage(spec: PreparedSpec, stage: str) -> str:
     """Give the text of a stage; what only one needs is imported for that one."""
     from modelcheck.ir.text_module import show_normal, show_typed
 
@@ -57,13 +57,13 @@ def _stage(spec: Ready, stage: str) -> str:
             return show_typed(module)
         case "layout":
             from modelcheck.explicit.native.layout import layout_of
-            from modelcheck.explicit.native.layout_text import show_layout
+            from modelcheck.explicit.native.layout_text import format_layout
 
-            return show_layout(layout_of(module))
+            return format_layout(layout_of(module))
         case "llvm":
             return llvm_text(spec)
         case "smt":
-            need_z3()
+            require_z3()
             from modelcheck.commands.bmc import smt_text
 
             return smt_text(spec)

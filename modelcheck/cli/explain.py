@@ -5,8 +5,8 @@ from __future__ import annotations
 import click
 
 from modelcheck.cli.output import emit
-from modelcheck.commands.explain import page
-from modelcheck.source.exits import Exit
+from modelcheck.commands.explain import explanation_page
+from modelcheck.source.exits import ExitCode
 
 _EPILOG = """\b
 Examples:
@@ -18,5 +18,5 @@ Examples:
 @click.argument("code", metavar="CODE")
 def command(*, code: str) -> int:
     """Explain the error CODE: a bad example, what is printed for it, and the mended one."""
-    emit(page(code).rstrip("\n"))
-    return Exit.HOLDS
+    emit(explanation_page(code).rstrip("\n"))
+    return ExitCode.HOLDS

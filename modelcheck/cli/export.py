@@ -10,18 +10,18 @@ import click
 
 from modelcheck.cli.file_names import alternatives, folded
 from modelcheck.cli.options import parameter_option, spec_argument
-from modelcheck.cli.output import complain_about, emit, make_folder, note, write_file
+from modelcheck.cli.output import emit, make_folder, note, print_diagnostics, write_file
 from modelcheck.cli.protecting import Generated, check_generated
 from modelcheck.commands.errors import OverwrittenFile
-from modelcheck.commands.judgement import worst
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.judgement import worst_exit_code
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.export.tla.module import Exported
-    from modelcheck.manifests.given import Given
+    from modelcheck.export.tla.module import TlaModule
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -63,10 +63,10 @@ def command(
     variant: str | None,
     model: str | None,
     symmetry: str,
-    given: Given,
+    given: RawParameters,
 ) -> int:
     """Write SPEC as a module that somebody who knows TLA+ can read and change."""
-    from modelcheck.commands.export import ExportRequest, exports
+    from modelcheck.commands.export import ExportRequest, export_specs
 
     del language  # there is one
     if folder is not None:
@@ -74,9 +74,9 @@ def command(
     request = ExportRequest(spec, given, model, variant, with_symmetry=symmetry == "on")
     codes: list[int] = []
     written: dict[str, str] = {}
-    for found in exports(request, note):
-        if isinstance(found, Rejected):
-            complain_about(found.error.diagnostics, found.sources)
+    for found in export_specs(request, note):
+        if isinstance(found, RejectedSpec):
+            print_diagnostics(found.error.diagnostics, found.sources)
             codes.append(found.exit_code)
             continue
         source, module = found
@@ -84,10 +84,10 @@ def command(
             emit(module.text.rstrip("\n"))
         else:
             emit(f"module in {_write(module, folder, source.stem, written) / module.name}.tla")
-    return worst(codes)
+    return worst_exit_code(codes)
 
 
-def _write(module: Exported, folder: Path, subfolder: str, written: dict[str, str]) -> Path:
+def _write(module: TlaModule, folder: Path, subfolder: str, written: dict[str, str]) -> Path:
     """Write a module and its dependencies, and return their folder.
 
     TLC requires a file to be named after its module, so a name clash is resolved by a `subfolder`.
@@ -121,7 +121,7 @@ def _write(module: Exported, folder: Path, subfolder: str, written: dict[str, st
     return place
 
 
-def _with_dependencies(module: Exported) -> Iterator[Exported]:
+def _with_dependencies(module: TlaModule) -> Iterator[TlaModule]:
     yield module
     for each in module.abstract:
         yield from _with_dependencies(each)

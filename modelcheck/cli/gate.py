@@ -10,27 +10,27 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from modelcheck.cli.delivery import tell_spec
+from modelcheck.cli.delivery import format_spec_error
 from modelcheck.cli.options import (
     color_option,
     limit_options,
     report_options,
 )
-from modelcheck.cli.output import add_to_summary, complain_about, note
-from modelcheck.cli.reporting import Reporting
-from modelcheck.cli.values import NamedType
-from modelcheck.host.interrupts import ending_as_interrupted
-from modelcheck.report.forms import FOR_TEAMS
+from modelcheck.cli.output import add_to_summary, note, print_diagnostics
+from modelcheck.cli.reporting import ReportCommand
+from modelcheck.cli.values import NonEmptyStringType
+from modelcheck.host.interrupts import sigterm_as_interrupt
+from modelcheck.report.forms import CI_FORMATS
 from modelcheck.report.progress import ProgressLine
-from modelcheck.report.rows import Page
+from modelcheck.report.rows import RenderOptions
 from modelcheck.semantics.verdict import Limits
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.report.gate import Gated, Row
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.report.gate import GateResult, GateRow
+    from modelcheck.report.unjudged import NoVerdict
 
 _EPILOG = """\b
 Examples:
@@ -45,24 +45,24 @@ Exit codes: 0 all is as declared, 2 a manifest is missing or wrong, 14 something
 20 a run did not come to its end, 150 a spec is rejected.
 """
 
-_KEPT_EACH_S: Final = 1.0
+_SAVE_INTERVAL_S: Final = 1.0
 """How often the file of the report is written while runs are made."""
 
 
-def _tell(found: Unjudged, form: str, done: Iterable[Row] = ()) -> str:
+def _format_no_verdict(found: NoVerdict, form: str, done: Iterable[GateRow] = ()) -> str:
     """Give the report of a gate that has no result, with the runs that were `done`."""
-    from modelcheck.report.gate import Gated
-    from modelcheck.report.gate_machines import unjudged_gate
+    from modelcheck.report.gate import GateResult
+    from modelcheck.report.gate_machines import no_verdict_gate_report
     from modelcheck.report.gate_text import gate_text
 
     rows = tuple(sorted(done, key=lambda row: row.spec.partition("::")[0]))
     if form != "text":
-        return unjudged_gate(found, form, rows)
-    why = tell_spec(found, form)
-    so_far = Gated(
+        return no_verdict_gate_report(found, form, rows)
+    why = format_spec_error(found, form)
+    so_far = GateResult(
         found.subject or "", rows, sum(row.seconds for row in rows), found.exit_code or 0
     )
-    return f"{why}\n\n{gate_text(so_far, Page())}" if rows else why
+    return f"{why}\n\n{gate_text(so_far, RenderOptions())}" if rows else why
 
 
 def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa: ARG001  # a `Joiner`
@@ -72,13 +72,13 @@ def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa:
 
 @click.command(
     "gate",
-    cls=Reporting,
-    tell=_tell,
+    cls=ReportCommand,
+    tell=_format_no_verdict,
     join=_join,
     beside="text",
     epilog=_EPILOG,
 )
-@click.argument("folder", metavar="[PATH]", default="specs", type=NamedType())
+@click.argument("folder", metavar="[PATH]", default="specs", type=NonEmptyStringType())
 @click.option("--all", "slow", is_flag=True, help="Run the slow models too.")
 @click.option(
     "--fresh", is_flag=True, help="Make every run anew, also those whose verdict is known."
@@ -98,7 +98,7 @@ def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa:
 )
 @click.option("--yes", "is_agreed", is_flag=True, help="With --write: write without asking.")
 @limit_options
-@report_options("text", "json", *FOR_TEAMS)
+@report_options("text", "json", *CI_FORMATS)
 @color_option
 def command(
     *,
@@ -112,7 +112,7 @@ def command(
     memory: int | None,
     max_depth: int | None,
     max_states: int | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Run every model of every manifest under PATH, and compare with what is declared.
 
@@ -127,42 +127,42 @@ def command(
 
     kept = 0.0
 
-    def observe(done: Collection[Row], total: int) -> None:
+    def observe(done: Collection[GateRow], total: int) -> None:
         nonlocal kept
         progress.tell(f"{len(done)} of {total} runs")
-        if monotonic() > kept + _KEPT_EACH_S:
-            delivery.keep_so_far(partial(_tell, done=done))
+        if monotonic() > kept + _SAVE_INTERVAL_S:
+            delivery.keep_so_far(partial(_format_no_verdict, done=done))
             kept = monotonic()
 
     if writes:
-        from modelcheck.cli.gate_writing import write  # few calls write
+        from modelcheck.cli.gate_writing import update_manifests  # few calls write
 
-        return write(request, observe, progress, delivery, is_agreed=is_agreed)
+        return update_manifests(request, observe, progress, delivery, is_agreed=is_agreed)
     if is_agreed:
         message = "`--yes` says what to do with `--write`"
         raise click.UsageError(message)
-    with ending_as_interrupted():  # whoever runs jobs ends them so
+    with sigterm_as_interrupt():  # whoever runs jobs ends them so
         gated = gate(request, observe)
     progress.clear()
-    delivery.keep(_text(gated, delivery.saved, Page()))
+    delivery.keep(_text(gated, delivery.saved, RenderOptions()))
     delivery.finish()
     if delivery.saved == "github":
-        from modelcheck.cli.commenting import comment  # only GitHub shows it
+        from modelcheck.cli.commenting import pull_request_comment  # only GitHub shows it
 
-        add_to_summary(f"{comment(gated)}\n")
+        add_to_summary(f"{pull_request_comment(gated)}\n")
     for each in gated.notes:
         note(each)
     # A twin is rejected for what is wrong with its spec: that is told once.
     findings = tuple(dict.fromkeys(each for row in gated.red for each in row.findings))
     if delivery.shown in {"text", "summary", "junit"} and findings:
-        complain_about(findings)
+        print_diagnostics(findings)
     text = _text(gated, delivery.shown, delivery.page)
     if text:
         delivery.show(text)
     return gated.exit_code
 
 
-def _text(gated: Gated, form: str, on: Page) -> str:
+def _text(gated: GateResult, form: str, on: RenderOptions) -> str:
     from modelcheck.report.gate_machines import gate_github, gate_json, gate_junit, gate_sarif
     from modelcheck.report.gate_text import gate_summary, gate_text
 
@@ -170,14 +170,14 @@ def _text(gated: Gated, form: str, on: Page) -> str:
         case "junit":
             return gate_junit(gated)
         case "github" | "sarif":
-            from modelcheck.cli.placing import at_the_specs  # other forms show the manifest
+            from modelcheck.cli.placing import relocate_to_specs  # other forms show the manifest
 
             write = gate_github if form == "github" else gate_sarif
-            return write(at_the_specs(gated))
+            return write(relocate_to_specs(gated))
         case "markdown":
-            from modelcheck.cli.commenting import comment  # as above
+            from modelcheck.cli.commenting import pull_request_comment  # as above
 
-            return comment(gated).rstrip("\n")
+            return pull_request_comment(gated).rstrip("\n")
         case "json":
             return gate_json(gated)
         case "summary":

@@ -9,27 +9,27 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.output import complain, complain_about, make_folder, note, write_file
+from modelcheck.cli.output import make_folder, note, print_diagnostics, print_error, write_file
 from modelcheck.cli.protecting import Generated, check_generated, check_unchanged
-from modelcheck.commands.judgement import worst
-from modelcheck.gate.writing import proposed
-from modelcheck.source.exits import Exit
+from modelcheck.commands.judgement import worst_exit_code
+from modelcheck.gate.writing import plan_updates
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.cli.delivery import Delivery
+    from modelcheck.cli.delivery import ReportWriter
     from modelcheck.gate.gating import Observer
     from modelcheck.gate.request import GateRequest
-    from modelcheck.gate.writing import Proposal
+    from modelcheck.gate.writing import ManifestUpdate
     from modelcheck.report.progress import ProgressLine
 
 
-def write(
+def update_manifests(
     request: GateRequest,
     observe: Observer,
     progress: ProgressLine,
-    delivery: Delivery,
+    delivery: ReportWriter,
     *,
     is_agreed: bool,
 ) -> int:
@@ -41,29 +41,29 @@ def write(
     if delivery.path is not None or delivery.shown not in {"text", "summary"}:
         message = "`--write` shows what changes, and gives no report"
         raise click.UsageError(message)
-    found = proposed(request, observe)
+    found = plan_updates(request, observe)
     progress.clear()
     findings = tuple(dict.fromkeys(each for row in found.failed for each in row.findings))
     if findings:
-        complain_about(findings)
+        print_diagnostics(findings)
     codes = [row.exit_code for row in found.failed]
     if not found.manifests:
         if not findings:
             delivery.show("every manifest says what is found")
-        return worst(codes)
+        return worst_exit_code(codes)
     for each in found.manifests:
         if each.is_page:
             check_generated(each.path, Generated.GATE_PAGE)
-    delivery.show("\n".join(map(_difference, found.manifests)))
+    delivery.show("\n".join(map(_unified_diff, found.manifests)))
     for each in found.manifests:
         for warning in each.warnings:
-            complain(f"warning: {warning}")
+            print_error(f"warning: {warning}")
     files = _counted(found.manifests)
     if not is_agreed and sys.stdin.isatty() and sys.stdout.isatty():
         is_agreed = click.confirm(f"\nWrite {files}?", default=False)
     if not is_agreed:
         note(f"nothing is written: `--yes` writes {files}")
-        return worst([*codes, Exit.UNREACHED])
+        return worst_exit_code([*codes, ExitCode.UNREACHED])
     for each in found.manifests:
         check_unchanged(each.path, each.before)
     for each in found.manifests:
@@ -73,16 +73,16 @@ def write(
         else:
             write_file(each.path, each.after, keeps_encoding=True)
     delivery.show(f"\n{files} written")
-    return worst(codes)
+    return worst_exit_code(codes)
 
 
-def _counted(proposals: Sequence[Proposal]) -> str:
+def _counted(proposals: Sequence[ManifestUpdate]) -> str:
     """Return, for example, `1 manifest and 2 pages`."""
     counts = Counter("page" if each.is_page else "manifest" for each in proposals)
     return " and ".join(f"{count} {noun}{'s' * (count > 1)}" for noun, count in counts.items())
 
 
-def _difference(proposal: Proposal) -> str:
+def _unified_diff(proposal: ManifestUpdate) -> str:
     before, after = proposal.before.splitlines(), proposal.after.splitlines()
     name = str(proposal.path)
     return "\n".join(

@@ -8,7 +8,7 @@ import shlex
 import click
 
 from modelcheck.cli.output import emit, make_folder, write_file
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 _EPILOG = """\b
 Examples:
@@ -21,10 +21,10 @@ Examples:
 @click.argument("name", metavar="NAME")
 def command(*, name: str) -> int:
     """Write a spec that checks, with a broken twin and a manifest, to change into your own."""
-    from modelcheck.commands.init import new_files  # slow to load
+    from modelcheck.commands.init import starter_files  # slow to load
 
     try:
-        texts = new_files(name)
+        texts = starter_files(name)
     except ValueError as error:
         raise click.UsageError(str(error)) from error
     for path in texts:
@@ -38,4 +38,4 @@ def command(*, name: str) -> int:
     emit(f"wrote {spec}\nwrote {manifest}")
     argument = f"./{spec}" if str(spec).startswith("-") else str(spec)
     emit(f"now: mc check {shlex.quote(argument)} --variant all")
-    return Exit.HOLDS
+    return ExitCode.HOLDS

@@ -6,17 +6,17 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from modelcheck.host.endings import leave, outliving
-from modelcheck.host.interrupts import noting_interrupts
-from modelcheck.host.pace import keep_pace
+from modelcheck.host.endings import flush_and_exit, outliving
+from modelcheck.host.interrupts import latch_interrupts
+from modelcheck.host.pace import tune_runtime
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 _INTERRUPTED = 20
 _USAGE = 2
-_OLDEST: Final = (3, 11)
-_WITHOUT_THREADS: Final = ("emscripten", "wasi")
+_MIN_PYTHON: Final = (3, 11)
+_UNSUPPORTED_PLATFORMS: Final = ("emscripten", "wasi")
 
 
 def main() -> NoReturn:
@@ -32,29 +32,29 @@ def main() -> NoReturn:
             "modelcheck needs CPython 3.11 or newer, on a system with threads; "
             f"this is {sys.implementation.name} {sys.version.split()[0]} on {sys.platform}\n"
         )
-        leave(_USAGE)
-    keep_pace()
+        flush_and_exit(_USAGE)
+    tune_runtime()
     with outliving():
         code = run(sys.argv[1:])
-    leave(code)
+    flush_and_exit(code)
 
 
 def _is_supported() -> bool:
     """Tell whether this Python can run the checker; an older one comes here from a clone."""
     return (
-        sys.version_info >= _OLDEST
+        sys.version_info >= _MIN_PYTHON
         and sys.implementation.name == "cpython"
-        and sys.platform not in _WITHOUT_THREADS
+        and sys.platform not in _UNSUPPORTED_PLATFORMS
     )
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run `mc` with `arguments`, and give the exit code; no exception leaves it."""
     try:
-        with noting_interrupts():
-            from modelcheck.cli.commands import call  # slow: Ctrl-C may come before
+        with latch_interrupts():
+            from modelcheck.cli.commands import dispatch  # slow: Ctrl-C may come before
 
-            return call(arguments)
+            return dispatch(arguments)
     except KeyboardInterrupt:
         sys.stderr.write("interrupted: nothing was established\n")
         return _INTERRUPTED

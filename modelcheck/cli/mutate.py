@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.delivery import tell_spec
+from modelcheck.cli.delivery import format_spec_error
 from modelcheck.cli.options import (
     color_option,
     limit_options,
@@ -15,17 +15,17 @@ from modelcheck.cli.options import (
     report_options,
     spec_argument,
 )
-from modelcheck.cli.output import complain_about, note
-from modelcheck.cli.reporting import Reporting
+from modelcheck.cli.output import note, print_diagnostics
+from modelcheck.cli.reporting import ReportCommand
 from modelcheck.report.progress import ProgressLine
 from modelcheck.semantics.verdict import Limits
 
 if TYPE_CHECKING:
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.manifests.given import Given
-    from modelcheck.report.mutants import Mutated
-    from modelcheck.report.rows import Page
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.manifests.given import RawParameters
+    from modelcheck.report.mutants import MutationResult
+    from modelcheck.report.rows import RenderOptions
+    from modelcheck.report.unjudged import NoVerdict
 
 _EPILOG = """\b
 Examples:
@@ -41,13 +41,13 @@ pressed, 150 a spec is rejected, 2 wrong usage; that of `mc check` if the spec i
 """
 
 
-def _tell(found: Unjudged, form: str) -> str:
-    from modelcheck.report.mutants_json import unjudged_mutants_json
+def _format_no_verdict(found: NoVerdict, form: str) -> str:
+    from modelcheck.report.mutants_json import no_verdict_mutants_json
 
-    return unjudged_mutants_json(found) if form == "json" else tell_spec(found, form)
+    return no_verdict_mutants_json(found) if form == "json" else format_spec_error(found, form)
 
 
-@click.command("mutate", cls=Reporting, tell=_tell, epilog=_EPILOG)
+@click.command("mutate", cls=ReportCommand, tell=_format_no_verdict, epilog=_EPILOG)
 @spec_argument
 @parameter_option
 @click.option("--model", metavar="NAME", help="Take the parameters of this model of the manifest.")
@@ -70,7 +70,7 @@ def _tell(found: Unjudged, form: str) -> str:
 def command(
     *,
     spec: str,
-    given: Given,
+    given: RawParameters,
     model: str | None,
     floor: int | None,
     processes: int | None,
@@ -78,13 +78,13 @@ def command(
     memory: int | None,
     max_depth: int | None,
     max_states: int | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Change the protocol of SPEC in small ways, and show the changes that no claim notices."""
-    from modelcheck.commands.judgement import worst
+    from modelcheck.commands.judgement import worst_exit_code
     from modelcheck.commands.mutate import MutateRequest, mutate
-    from modelcheck.commands.rejected import Rejected
-    from modelcheck.report.unjudged import Unjudged, Why
+    from modelcheck.commands.rejected import RejectedSpec
+    from modelcheck.report.unjudged import NoVerdict, NoVerdictReason
 
     limits = Limits(max_states, max_depth, seconds, memory)
     request = MutateRequest(spec, given, limits, model, floor, processes, note)
@@ -93,25 +93,25 @@ def command(
     for each in mutate(request, lambda done, total: progress.tell(f"{done} of {total} mutants")):
         progress.clear()
         codes.append(each.exit_code)
-        if isinstance(each, Rejected):
+        if isinstance(each, RejectedSpec):
             findings = each.error.diagnostics
-            complain_about(findings, each.sources)
-            delivery.refuse(Unjudged(each.spec, Why.REFUSED, each.exit_code, findings))
+            print_diagnostics(findings, each.sources)
+            delivery.refuse(NoVerdict(each.spec, NoVerdictReason.REFUSED, each.exit_code, findings))
             continue
         if delivery.path is not None:
             delivery.keep(_text(each, delivery.saved, delivery.page.in_file()))
         delivery.show(_text(each, delivery.shown, delivery.page))
-    return worst(codes)
+    return worst_exit_code(codes)
 
 
-def _text(mutated: Mutated, form: str, page: Page) -> str:
+def _text(mutated: MutationResult, form: str, page: RenderOptions) -> str:
     from modelcheck.report.mutants_json import mutants_json
-    from modelcheck.report.mutants_text import mutants_line, mutants_text
+    from modelcheck.report.mutants_text import mutants_text, mutation_summary
 
     match form:
         case "json":
             return mutants_json(mutated)
         case "summary":
-            return mutants_line(mutated)
+            return mutation_summary(mutated)
         case _:
             return mutants_text(mutated, page)

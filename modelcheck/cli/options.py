@@ -9,12 +9,12 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from modelcheck.cli.output import complain, is_output
-from modelcheck.cli.values import NamedType, ParameterType, SecondsType, SizeType
-from modelcheck.commands.engines import MOST_WORKERS
+from modelcheck.cli.output import is_stdout, print_error
+from modelcheck.cli.values import DurationType, NonEmptyStringType, ParameterType, SizeType
+from modelcheck.commands.engines import MAX_WORKERS
 from modelcheck.commands.errors import NoSymmetry
-from modelcheck.commands.means import Engine, Means
-from modelcheck.report.forms import FOR_TEAMS, OF_ONE_RUN
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.report.forms import CI_FORMATS, TRACE_FORMATS
 from modelcheck.source.diagnostic import ConfigError
 
 _F = TypeVar("_F", bound=Callable[..., Any])  # Any: click passes what the options say
@@ -22,7 +22,7 @@ _F = TypeVar("_F", bound=Callable[..., Any])  # Any: click passes what the optio
 
 def spec_argument(function: _F) -> _F:
     """Take the argument `SPEC`."""
-    return click.argument("spec", metavar="SPEC", type=NamedType())(function)
+    return click.argument("spec", metavar="SPEC", type=NonEmptyStringType())(function)
 
 
 def parameter_option(function: _F) -> _F:
@@ -36,7 +36,7 @@ def parameter_option(function: _F) -> _F:
     )(function)
 
 
-def need_z3() -> None:
+def require_z3() -> None:
     """Make sure that z3 can be used, before what needs it is imported."""
     try:
         import_module("z3")
@@ -60,13 +60,13 @@ def full_option(function: _F) -> _F:
     return click.option("--full", is_flag=True, help="Print every step of a long run.")(function)
 
 
-def work_options(function: _F) -> _F:
+def resource_limit_options(function: _F) -> _F:
     """Take the limits of any work."""
     for option in (
         click.option(
             "--time",
             "seconds",
-            type=SecondsType(),
+            type=DurationType(),
             help="Stop after so many seconds, or as in 5m or 2h: inconclusive.",
         ),
         click.option(
@@ -81,7 +81,7 @@ def work_options(function: _F) -> _F:
 
 def limit_options(function: _F) -> _F:
     """Take the limits of a search."""
-    function = work_options(function)
+    function = resource_limit_options(function)
     for option in (
         click.option(
             "--max-depth",
@@ -125,12 +125,12 @@ def engine_options(function: _F) -> _F:
     return function
 
 
-def file_or_output(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
+def parse_output_path(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
     """Give the path after `-o`: `None` for standard output, be it `-` or by a name of its own."""
-    return None if path is None or path == Path("-") or is_output(path) else path
+    return None if path is None or path == Path("-") or is_stdout(path) else path
 
 
-FORMS_OF_RUNS: Final = ("text", "json", "html", *OF_ONE_RUN, *FOR_TEAMS)
+CHECK_FORMATS: Final = ("text", "json", "html", *TRACE_FORMATS, *CI_FORMATS)
 """The forms of a report on a spec."""
 
 
@@ -148,7 +148,7 @@ def report_options(*forms: str) -> Callable[[_F], _F]:
                 "path",
                 type=click.Path(path_type=Path),
                 metavar="PATH",
-                callback=file_or_output,
+                callback=parse_output_path,
                 help="Write the report to a file; `-` is standard output.",
             ),
             click.option(
@@ -164,7 +164,7 @@ def report_options(*forms: str) -> Callable[[_F], _F]:
     return options
 
 
-def means_of(engine: str, symmetry: str | None, workers: int | None) -> Means:
+def parse_engine_options(engine: str, symmetry: str | None, workers: int | None) -> EngineOptions:
     """Give by what to explore.
 
     Raises: `ConfigError` (MC304) for symmetry of the engine that has none.
@@ -172,7 +172,7 @@ def means_of(engine: str, symmetry: str | None, workers: int | None) -> Means:
     chosen = Engine(engine)
     if chosen is Engine.PYTHON and symmetry == "on":
         raise ConfigError(NoSymmetry())
-    if workers is not None and workers > MOST_WORKERS:
-        complain(f"note: {MOST_WORKERS} workers search, not {workers}: more wait for each other")
-    capped = None if workers is None else min(workers, MOST_WORKERS)
-    return Means(chosen, symmetry != "off", capped)
+    if workers is not None and workers > MAX_WORKERS:
+        print_error(f"note: {MAX_WORKERS} workers search, not {workers}: more wait for each other")
+    capped = None if workers is None else min(workers, MAX_WORKERS)
+    return EngineOptions(chosen, symmetry != "off", capped)

@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Final, TextIO
 
 from modelcheck.cli.protecting import Generated, check_generated
 from modelcheck.host.atomic_write import write_atomically
-from modelcheck.report.style import ESCAPES, Paint, coloured, plain
+from modelcheck.report.style import ANSI_ESCAPES, Styler, ansi_color, no_color
 from modelcheck.source.decoding import encode_like
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.visible import visible_lines
+from modelcheck.source.visible import escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from modelcheck.report.rows import Page
+    from modelcheck.report.rows import RenderOptions
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile
 
@@ -39,7 +39,7 @@ def emit(text: str) -> None:
     (`| head`) is not an error: the rest is dropped.
     Raises: `ConfigError` (MC306) when the output cannot be written for another reason.
     """
-    _write(visible_lines(text, ESCAPES))
+    _write(escape_controls_multiline(text, ANSI_ESCAPES))
 
 
 def _write(text: str) -> None:
@@ -53,7 +53,7 @@ def _write(text: str) -> None:
         raise ConfigError(_unwritable("standard output", error.strerror or str(error))) from error
 
 
-def emit_for_machines(text: str) -> None:
+def emit_utf8(text: str) -> None:
     """Write `text` as `emit` does, in UTF-8 whatever the terminal speaks.
 
     Raises: `ConfigError` (MC306) when the output cannot be written.
@@ -71,10 +71,10 @@ def _silence() -> None:
     os.close(nowhere)
 
 
-def complain(text: str) -> None:
+def print_error(text: str) -> None:
     """Write `text` and an end of line to standard error; one that takes no more is not an error."""
     try:
-        print(visible_lines(text), file=sys.stderr, flush=True)  # noqa: T201  # this is where text goes
+        print(escape_controls_multiline(text), file=sys.stderr, flush=True)  # noqa: T201  # this is where text goes
     except OSError:
         return
 
@@ -93,10 +93,10 @@ def add_to_summary(text: str) -> None:
 
 def note(text: str) -> None:
     """Write a note to standard error."""
-    complain(f"note: {text}")
+    print_error(f"note: {text}")
 
 
-def complain_about(
+def print_diagnostics(
     diagnostics: tuple[Diagnostic, ...], sources: Mapping[str, SourceFile] | None = None
 ) -> None:
     """Write findings to standard error, with the lines of source they are about.
@@ -107,20 +107,22 @@ def complain_about(
     from modelcheck.source.render import render
 
     known = sources_of(diagnostics) if sources is None else sources
-    complain(render(diagnostics, known, _columns() if sys.stderr.isatty() else None))
+    print_error(render(diagnostics, known, _columns() if sys.stderr.isatty() else None))
 
 
-def page(color: str, asked: Iterable[str] = (), *, is_full: bool = False) -> Page:
+def terminal_options(
+    color: str, asked: Iterable[str] = (), *, is_full: bool = False
+) -> RenderOptions:
     """Give the page for standard output: as wide as the terminal, or as COLUMNS says.
 
     It has 60 to 100 columns, 100 where nothing says how wide it is.
     """
-    from modelcheck.report.rows import Page  # slow to load: see `main`
+    from modelcheck.report.rows import RenderOptions  # slow to load: see `main`
 
     terminal = sys.stdout.isatty()
     said = terminal or bool(os.environ.get("COLUMNS"))
     width = _columns() if said else _WIDE
-    return Page(width, _paint(color, terminal=terminal), frozenset(asked), is_full)
+    return RenderOptions(width, _paint(color, terminal=terminal), frozenset(asked), is_full)
 
 
 def _columns() -> int:
@@ -129,13 +131,13 @@ def _columns() -> int:
     return min(max(get_terminal_size((_WIDE, 24)).columns, _NARROW), _WIDE)
 
 
-def _paint(color: str, *, terminal: bool) -> Paint:
+def _paint(color: str, *, terminal: bool) -> Styler:
     dumb = os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
     wanted = color == "always" or (color == "auto" and terminal and not dumb)
-    return coloured if wanted else plain
+    return ansi_color if wanted else no_color
 
 
-def is_output(path: Path) -> bool:
+def is_stdout(path: Path) -> bool:
     """Tell whether `path` is a name of standard output, as `/dev/stdout` is.
 
     Where that is a file, others may have written to it before: it is not for us to replace.
@@ -177,7 +179,7 @@ def make_folder(path: Path) -> None:
         raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
 
 
-def place_report(path: Path, text: str) -> None:
+def write_placeholder(path: Path, text: str) -> None:
     """Write `text` to the file `path`, where a report will replace it; into no pipe or device.
 
     Raises: `ConfigError` (MC306) when it fails.

@@ -16,7 +16,7 @@ from modelcheck.source.diagnostic import ConfigError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-_SOURCES: Final = frozenset({".py", ".pyi", ".toml"})
+_SOURCE_SUFFIXES: Final = frozenset({".py", ".pyi", ".toml"})
 """How the names of files end that only people write, where `mc` reads."""
 
 
@@ -44,7 +44,7 @@ class Generated(Enum):
         self.signature, self.advice = signature, advice
 
 
-def check_replaceable(path: Path, named: Sequence[str]) -> None:
+def check_safe_to_overwrite(path: Path, named: Sequence[str]) -> None:
     """Make sure that a report at `path` replaces nothing but an older one.
 
     `named` are the other files and folders of the call, also as `path.py::Class`.
@@ -56,7 +56,7 @@ def check_replaceable(path: Path, named: Sequence[str]) -> None:
             raise _refused(path, "which this call names as well")
     if not os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` can raise
         return
-    if path.resolve().suffix.lower() in _SOURCES:
+    if path.resolve().suffix.lower() in _SOURCE_SUFFIXES:
         raise _refused(path, "which is not a report")
     for each in _sources(map(_path, named)):
         if _is_same(path, each):
@@ -112,4 +112,4 @@ def _sources(named: Iterable[Path]) -> Iterator[Path]:
     for each in named:
         with suppress(OSError):  # an unusable name is reported where it is read
             found = each.rglob("*") if each.is_dir() else each.parent.glob("*")
-            yield from (one for one in found if one.suffix.lower() in _SOURCES)
+            yield from (one for one in found if one.suffix.lower() in _SOURCE_SUFFIXES)

@@ -8,22 +8,22 @@ from typing import TYPE_CHECKING
 import click
 
 from modelcheck.cli.options import (
-    FORMS_OF_RUNS,
+    CHECK_FORMATS,
     color_option,
     full_option,
-    need_z3,
     parameter_option,
     report_options,
-    work_options,
+    require_z3,
+    resource_limit_options,
 )
 from modelcheck.cli.output import check_writable, note
-from modelcheck.cli.protecting import check_replaceable
-from modelcheck.cli.reporting import Reporting
-from modelcheck.cli.values import NamedType, NamesType
+from modelcheck.cli.protecting import check_safe_to_overwrite
+from modelcheck.cli.reporting import ReportCommand
+from modelcheck.cli.values import NameListType, NonEmptyStringType
 
 if TYPE_CHECKING:
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.manifests.given import Given
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -45,8 +45,8 @@ evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the chec
 """
 
 
-@click.command("prove", cls=Reporting, epilog=_EPILOG)
-@click.argument("spec", metavar="[SPEC]", type=NamedType(), required=False)
+@click.command("prove", cls=ReportCommand, epilog=_EPILOG)
+@click.argument("spec", metavar="[SPEC]", type=NonEmptyStringType(), required=False)
 @parameter_option
 @click.option(
     "--property",
@@ -59,7 +59,7 @@ evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the chec
 @click.option(
     "--for-all",
     "for_all",
-    type=NamesType(),
+    type=NameListType(),
     default=(),
     metavar="NAMES",
     help="Prove it for every size of these sorts and every value of these constants.",
@@ -73,7 +73,7 @@ evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the chec
     metavar="N",
     help="The most steps of an induction.",
 )
-@work_options
+@resource_limit_options
 @click.option(
     "--find",
     "find",
@@ -94,7 +94,7 @@ evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the chec
     metavar="PATH",
     help="Check a certificate instead, of the spec it names or of SPEC.",
 )
-@report_options(*FORMS_OF_RUNS)
+@report_options(*CHECK_FORMATS)
 @full_option
 @color_option
 @click.pass_context
@@ -102,7 +102,7 @@ def command(
     context: click.Context,
     *,
     spec: str | None,
-    given: Given,
+    given: RawParameters,
     properties: tuple[str, ...],
     model: str | None,
     for_all: tuple[str, ...],
@@ -112,23 +112,23 @@ def command(
     find: bool,
     certificate: Path | None,
     recheck: Path | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Prove the claims of SPEC by induction, with its lemmas."""
-    need_z3()
+    require_z3()
     from modelcheck.cli.certificates import (  # `--help` needs no z3
-        RecheckCall,
-        rechecked,
-        writing,
+        RecheckArgs,
+        run_recheck,
+        write_certificates,
     )
-    from modelcheck.cli.reports import Reports
+    from modelcheck.cli.reports import Reporter
     from modelcheck.commands.opening import one_target
     from modelcheck.commands.proofs.prove import prove_all
     from modelcheck.commands.proofs.request import ProveRequest
 
     if recheck is not None:
         brief = delivery.shown == "summary"
-        return rechecked(RecheckCall(recheck, spec, seconds, delivery.page, brief), context)
+        return run_recheck(RecheckArgs(recheck, spec, seconds, delivery.page, brief), context)
     if spec is None:
         raise click.MissingParameter(ctx=context, param_hint="'SPEC'", param_type="argument")
     if find and certificate is not None:
@@ -147,7 +147,7 @@ def command(
         memory_bytes=memory,
         tell=note,
     )
-    reports = Reports(
+    reports = Reporter(
         delivery,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir(),
@@ -155,7 +155,7 @@ def command(
     checked = prove_all(request)
     if certificate is not None:
         one_target(spec)
-        check_replaceable(certificate, [spec])
+        check_safe_to_overwrite(certificate, [spec])
         check_writable(certificate)
-        checked = writing(checked, certificate, silent=delivery.shown == "json")
+        checked = write_certificates(checked, certificate, silent=delivery.shown == "json")
     return reports.show_all(checked)

@@ -13,14 +13,14 @@ from modelcheck.cli.options import (
     parameter_option,
     spec_argument,
 )
-from modelcheck.cli.output import complain, emit, page
-from modelcheck.source.exits import Exit
+from modelcheck.cli.output import emit, print_error, terminal_options
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.commands.elsewhere import Elsewhere
-    from modelcheck.commands.foreign import Retraced
-    from modelcheck.manifests.given import Given
-    from modelcheck.report.rows import Page
+    from modelcheck.commands.elsewhere import CrossReplay
+    from modelcheck.commands.foreign import ExternalReplay
+    from modelcheck.manifests.given import RawParameters
+    from modelcheck.report.rows import RenderOptions
 
 _EPILOG = """\b
 Examples:
@@ -49,7 +49,7 @@ def command(
     file: Path | None,
     trace: Path | None,
     name: str | None,
-    given: Given,
+    given: RawParameters,
     color: str,
     full: bool,
 ) -> int:
@@ -61,66 +61,74 @@ def command(
     The first step that SPEC does not allow is named.  The run may be one of another class
     of the same protocol: of a broken twin, say.
     """
-    from modelcheck.commands.replay import Run, barring, own_or_other, taken_again, text_of
-    from modelcheck.explicit.reference.replay import Differs, Refused
-    from modelcheck.report.replay_text import accepted_text, refused_text
+    from modelcheck.commands.replay import (
+        LoadedTrace,
+        explain_disabled_step,
+        load_or_cross_replay,
+        replay_trace,
+        text_of,
+    )
+    from modelcheck.explicit.reference.replay import Refused, StateMismatch
+    from modelcheck.report.replay_text import accepted_text, rejected_step_text
 
     path = file or trace
     if path is None or (file is not None and trace is not None):
         message = "name one saved report: mc replay SPEC TRACE"
         raise click.UsageError(message)
-    on = page(color, is_full=full)
+    on = terminal_options(color, is_full=full)
     text = text_of(path)
     if '"schema": "modelcheck/' not in text:
-        from modelcheck.commands.foreign import retraced  # seldom needed
+        from modelcheck.commands.foreign import replay_external_trace  # seldom needed
 
-        told = retraced(spec, given, path, text)
+        told = replay_external_trace(spec, given, path, text)
         if told is not None:
-            return _tell_retraced(told, on)
-    run = own_or_other(spec, given, path, name)
+            return _print_external_replay(told, on)
+    run = load_or_cross_replay(spec, given, path, name)
     for note in run.notes:
-        complain(f"note: {note}")
-    if not isinstance(run, Run):
-        return _tell_attempt(run, on)
+        print_error(f"note: {note}")
+    if not isinstance(run, LoadedTrace):
+        return _print_cross_replay(run, on)
     module = run.ready.loaded.module
-    found = taken_again(run)
+    found = replay_trace(run)
     if isinstance(found, Refused):
-        why = found.why.fields if isinstance(found.why, Differs) else found.why.message
-        guard = barring(run, found, on.width)
-        emit(refused_text(module, run.trace, found.step, why, on, guard))
-        return Exit.SAFETY
+        why = found.why.fields if isinstance(found.why, StateMismatch) else found.why.message
+        guard = explain_disabled_step(run, found, on.width)
+        emit(rejected_step_text(module, run.trace, found.step, why, on, guard))
+        return ExitCode.SAFETY
     emit(accepted_text(module, found.trace, on, run.loop))
-    return Exit.HOLDS
+    return ExitCode.HOLDS
 
 
-def _tell_retraced(told: Retraced, on: Page) -> int:
+def _print_external_replay(told: ExternalReplay, on: RenderOptions) -> int:
     """Say what the spec makes of a run that another checker has found."""
-    from modelcheck.explicit.reference.retracing import Strayed, Undecided
-    from modelcheck.report.replay_text import accepted_text, strayed_text, undecided_text
+    from modelcheck.explicit.reference.retracing import NoMatchingStep, Undecided
+    from modelcheck.report.replay_text import accepted_text, diverged_text, undecided_text
 
     module, found, trace = told.ready.loaded.module, told.found, told.told
     if told.omitted:
         names = ", ".join(f"`{name}`" for name in told.omitted)
-        complain(f"note: the trace omits {names}; every possible value is tried")
+        print_error(f"note: the trace omits {names}; every possible value is tried")
     if isinstance(found, Undecided):
         emit(undecided_text(found.rounds))
-        return Exit.INCONCLUSIVE
-    if isinstance(found, Strayed):
+        return ExitCode.INCONCLUSIVE
+    if isinstance(found, NoMatchingStep):
         closes_loop = found.rounds > 0 and found.number == trace.loop
         action = trace.loop_action if closes_loop else trace.actions[found.number]
         target = "the state that closes the loop" if closes_loop else "the state that is told"
         if repetition := found.rounds - closes_loop:
             target += f", in round {repetition + 1} of the loop"
-        emit(strayed_text(module, found.before, action, found.nearest, found.differing, on, target))
-        return Exit.SAFETY
+        emit(
+            diverged_text(module, found.before, action, found.nearest, found.differing, on, target)
+        )
+        return ExitCode.SAFETY
     emit(accepted_text(module, found.trace, on, found.loop))
-    return Exit.HOLDS
+    return ExitCode.HOLDS
 
 
-def _tell_attempt(found: Elsewhere, on: Page) -> int:
+def _print_cross_replay(found: CrossReplay, on: RenderOptions) -> int:
     """Say what a class makes of the run of another one."""
-    from modelcheck.commands.elsewhere import told
-    from modelcheck.report.attempted_text import attempted_text
+    from modelcheck.commands.elsewhere import summarize_cross_replay
+    from modelcheck.report.attempted_text import cross_replay_text
 
-    emit(attempted_text(found.ready.loaded.module, told(found, on.width), on))
-    return Exit.HOLDS if found.attempted.refused is None else Exit.SAFETY
+    emit(cross_replay_text(found.ready.loaded.module, summarize_cross_replay(found, on.width), on))
+    return ExitCode.HOLDS if found.attempted.refused is None else ExitCode.SAFETY

@@ -8,20 +8,26 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from modelcheck.cli.delivery import Delivery, Joiner, Teller, report_to, tell_spec
-from modelcheck.cli.values import NamedType
-from modelcheck.report.forms import whole
+from modelcheck.cli.delivery import (
+    NoVerdictFormatter,
+    ReportJoiner,
+    ReportWriter,
+    format_spec_error,
+    make_report_writer,
+)
+from modelcheck.cli.values import NonEmptyStringType
+from modelcheck.report.forms import join_reports
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from collections.abc import Generator
 
-_ASKED: Final = ("form", "path", "as_json", "quiet", "color", "full")
+_REPORT_OPTIONS: Final = ("form", "path", "as_json", "quiet", "color", "full")
 """The options that say what is reported, and where: see `report_options`."""
 
 
-class Reporting(click.Command):
-    """A command with `report_options`, whose function is given a `Delivery` in their place.
+class ReportCommand(click.Command):
+    """A command with `report_options`, whose function is given a `ReportWriter` in their place.
 
     An exception that leaves the function, or a call that makes no sense, is reported as well,
     by what `tell` says of it.  `join` makes a file of what was told.  Beside a file, standard
@@ -31,8 +37,8 @@ class Reporting(click.Command):
     def __init__(
         self,
         name: str | None,
-        tell: Teller = tell_spec,
-        join: Joiner = whole,
+        tell: NoVerdictFormatter = format_spec_error,
+        join: ReportJoiner = join_reports,
         beside: str = "summary",
         **attributes: Any,  # noqa: ANN401  # click's own
     ) -> None:
@@ -63,14 +69,16 @@ class Reporting(click.Command):
     def invoke(self, ctx: click.Context) -> object:
         """Run the function, and see to the report."""
         with self._delivering(ctx) as delivery:
-            others = {name: each for name, each in ctx.params.items() if name not in _ASKED}
+            others = {
+                name: each for name, each in ctx.params.items() if name not in _REPORT_OPTIONS
+            }
             ctx.params = {**others, "delivery": delivery}
             return super().invoke(ctx)
 
     @contextmanager
-    def _delivering(self, ctx: click.Context) -> Generator[Delivery]:
-        named, asked = list(_named(ctx)), ctx.params
-        delivery = report_to(
+    def _delivering(self, ctx: click.Context) -> Generator[ReportWriter]:
+        named, asked = list(_input_paths(ctx)), ctx.params
+        delivery = make_report_writer(
             asked.get("form"),
             asked.get("path"),
             as_json=bool(asked.get("as_json")),
@@ -92,17 +100,17 @@ class Reporting(click.Command):
                 raise InternalError(message) from error
             delivery.finish()
         except BaseException as error:
-            from modelcheck.cli.endings import ending_of
+            from modelcheck.cli.endings import classify_exception
 
-            delivery.fail(ending_of(error))
+            delivery.fail(classify_exception(error))
             raise
 
 
-def _named(ctx: click.Context) -> Iterator[str]:
+def _input_paths(ctx: click.Context) -> Iterator[str]:
     """Give the files and folders that a call names, but for that of the report."""
     for each in ctx.command.params:
         value: object = ctx.params.get(str(each.name))
-        is_file = isinstance(each.type, click.Path | NamedType) and each.name != "path"
+        is_file = isinstance(each.type, click.Path | NonEmptyStringType) and each.name != "path"
         if is_file and value is not None:
             yield str(value)
     yield from ctx.args

@@ -7,31 +7,31 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.cli.output import add_to_summary, complain, complain_about, emit
-from modelcheck.commands.judgement import worst
-from modelcheck.commands.rejected import Rejected
-from modelcheck.report.check_text import idle_text, summary
+from modelcheck.cli.output import add_to_summary, emit, print_diagnostics, print_error
+from modelcheck.commands.judgement import worst_exit_code
+from modelcheck.commands.rejected import RejectedSpec
+from modelcheck.report.check_text import summary, unused_parameters_text
 from modelcheck.report.dead_stores import DeadStore, dead_stores
-from modelcheck.report.forms import part, whole
+from modelcheck.report.forms import join_reports, render_outcome
 from modelcheck.report.progress import ProgressLine
-from modelcheck.report.rows import Page
-from modelcheck.source.exits import Exit
+from modelcheck.report.rows import RenderOptions
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.commands.examining import Checked
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.commands.examining import SpecResult
     from modelcheck.explicit.reference.watch import Progress
     from modelcheck.report.outcome import Outcome
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.report.unjudged import NoVerdict
 
 
-_PATIENCE_S: Final = 1.0
+_PROGRESS_DELAY_S: Final = 1.0
 """How long a search is before it tells how far it is."""
 
 
-class _Put(Enum):
+class _LastOutput(Enum):
     """What was written last."""
 
     NOTHING = 0
@@ -40,18 +40,18 @@ class _Put(Enum):
 
 
 @dataclass
-class Reports:
+class Reporter:
     """Shows each outcome as it comes, and lets the file, if there is one, be written at the end.
 
     `brief` gives those that are well a line only, as fits a folder of specs.  Where there may
     be several, they are `titled`.
     """
 
-    to: Delivery
+    to: ReportWriter
     brief: bool
     titled: bool = False
     _progress: ProgressLine = field(default_factory=lambda: ProgressLine(sys.stderr))
-    _last: _Put = _Put.NOTHING
+    _last: _LastOutput = _LastOutput.NOTHING
     _noted: set[str] = field(default_factory=set[str])
     _warned: set[DeadStore] = field(default_factory=set[DeadStore])
 
@@ -67,88 +67,88 @@ class Reports:
 
     def observe_length(self, length: int, seconds: float) -> None:
         """Tell how long the runs are that are being looked at."""
-        if seconds >= _PATIENCE_S:
+        if seconds >= _PROGRESS_DELAY_S:
             self._progress.tell(f"runs of {length} steps, {seconds:.0f} s")
 
-    def show_all(self, checked: Iterable[Checked]) -> int:
+    def show_all(self, checked: Iterable[SpecResult]) -> int:
         """Show everything, or what there is when Ctrl-C comes; give the exit code."""
         codes: list[int] = []
         outcomes: list[Outcome] = []
-        rejected: list[Rejected] = []
+        rejected: list[RejectedSpec] = []
         try:
             for each in checked:
                 self._progress.clear()
                 codes.append(each.exit_code)
-                if isinstance(each, Rejected):
-                    complain_about(each.error.diagnostics, each.sources)
+                if isinstance(each, RejectedSpec):
+                    print_diagnostics(each.error.diagnostics, each.sources)
                     rejected.append(each)
-                    self.to.refuse(_unjudged(each))
+                    self.to.refuse(_no_verdict(each))
                 else:
                     outcomes.append(each)
                     if self.to.path is not None:
                         self.to.keep(self._part(each, self.to.saved, self.to.page.in_file()))
                     self._note(each.result.note)
-                    self._note(idle_text(each))
+                    self._note(unused_parameters_text(each))
                     self._warn(each)
                     self._show(each)
         except KeyboardInterrupt as error:
-            complain(f"interrupted: nothing {'more ' if codes else ''}was established")
-            codes.append(Exit.INCONCLUSIVE)
+            print_error(f"interrupted: nothing {'more ' if codes else ''}was established")
+            codes.append(ExitCode.INCONCLUSIVE)
             self._fail(error)
         if any(each.declared is not None for each in outcomes) and self.to.shown == "text":
-            from modelcheck.report.twins import twin_table  # few reports have one
+            from modelcheck.report.twins import variant_table  # few reports have one
 
             names = {each.spec: each.twin for each in rejected}
-            self._put(twin_table(outcomes, self.to.page, names), _Put.BLOCK)
+            self._put(variant_table(outcomes, self.to.page, names), _LastOutput.BLOCK)
         self.to.finish()
         if "github" in {self.to.shown, self.to.saved}:
             parts = [self._part(each, "markdown", self.to.page) for each in outcomes]
-            parts += [self.to.tell(_unjudged(each), "markdown") for each in rejected]
-            add_to_summary(f"{whole(parts, 'markdown', None)}\n")
+            parts += [self.to.tell(_no_verdict(each), "markdown") for each in rejected]
+            add_to_summary(f"{join_reports(parts, 'markdown', None)}\n")
         if self.to.path is not None and self.to.shown != "json":
             emit(f"report in {self.to.path}")
-        return int(worst(codes))
+        return int(worst_exit_code(codes))
 
     def _fail(self, error: BaseException) -> None:
-        from modelcheck.cli.endings import ending_of
+        from modelcheck.cli.endings import classify_exception
 
-        self.to.fail(ending_of(error))
+        self.to.fail(classify_exception(error))
 
     def _note(self, note: str | None) -> None:
         """Say a note, once for all specs of which it is so."""
         if note is not None and note not in self._noted:
             self._noted.add(note)
-            complain(f"note: {note}")
+            print_error(f"note: {note}")
 
     def _warn(self, outcome: Outcome) -> None:
         """Print a spec's warnings, except those already printed for a spec that shares its code."""
         if found := tuple(each for each in dead_stores(outcome) if each not in self._warned):
             self._warned.update(found)
-            complain_about(found, outcome.sources)
+            print_diagnostics(found, outcome.sources)
 
     def _show(self, outcome: Outcome) -> None:
         as_wanted = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
         match self.to.shown:
             case "text" if not as_wanted:
-                self._put(self._part(outcome, "text", self.to.page), _Put.BLOCK)
+                self._put(self._part(outcome, "text", self.to.page), _LastOutput.BLOCK)
             case "text" if outcome.declared is not None:
                 pass  # a row of the table says it
             case "text" | "summary":
-                self._put(summary(outcome, self.to.page), _Put.LINE)
+                self._put(summary(outcome, self.to.page), _LastOutput.LINE)
             case form:
                 self.to.show(self._part(outcome, form, self.to.page))
 
-    def _part(self, outcome: Outcome, form: str, page: Page) -> str:
-        return part(outcome, form, page, titled=self.titled)
+    def _part(self, outcome: Outcome, form: str, page: RenderOptions) -> str:
+        return render_outcome(outcome, form, page, titled=self.titled)
 
-    def _put(self, text: str, kind: _Put) -> None:
+    def _put(self, text: str, kind: _LastOutput) -> None:
         """Write a text, with an empty line around it if it is a block."""
-        apart = _Put.BLOCK in {kind, self._last} and self._last is not _Put.NOTHING
+        apart = _LastOutput.BLOCK in {kind, self._last} and self._last is not _LastOutput.NOTHING
         emit(f"\n{text}" if apart else text)
         self._last = kind
 
 
-def _unjudged(found: Rejected) -> Unjudged:
-    from modelcheck.report.unjudged import Unjudged, Why
+def _no_verdict(found: RejectedSpec) -> NoVerdict:
+    from modelcheck.report.unjudged import NoVerdict, NoVerdictReason
 
-    return Unjudged(found.spec, Why.REFUSED, found.exit_code, found.error.diagnostics)
+    return NoVerdict(found.spec, NoVerdictReason.REFUSED, found.exit_code, found.error.diagnostics)

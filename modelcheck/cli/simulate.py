@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from modelcheck.cli.options import (
-    FORMS_OF_RUNS,
+    CHECK_FORMATS,
     color_option,
     full_option,
     parameter_option,
@@ -16,13 +16,13 @@ from modelcheck.cli.options import (
     spec_argument,
 )
 from modelcheck.cli.output import note
-from modelcheck.cli.reporting import Reporting
-from modelcheck.cli.values import SecondsType
+from modelcheck.cli.reporting import ReportCommand
+from modelcheck.cli.values import DurationType
 from modelcheck.semantics.verdict import Limits
 
 if TYPE_CHECKING:
-    from modelcheck.cli.delivery import Delivery
-    from modelcheck.manifests.given import Given
+    from modelcheck.cli.delivery import ReportWriter
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -34,7 +34,7 @@ Where no run violates a claim the verdict is inconclusive, and the exit code 20.
 """
 
 
-@click.command("simulate", cls=Reporting, epilog=_EPILOG)
+@click.command("simulate", cls=ReportCommand, epilog=_EPILOG)
 @spec_argument
 @parameter_option
 @click.option("--runs", type=click.IntRange(min=1), default=100, show_default=True, metavar="N")
@@ -48,30 +48,30 @@ Where no run violates a claim the verdict is inconclusive, and the exit code 20.
 )
 @click.option("--seed", type=int, default=0, show_default=True, metavar="N")
 @click.option("--property", "properties", multiple=True, metavar="NAME")
-@click.option("--time", "seconds", type=SecondsType())
-@report_options(*FORMS_OF_RUNS)
+@click.option("--time", "seconds", type=DurationType())
+@report_options(*CHECK_FORMATS)
 @full_option
 @color_option
 def command(
     *,
     spec: str,
-    given: Given,
+    given: RawParameters,
     runs: int,
     length: int,
     seed: int,
     properties: tuple[str, ...],
     seconds: float | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Take random runs of SPEC; the same seed gives the same runs."""
-    from modelcheck.cli.reports import Reports
+    from modelcheck.cli.reports import Reporter
     from modelcheck.commands.simulate import SimulateRequest, simulate
 
     limits = Limits(seconds=seconds)
     request = SimulateRequest(
         spec, runs, length, seed, given, limits, properties, note, delivery.has_json
     )
-    reports = Reports(
+    reports = Reporter(
         delivery,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir(),

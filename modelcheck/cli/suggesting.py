@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Final, TypeAlias, cast
 if TYPE_CHECKING:
     import ast
 
-Suggest: TypeAlias = Callable[[str], Iterable[str]]
+Completer: TypeAlias = Callable[[str], Iterable[str]]
 """Gives names from the file of a spec, by its path."""
 
 
-def paths(begun: str, *, only_specs: bool = False) -> list[str]:
+def complete_paths(begun: str, *, only_specs: bool = False) -> list[str]:
     """Give the folders and files that a path may go on to; of files, maybe only those of Python."""
     folder, name = os.path.split(begun)
     try:
@@ -42,7 +42,7 @@ def specs(begun: str) -> list[str]:
     """Give the paths that a path may go on to or, after `::`, the specs in the file."""
     path, colons, name = begun.rpartition("::")
     if not colons:
-        return paths(begun, only_specs=True)
+        return complete_paths(begun, only_specs=True)
     from modelcheck.frontend import outline  # slow to load
 
     found = (each.name for each in outline.specs(_classes(path)))
@@ -59,18 +59,20 @@ def _parameters(path: str) -> Iterator[str]:
         yield from (f"{name}=" for name in found)
 
 
-def _twins(path: str) -> Iterator[str]:
-    from modelcheck.frontend.outline import marks  # slow to load
+def _variants(path: str) -> Iterator[str]:
+    from modelcheck.frontend.outline import decorator_names  # slow to load
 
-    yield from (each.name for each in _classes(path) if "variant" in marks(each))
+    yield from (each.name for each in _classes(path) if "variant" in decorator_names(each))
     yield "all"
 
 
 def _claims(path: str) -> Iterator[str]:
-    from modelcheck.frontend.outline import CLAIMS, marks  # slow to load
+    from modelcheck.frontend.outline import CLAIM_DECORATORS, decorator_names  # slow to load
 
-    looked_at = {*CLAIMS, "cover"}
-    bodies = (node for each in _classes(path) for node in each.body if marks(node) & looked_at)
+    looked_at = {*CLAIM_DECORATORS, "cover"}
+    bodies = (
+        node for each in _classes(path) for node in each.body if decorator_names(node) & looked_at
+    )
     yield from dict.fromkeys(str(getattr(each, "name", "")) for each in bodies)
     yield from ("deadlock", "evaluation")
 
@@ -86,11 +88,11 @@ def _models(path: str) -> Iterable[str]:
     return list(map(str, cast("dict[object, object]", models))) if isinstance(models, dict) else ()
 
 
-BY_OPTION: Final[Mapping[str, Suggest]] = {
+COMPLETERS_BY_OPTION: Final[Mapping[str, Completer]] = {
     "-p": _parameters,
     "--model": _models,
     "--property": _claims,
-    "--variant": _twins,
+    "--variant": _variants,
 }
 """What may stand after an option, by the file of the spec."""
 

@@ -7,28 +7,28 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.delivery import tell_spec
+from modelcheck.cli.delivery import format_spec_error
 from modelcheck.cli.options import (
     color_option,
     engine_options,
     limit_options,
-    means_of,
     parameter_option,
+    parse_engine_options,
     report_options,
     spec_argument,
 )
-from modelcheck.cli.output import complain, complain_about
-from modelcheck.cli.reporting import Reporting
+from modelcheck.cli.output import print_diagnostics, print_error
+from modelcheck.cli.reporting import ReportCommand
 from modelcheck.report.progress import ProgressLine
-from modelcheck.report.rows import Page
+from modelcheck.report.rows import RenderOptions
 from modelcheck.semantics.verdict import Limits
 
 if TYPE_CHECKING:
-    from modelcheck.cli.delivery import Delivery
+    from modelcheck.cli.delivery import ReportWriter
     from modelcheck.explicit.reference.watch import Progress
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
     from modelcheck.report.sweep import Sweep
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.report.unjudged import NoVerdict
     from modelcheck.source.diagnostic import Diagnostic
 
 _EPILOG = """\b
@@ -44,16 +44,16 @@ the worst of the cells.
 """
 
 
-def _tell(found: Unjudged, form: str) -> str:
-    from modelcheck.report.sweep_json import unjudged_sweep_json
+def _format_no_verdict(found: NoVerdict, form: str) -> str:
+    from modelcheck.report.sweep_json import no_verdict_sweep_json
 
-    return unjudged_sweep_json(found) if form == "json" else tell_spec(found, form)
+    return no_verdict_sweep_json(found) if form == "json" else format_spec_error(found, form)
 
 
 @click.command(
     "sweep",
-    cls=Reporting,
-    tell=_tell,
+    cls=ReportCommand,
+    tell=_format_no_verdict,
     beside="text",
     epilog=_EPILOG,
 )
@@ -66,7 +66,7 @@ def _tell(found: Unjudged, form: str) -> str:
 def command(
     *,
     spec: str,
-    given: Given,
+    given: RawParameters,
     seconds: float | None,
     memory: int | None,
     max_depth: int | None,
@@ -74,14 +74,14 @@ def command(
     engine: str,
     symmetry: str | None,
     workers: int | None,
-    delivery: Delivery,
+    delivery: ReportWriter,
 ) -> int:
     """Check SPEC for every combination of the values of some parameters.
 
     A parameter has a range, as in `-p N=3..7`, or a value, or follows another, as in `-p T=F`.
     """
     from modelcheck.commands.sweep import SweepRequest, sweep
-    from modelcheck.report.sweep_text import sweep_lines
+    from modelcheck.report.sweep_text import legend_lines
 
     progress = ProgressLine(sys.stderr)
 
@@ -95,21 +95,23 @@ def command(
         )
 
     limits = Limits(max_states, max_depth, seconds, memory)
-    swept = sweep(SweepRequest(spec, given, limits, means_of(engine, symmetry, workers)), observe)
+    swept = sweep(
+        SweepRequest(spec, given, limits, parse_engine_options(engine, symmetry, workers)), observe
+    )
     progress.clear()
-    _tell_refused(swept)
-    delivery.keep(_text(swept, delivery.saved, Page()))
+    _print_rejected_cells(swept)
+    delivery.keep(_text(swept, delivery.saved, RenderOptions()))
     delivery.finish()
     is_brief = delivery.shown == "summary"
     text = (
-        "\n".join(sweep_lines(swept)) if is_brief else _text(swept, delivery.shown, delivery.page)
+        "\n".join(legend_lines(swept)) if is_brief else _text(swept, delivery.shown, delivery.page)
     )
     if text:
         delivery.show(text)
     return swept.exit_code
 
 
-def _text(swept: Sweep, form: str, on: Page) -> str:
+def _text(swept: Sweep, form: str, on: RenderOptions) -> str:
     from modelcheck.report.sweep_json import sweep_json
     from modelcheck.report.sweep_text import sweep_text
 
@@ -124,7 +126,7 @@ def _text(swept: Sweep, form: str, on: Page) -> str:
             return sweep_text(swept, on)
 
 
-def _tell_refused(swept: Sweep) -> None:
+def _print_rejected_cells(swept: Sweep) -> None:
     """Tell each thing that is wrong with parameters once, and in which cells."""
     from modelcheck.report.sweep_text import point_text
 
@@ -133,5 +135,5 @@ def _tell_refused(swept: Sweep) -> None:
         if cell.findings:
             cells.setdefault(cell.findings, []).append(point_text(cell.point))
     for findings, points in cells.items():
-        complain_about(findings)
-        complain(f"in {', '.join(points)}")
+        print_diagnostics(findings)
+        print_error(f"in {', '.join(points)}")

@@ -60,7 +60,7 @@ class SizeType(ParamType[int]):
         return size
 
 
-class SecondsType(ParamType[float]):
+class DurationType(ParamType[float]):
     """`1`, `0.5`, `90s`, `5m`, `2h`: a number of seconds."""
 
     name = "SECONDS"
@@ -80,7 +80,7 @@ class SecondsType(ParamType[float]):
         return seconds
 
 
-class NamedType(ParamType[str]):
+class NonEmptyStringType(ParamType[str]):
     """`specs`, `specs/isis.py::Isis`: text that names something, as empty text does not."""
 
     name = "SPEC"
@@ -110,7 +110,7 @@ class NamedType(ParamType[str]):
         return [CompletionItem(each) for each in specs(incomplete)]
 
 
-class NamesType(ParamType[tuple[str, ...]]):
+class NameListType(ParamType[tuple[str, ...]]):
     """`N,T,F`: names with commas between them."""
 
     name = "NAMES"

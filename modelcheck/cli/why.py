@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.options import color_option, parameter_option, work_options
-from modelcheck.cli.output import complain, emit, emit_for_machines, page
-from modelcheck.cli.values import NamedType
+from modelcheck.cli.options import color_option, parameter_option, resource_limit_options
+from modelcheck.cli.output import emit, emit_utf8, print_error, terminal_options
+from modelcheck.cli.values import NonEmptyStringType
 from modelcheck.semantics.verdict import Limits
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
 
 _EPILOG = """\b
 Examples:
@@ -27,13 +27,13 @@ Exit codes: 0 it is explained, 12 the spec does not allow the run any more, 20 a
 
 
 @click.command("why", epilog=_EPILOG)
-@click.argument("run", metavar="RUN", type=NamedType())
+@click.argument("run", metavar="RUN", type=NonEmptyStringType())
 @click.option("--property", "name", metavar="NAME", help="The run of this claim or cover.")
 @click.option(
-    "--spec", metavar="SPEC", type=NamedType(), help="The spec, if it is not where it was."
+    "--spec", metavar="SPEC", type=NonEmptyStringType(), help="The spec, if it is not where it was."
 )
 @parameter_option
-@work_options
+@resource_limit_options
 @click.option(
     "--max-states",
     type=click.IntRange(min=1),
@@ -47,7 +47,7 @@ def command(
     run: str,
     name: str | None,
     spec: str | None,
-    given: Given,
+    given: RawParameters,
     seconds: float | None,
     memory: int | None,
     max_states: int | None,
@@ -58,24 +58,24 @@ def command(
 
     Also since which step every way on breaks it, and what could have averted that just before.
     """
-    from modelcheck.commands.why import explained, run_of
+    from modelcheck.commands.why import explain_counterexample, load_counterexample
     from modelcheck.explicit.reference.replay import Refused
     from modelcheck.report.why_text import why_text
 
     limits = Limits(max_states, None, seconds, memory)
-    shown = run_of(run, spec, given, name, Limits(None, None, seconds, memory))
+    shown = load_counterexample(run, spec, given, name, Limits(None, None, seconds, memory))
     for note in shown.notes:
-        complain(f"note: {note}")
-    found = explained(shown, limits)
+        print_error(f"note: {note}")
+    found = explain_counterexample(shown, limits)
     if isinstance(found, Refused):
-        complain(f"step {found.step} of the run is not allowed: {found.why.message}")
-        return Exit.SAFETY
-    ending = Exit.HOLDS if found.is_complete else Exit.INCONCLUSIVE
+        print_error(f"step {found.step} of the run is not allowed: {found.why.message}")
+        return ExitCode.SAFETY
+    ending = ExitCode.HOLDS if found.is_complete else ExitCode.INCONCLUSIVE
     if as_json:
         from modelcheck.report.why_json import why_json
 
-        emit_for_machines(why_json(shown.ready.spec, found, ending))
+        emit_utf8(why_json(shown.ready.spec, found, ending))
         return ending
     loaded = shown.ready.loaded
-    emit(why_text(loaded.module, loaded.sources, found, page(color)))
+    emit(why_text(loaded.module, loaded.sources, found, terminal_options(color)))
     return ending

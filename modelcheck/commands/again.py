@@ -6,25 +6,25 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.engines import native_means
-from modelcheck.commands.judgement import judge
+from modelcheck.commands.engines import native_options
+from modelcheck.commands.judgement import spec_status
 from modelcheck.commands.remembering import question_of, recall
-from modelcheck.explicit.native.unsupported import Unforeseen
+from modelcheck.explicit.native.unsupported import NeedsReferenceEngine
 from modelcheck.explicit.options import Options
-from modelcheck.report.outcome import Outcome, Seconds
-from modelcheck.semantics.within import answered_within
+from modelcheck.report.outcome import Outcome, Timings
+from modelcheck.semantics.within import relative_to_constraints
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.commands.examining import Checked
+    from modelcheck.commands.examining import SpecResult
     from modelcheck.commands.remembering import Answer
     from modelcheck.commands.request import CheckRequest
     from modelcheck.explicit.reference.watch import Observer
     from modelcheck.semantics.verdict import Result
 
 
-def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[Checked]:
+def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
     """Check what the request names, as `check.check` does, with the same results."""
     found = _again(request, observer)
     if found is not None:
@@ -47,15 +47,21 @@ def _again(request: CheckRequest, observer: Observer | None) -> Outcome | None:
             return None
         before = time.perf_counter()
         result = _explored(answer, request, observer)
-    except (Unforeseen, MemoryError, KeyboardInterrupt):  # who reads the spec meets them as well
+    except (
+        NeedsReferenceEngine,
+        MemoryError,
+        KeyboardInterrupt,
+    ):  # who reads the spec meets them as well
         return None
     end = time.perf_counter()
-    result = answered_within(result, answer.module, request.within)
+    result = relative_to_constraints(result, answer.module, request.within)
     if result.unread:
-        from modelcheck.commands.in_vain import in_vain  # few results have some
+        from modelcheck.commands.in_vain import unused_ghost_warning  # few results have some
 
-        result = replace(result, note=result.note or in_vain(answer.spec, answer.module, result))
-    verdict, reason, exit_code = judge(result)
+        result = replace(
+            result, note=result.note or unused_ghost_warning(answer.spec, answer.module, result)
+        )
+    verdict, reason, exit_code = spec_status(result)
     return Outcome(
         spec=answer.spec,
         spec_hash=answer.hash,
@@ -65,7 +71,7 @@ def _again(request: CheckRequest, observer: Observer | None) -> Outcome | None:
         verdict=verdict,
         reason=reason,
         exit_code=exit_code,
-        seconds=Seconds(before - start, end - before, end - start),
+        seconds=Timings(before - start, end - before, end - start),
         engine=result.engine,
         given=answer.given,
     )
@@ -79,5 +85,5 @@ def _explored(answer: Answer, request: CheckRequest, observer: Observer | None) 
     names = frozenset(request.properties) if request.properties else None
     options = Options(request.limits, request.keep_going, names)
     source = Source(answer.past.digest, lambda: answer.module)
-    native = native_means(request.means)
+    native = native_options(request.means)
     return explore_again(answer.past, source, answer.module, options, native, observer)

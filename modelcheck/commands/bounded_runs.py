@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from modelcheck.commands.bounded_vacuity import vacuous_claims
-from modelcheck.commands.opening import Ready
-from modelcheck.explicit.judged import Judged
+from modelcheck.commands.opening import PreparedSpec
+from modelcheck.explicit.judged import LivenessResult
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.formulas import ConditionRaises
-from modelcheck.explicit.reference.given import confirmed_prefix, judged_run
+from modelcheck.explicit.reference.formulas import PropositionError
+from modelcheck.explicit.reference.given import confirmed_prefix, validate_lasso
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.untested import Untested
 from modelcheck.semantics.verdict import (
@@ -26,22 +26,22 @@ from modelcheck.semantics.verdict import (
     Verdict,
     Violated,
 )
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.lassos import Lassos, Question
-from modelcheck.symbolic.making import ReachableSteps
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.lassos import LassoSearch, LtlQuery
+from modelcheck.symbolic.making import SpecialisedTransitions
 from modelcheck.symbolic.numbers import TooWideError
-from modelcheck.symbolic.pace import StoppedError
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.pace import CancelledError
+from modelcheck.symbolic.solving import Deadline, Unknown
 
 
-def whole_runs(
-    spec: Ready,
-    steps: ReachableSteps,
+def check_liveness_bounded(
+    spec: PreparedSpec,
+    steps: SpecialisedTransitions,
     options: Options,
     depth: int,
-    clock: Clock,
+    clock: Deadline,
     observe: Callable[[int], None],
-) -> Judged:
+) -> LivenessResult:
     """Give what runs of up to `depth` steps say of the claims about whole runs.
 
     `steps` are those of the spec.  `observe` is told each length before runs of it are looked at.
@@ -49,20 +49,20 @@ def whole_runs(
     module, names = spec.loaded.module, options.properties
     asked = [each.name for each in module.temporal if names is None or each.name in names]
     if not asked:
-        return Judged(())
+        return LivenessResult(())
     found: dict[str, Verdict] = {}
     prefixes: dict[str, Violated] = {}
     untested: tuple[Untested, ...] = ()
     try:
-        lassos = Lassos(steps, module, names, clock)
-        otherwise = _judged(spec, options, lassos, depth, observe, found, prefixes)
+        lassos = LassoSearch(steps, module, names, clock)
+        otherwise = _search_lassos(spec, options, lassos, depth, observe, found, prefixes)
         if isinstance(otherwise, Holds) or otherwise == Inconclusive(Reason.CONSTRAINT):
             left = {*asked} - {*found, *prefixes}
             claims = [each for each in module.temporal if each.name in left]
             untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.is_cut)
-    except (BeyondError, TooWideError):
+    except (EncodingError, TooWideError):
         otherwise = Inconclusive(Reason.BEYOND)
-    except StoppedError as error:
+    except CancelledError as error:
         otherwise = Inconclusive(error.reason)
     except MemoryError:
         otherwise = Inconclusive(Reason.MEMORY)
@@ -77,20 +77,20 @@ def whole_runs(
     judged = (
         PropertyResult(each, ClaimKind.TEMPORAL, known.get(each, otherwise)) for each in asked
     )
-    return Judged((*judged, *raising), untested)
+    return LivenessResult((*judged, *raising), untested)
 
 
-def _judged(
-    spec: Ready,
+def _search_lassos(
+    spec: PreparedSpec,
     options: Options,
-    lassos: Lassos,
+    lassos: LassoSearch,
     depth: int,
     observe: Callable[[int], None],
     found: dict[str, Verdict],
     prefixes: dict[str, Violated],
 ) -> Verdict:
     """Add verdicts to `found`, and bad prefixes to `prefixes`; give that on all other claims."""
-    questions: tuple[Question, ...] = lassos.questions
+    questions: tuple[LtlQuery, ...] = lassos.questions
     for length in range(depth + 1):
         observe(length)
         goes_on = _add_bad_prefixes(spec, lassos, questions, prefixes) or lassos.stay_within()
@@ -106,15 +106,15 @@ def _judged(
             if isinstance(candidate, Unknown):
                 return Inconclusive(candidate.reason)
             try:
-                judged = judged_run(
+                judged = validate_lasso(
                     spec.program, candidate.name, candidate.binding, candidate.trace, candidate.loop
                 )
-            except ConditionRaises as error:
+            except PropositionError as error:
                 verdict = Violated(candidate.trace, (), error.message, error.name)
                 found.setdefault(ClaimKind.EVALUATION.value, verdict)
                 judged = Inconclusive(Reason.EVALUATION)
             if isinstance(judged, tuple):
-                lassos.heed(judged)
+                lassos.add_fairness(judged)
                 continue
             found[candidate.name] = judged
             questions = tuple(each for each in questions if each.name != candidate.name)
@@ -128,7 +128,10 @@ def _judged(
 
 
 def _add_bad_prefixes(
-    spec: Ready, lassos: Lassos, questions: tuple[Question, ...], prefixes: dict[str, Violated]
+    spec: PreparedSpec,
+    lassos: LassoSearch,
+    questions: tuple[LtlQuery, ...],
+    prefixes: dict[str, Violated],
 ) -> Unknown | None:
     """Add a bad prefix of the current length for each claim that has none yet."""
     while True:

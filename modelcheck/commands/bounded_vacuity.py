@@ -7,42 +7,47 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TypeVar
 
-from modelcheck.commands.opening import Ready
+from modelcheck.commands.opening import PreparedSpec
 from modelcheck.explicit.reference.fair_vacuity import VacuityCheck
-from modelcheck.explicit.reference.fairness import Fairness
+from modelcheck.explicit.reference.fairness import FairnessEvaluator
 from modelcheck.explicit.reference.given import states_of, violated_sets
-from modelcheck.explicit.reference.running import Packed, running
-from modelcheck.explicit.reference.steps import Machine
+from modelcheck.explicit.reference.running import InternedState, use_context
+from modelcheck.explicit.reference.steps import TransitionSystem
 from modelcheck.ir.module import Refinement
 from modelcheck.ir.temporal import Temporal
 from modelcheck.passes.premises import witness_claim
 from modelcheck.semantics.untested import Untested
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.lassos import Lassos
-from modelcheck.symbolic.making import ReachableSteps
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.lassos import LassoSearch
+from modelcheck.symbolic.making import SpecialisedTransitions
 from modelcheck.symbolic.numbers import TooWideError
-from modelcheck.symbolic.pace import StoppedError
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.pace import CancelledError
+from modelcheck.symbolic.solving import Deadline, Unknown
 
 _Answer = TypeVar("_Answer")
 
 
 def vacuous_claims(
-    spec: Ready, steps: ReachableSteps, claims: Sequence[Temporal], clock: Clock, *, is_cut: bool
+    spec: PreparedSpec,
+    steps: SpecialisedTransitions,
+    claims: Sequence[Temporal],
+    clock: Deadline,
+    *,
+    is_cut: bool,
 ) -> tuple[Untested, ...]:
     """Return why each of these claims, which have no counterexample, is vacuous, if it is.
 
     Requires: the behaviours within the constraints have a bounded length.
-    Raises: `StoppedError` at a limit.
+    Raises: `CancelledError` at a limit.
     """
-    machine, found = Machine(spec.program), list[Untested]()
-    with running(machine.run):
-        fairness = Fairness(machine, machine.ways)
+    machine, found = TransitionSystem(spec.program), list[Untested]()
+    with use_context(machine.run):
+        fairness = FairnessEvaluator(machine, machine.ways)
         behaviours = _BoundedBehaviours(machine, fairness, steps, clock)
         check = VacuityCheck(machine, fairness, behaviours, is_cut=is_cut)
         for claim in claims:
             # A question that cannot be encoded leaves the verdict as it is.
-            with suppress(BeyondError, TooWideError):
+            with suppress(EncodingError, TooWideError):
                 if (why := check.explain(claim, fairness.kinds)) is not None:
                     found.append(Untested(claim.name, why))
     return tuple(found)
@@ -52,14 +57,20 @@ class _BoundedBehaviours:
     """Implements `Behaviours` by unrolling until no trace is longer."""
 
     def __init__(
-        self, machine: Machine, fairness: Fairness, steps: ReachableSteps, clock: Clock
+        self,
+        machine: TransitionSystem,
+        fairness: FairnessEvaluator,
+        steps: SpecialisedTransitions,
+        clock: Deadline,
     ) -> None:
         self._machine, self._fairness, self._steps, self._clock = machine, fairness, steps, clock
 
     def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
         return self.violating_cycle(witness_claim(claim, premise), self._fairness) is not None
 
-    def witness_prefix(self, claim: Temporal, premise: int | None) -> Sequence[Packed] | None:
+    def witness_prefix(
+        self, claim: Temporal, premise: int | None
+    ) -> Sequence[InternedState] | None:
         lassos = self._lassos(witness_claim(claim, premise), self._fairness)
         while (found := _decided(lassos.find_bad_prefix(lassos.questions))) is None:
             if not _decided(lassos.stay_within()):
@@ -68,8 +79,8 @@ class _BoundedBehaviours:
         return states_of(self._machine, found.trace)
 
     def violating_cycle(
-        self, claim: Temporal | Refinement, fairness: Fairness
-    ) -> Sequence[Packed] | None:
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
+    ) -> Sequence[InternedState] | None:
         if not isinstance(claim, Temporal):
             return None
         lassos = self._lassos(claim, fairness)
@@ -79,17 +90,17 @@ class _BoundedBehaviours:
                 violated = violated_sets(fairness, last, 0)
                 if not violated:
                     return last
-                lassos.heed(violated)
+                lassos.add_fairness(violated)
             lassos.extend()
         return None
 
-    def _lassos(self, claim: Temporal, fairness: Fairness) -> Lassos:
+    def _lassos(self, claim: Temporal, fairness: FairnessEvaluator) -> LassoSearch:
         module = replace(self._machine.program.module, temporal=(claim,))
         excludes_faults = fairness.excludes_faults
-        return Lassos(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
+        return LassoSearch(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
 
 
 def _decided(answer: _Answer | Unknown) -> _Answer:
     if isinstance(answer, Unknown):
-        raise StoppedError(answer.reason)
+        raise CancelledError(answer.reason)
     return answer

@@ -8,17 +8,17 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.commands.engines import explored
+from modelcheck.commands.engines import explore_with_snapshot
 from modelcheck.commands.errors import ExclusiveOptions
-from modelcheck.commands.judgement import declared_and_found, judge_twin
+from modelcheck.commands.judgement import compare_violations, variant_status
 from modelcheck.commands.opening import (
-    Ready,
-    chosen_twins,
-    fitting,
+    PreparedSpec,
+    applicable_parameters,
     lemmas_shown_first,
     own_parameters,
+    select_variants,
 )
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.commands.remembering import question_of, remember
 from modelcheck.commands.request import CheckRequest
 from modelcheck.explicit.options import Options
@@ -26,43 +26,43 @@ from modelcheck.explicit.reference.watch import (
     Observer,
 )
 from modelcheck.frontend.loading import SpecClass
-from modelcheck.manifests.given import Given
+from modelcheck.manifests.given import RawParameters
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Result, Violated
-from modelcheck.semantics.within import answered_within
+from modelcheck.semantics.within import relative_to_constraints
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.again import Past  # which loads LLVM
+    from modelcheck.explicit.native.again import SearchRecord  # which loads LLVM
 
 from modelcheck.commands.examining import (
-    Checked,
-    Opened,
+    SpecContext,
+    SpecResult,
     check_constraints,
     check_names,
-    each_spec,
+    for_each_spec,
     outcome_of,
 )
 
-Search: TypeAlias = Callable[[Ready, Options], Result]
+Search: TypeAlias = Callable[[PreparedSpec, Options], Result]
 """Looks at a spec for what the options say."""
 
 
-def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[Checked]:
+def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
     """Check what the request names, one spec after the other; each twin after its spec.
 
     Raises: `ConfigError` when the request makes no sense before any spec is opened.
     """
     question = question_of(request)
-    searches: list[tuple[Ready, Past | None]] = []
+    searches: list[tuple[PreparedSpec, SearchRecord | None]] = []
 
-    def search(spec: Ready, options: Options) -> Result:
-        result, past = explored(spec, options, request.means, observer)
+    def search(spec: PreparedSpec, options: Options) -> Result:
+        result, past = explore_with_snapshot(spec, options, request.means, observer)
         if question is not None:
             searches.append((spec, past))
-        return _with_turns(spec, result) if request.has_pictures else result
+        return _add_points_of_no_return(spec, result) if request.has_pictures else result
 
-    yield from check_by(request, search)
+    yield from check_with(request, search)
     # By now, whoever asked knows the result.  A cached answer repeats only one search.
     if question is not None and len(searches) == 1:
         ((spec, past),) = searches
@@ -70,14 +70,14 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[C
             remember(question, spec, past)
 
 
-def _with_turns(spec: Ready, result: Result) -> Result:
+def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
     """Say of each run that breaks a claim after which step it cannot be averted any more."""
-    from modelcheck.explicit.reference.explaining import lost_after  # few calls need it
+    from modelcheck.explicit.reference.explaining import first_doomed_step  # few calls need it
 
     return replace(
         result,
         properties=tuple(
-            replace(each, verdict=replace(found, lost=lost_after(spec.program, each, found)))
+            replace(each, verdict=replace(found, lost=first_doomed_step(spec.program, each, found)))
             if isinstance(found := each.verdict, Violated)
             else each
             for each in result.properties
@@ -85,15 +85,15 @@ def _with_turns(spec: Ready, result: Result) -> Result:
     )
 
 
-def check_by(request: CheckRequest, search: Search) -> Iterator[Checked]:
+def check_with(request: CheckRequest, search: Search) -> Iterator[SpecResult]:
     """Check as `check` does, by a search of another kind; its means are not asked for."""
     if request.properties and request.variant is not None:
         why = "a variant is checked against all claims"
         raise ConfigError(ExclusiveOptions("--property", "--variant", why))
-    yield from each_spec(request, lambda one: _spec(one, request, search), request.model)
+    yield from for_each_spec(request, lambda one: _spec(one, request, search), request.model)
 
 
-def _spec(opened: Opened, request: CheckRequest, search: Search) -> Iterator[Checked]:
+def _spec(opened: SpecContext, request: CheckRequest, search: Search) -> Iterator[SpecResult]:
     options = Options(
         request.limits,
         request.keep_going,
@@ -101,13 +101,13 @@ def _spec(opened: Opened, request: CheckRequest, search: Search) -> Iterator[Che
         request.needs_fairness,
         request.has_pictures,
     )
-    beside = chosen_twins(opened.target.path, opened.file, opened.spec, request.variant)
+    beside = select_variants(opened.target.path, opened.file, opened.spec, request.variant)
 
-    def engine(spec: Ready) -> Result:
+    def engine(spec: PreparedSpec) -> Result:
         check_names(spec, request.properties)
         check_constraints(spec, request.within)
-        found = search(spec, _left(options, opened))
-        return answered_within(found, spec.loaded.module, request.within)
+        found = search(spec, _with_remaining_time(options, opened))
+        return relative_to_constraints(found, spec.loaded.module, request.within)
 
     if not request.is_alone:
         regardless = request.regardless or opened.spec.variant is not None
@@ -123,41 +123,45 @@ def _spec(opened: Opened, request: CheckRequest, search: Search) -> Iterator[Che
         yield found
 
     for twin in beside:
-        given = fitting(opened.given, twin)
+        given = applicable_parameters(opened.given, twin)
         each = replace(opened, given=given, spec=twin, start=time.perf_counter())
-        thorough = partial(_thorough, each, request, search)
+        thorough = partial(_exhaustive_options, each, request, search)
         try:
-            found = _as_declared(outcome_of(each, thorough, regardless=True), twin)
+            found = _apply_expected_violations(outcome_of(each, thorough, regardless=True), twin)
         except (SpecError, ConfigError) as error:
-            yield Rejected(f"{opened.target.path}::{twin.name}", error, twin=True)
+            yield RejectedSpec(f"{opened.target.path}::{twin.name}", error, twin=True)
             continue
-        result = replace(found.result, note=found.result.note or _kept(twin, request.given))
+        result = replace(
+            found.result, note=found.result.note or _note_overridden_parameters(twin, request.given)
+        )
         yield replace(found, model=request.model, result=result)
 
 
-def _thorough(opened: Opened, request: CheckRequest, search: Search, spec: Ready) -> Result:
+def _exhaustive_options(
+    opened: SpecContext, request: CheckRequest, search: Search, spec: PreparedSpec
+) -> Result:
     """Look at all there is, as the verdict on a twin asks for."""
-    found = search(spec, _left(Options(request.limits, keep_going=True), opened))
-    return answered_within(found, spec.loaded.module, request.within)
+    found = search(spec, _with_remaining_time(Options(request.limits, keep_going=True), opened))
+    return relative_to_constraints(found, spec.loaded.module, request.within)
 
 
-def _left(options: Options, opened: Opened) -> Options:
+def _with_remaining_time(options: Options, opened: SpecContext) -> Options:
     """Give the options with the time that is left since the work on a class began."""
     passed = time.perf_counter() - opened.start
     return replace(options, limits=options.limits.after(passed))
 
 
-def _kept(twin: SpecClass, called: Given) -> str | None:
+def _note_overridden_parameters(twin: SpecClass, called: RawParameters) -> str | None:
     """Say that a twin keeps parameters of its own, where the call has other ones."""
     own = own_parameters(twin)
     kept = [f"{name}={own[name]}" for name, text in called if own.get(name, text) != text]
     return f"{twin.name} keeps {', '.join(kept)}, which it sets itself" if kept else None
 
 
-def _as_declared(found: Outcome, twin: SpecClass) -> Outcome:
+def _apply_expected_violations(found: Outcome, twin: SpecClass) -> Outcome:
     breaks = twin.variant.breaks if twin.variant is not None else ()
     helps = {each.name for each in found.module.claims if each.lemma}
     helps |= {each.name for each in found.module.refinements}
-    declared = declared_and_found(breaks, found.result, frozenset(helps))
-    verdict, reason, exit_code = judge_twin(found.result, declared)
+    declared = compare_violations(breaks, found.result, frozenset(helps))
+    verdict, reason, exit_code = variant_status(found.result, declared)
     return replace(found, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)

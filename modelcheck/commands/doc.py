@@ -9,29 +9,29 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from modelcheck.commands.opening import (
+    NoteCallback,
     Target,
-    Tell,
-    fitting,
-    opened,
+    applicable_parameters,
+    ignore_note,
+    load_target,
     own_parameters,
-    ready,
+    prepare_spec,
     targets,
-    tell_nobody,
     twins,
 )
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.frontend.loading import LoadedFile, SpecClass
 from modelcheck.frontend.lower import LoadedSpec
-from modelcheck.frontend.texts import texts_below
-from modelcheck.ir.module import NormalStep, Typed
+from modelcheck.frontend.texts import attribute_docstrings
+from modelcheck.ir.module import GuardedCommand, Typed
 from modelcheck.ir.temporal import FairKind
-from modelcheck.manifests.given import Given
+from modelcheck.manifests.given import RawParameters
 from modelcheck.passes.normalise import normalise
-from modelcheck.report.doc import Documented, DocumentedTwin
+from modelcheck.report.doc import SpecDoc, VariantDoc
 from modelcheck.report.doc_text import spec_page
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
-Lowered: TypeAlias = Callable[[SpecClass, Given], LoadedSpec]
+LowerSpec: TypeAlias = Callable[[SpecClass, RawParameters], LoadedSpec]
 """Gives a class of a spec's file as typed IR, under these parameters."""
 
 
@@ -43,57 +43,61 @@ class SpecPage:
     text: str
 
 
-def pages(spec: str, given: Given = (), tell: Tell = tell_nobody) -> Iterator[SpecPage | Rejected]:
+def generate_pages(
+    spec: str, given: RawParameters = (), tell: NoteCallback = ignore_note
+) -> Iterator[SpecPage | RejectedSpec]:
     """Give the page of a spec, or of each file in a folder; the same spec gives the same page.
 
     Raises: `ConfigError` when a folder has no spec (MC102).
     """
     for target in targets(spec, tell):
         try:
-            yield SpecPage(str(target.path), spec_page(document(target, given)))
+            yield SpecPage(str(target.path), spec_page(load_spec_doc(target, given)))
         except (SpecError, ConfigError) as error:
-            yield Rejected(str(target.path), error)
+            yield RejectedSpec(str(target.path), error)
 
 
-def document(target: Target, given: Given) -> Documented:
+def load_spec_doc(target: Target, given: RawParameters) -> SpecDoc:
     """Give what the page of the one spec in a file is made from.
 
     Raises: `SpecError` and `ConfigError`.
     """
-    file, (main, *_) = opened(target, given)
+    file, (main, *_) = load_target(target, given)
 
-    def lowered(spec: SpecClass, under: Given) -> LoadedSpec:
-        again = file if under == given else opened(target, under, given)[0]
-        return ready(target, under, again, again.named(spec.name)).loaded
+    def lowered(spec: SpecClass, under: RawParameters) -> LoadedSpec:
+        again = file if under == given else load_target(target, under, given)[0]
+        return prepare_spec(target, under, again, again.named(spec.name)).loaded
 
-    return documented(str(target.path), file, main, given, lowered)
+    return build_spec_doc(str(target.path), file, main, given, lowered)
 
 
-def documented(
-    path: str, file: LoadedFile, main: SpecClass, given: Given, lowered: Lowered
-) -> Documented:
+def build_spec_doc(
+    path: str, file: LoadedFile, main: SpecClass, given: RawParameters, lowered: LowerSpec
+) -> SpecDoc:
     """Give what the page of `main` is made from, whose file is shown as `path`.
 
     Raises: what `lowered` does.
     """
     loaded = lowered(main, given)
-    texts = dict([*texts_below(file.tree.body), *texts_below(main.node.body)])
+    texts = dict([*attribute_docstrings(file.tree.body), *attribute_docstrings(main.node.body)])
     texts |= dict(_of_components(loaded, texts))
-    found = tuple(_twin(each, main, loaded.module, given, lowered) for each in twins(file, main))
+    found = tuple(
+        _variant_doc(each, main, loaded.module, given, lowered) for each in twins(file, main)
+    )
     doc = ast.get_docstring(file.tree) or ""
-    return Documented(path, doc, normalise(loaded.module), texts, found)
+    return SpecDoc(path, doc, normalise(loaded.module), texts, found)
 
 
-def _twin(
-    twin: SpecClass, main: SpecClass, like: Typed, given: Given, lowered: Lowered
-) -> DocumentedTwin:
+def _variant_doc(
+    twin: SpecClass, main: SpecClass, like: Typed, given: RawParameters, lowered: LowerSpec
+) -> VariantDoc:
     """Give what is said of a twin: what it does otherwise than `main`, which is `like` this."""
     own = own_parameters(twin)
-    module = lowered(twin, fitting(given, twin)).module
+    module = lowered(twin, applicable_parameters(given, twin)).module
     if own:  # under the twin's parameters, so that only what it does otherwise differs
         like = lowered(main, tuple({**dict(given), **own}.items())).module
     known, fair = _steps(like, module), _fairness(like)
-    return DocumentedTwin(
+    return VariantDoc(
         name=twin.name,
         doc=ast.get_docstring(twin.node) or "",
         breaks=twin.breaks,
@@ -103,7 +107,7 @@ def _twin(
     )
 
 
-def _steps(module: Typed, other: Typed) -> dict[str, NormalStep]:
+def _steps(module: Typed, other: Typed) -> dict[str, GuardedCommand]:
     """Give the normal form of the steps that another spec does not have word for word."""
     actions = tuple(each for each in module.actions if each not in other.actions)
     normal = normalise(Typed(replace(module, actions=actions, claims=())))

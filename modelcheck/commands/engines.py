@@ -9,22 +9,22 @@ from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.commands.means import Engine, Means
+from modelcheck.commands.means import Engine, EngineOptions
 from modelcheck.explicit.native.memory import Region
-from modelcheck.host.machine import processors
+from modelcheck.host.machine import usable_cpus
 from modelcheck.semantics.verdict import Result
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.opening import Ready
-    from modelcheck.explicit.native.again import Past
-    from modelcheck.explicit.native.means import Native
+    from modelcheck.commands.opening import PreparedSpec
+    from modelcheck.explicit.native.again import SearchRecord
+    from modelcheck.explicit.native.means import NativeOptions
     from modelcheck.explicit.native.unsupported import Unsupported
     from modelcheck.explicit.options import Options
-    from modelcheck.explicit.reference.simulate import Runs
+    from modelcheck.explicit.reference.simulate import SimulationOptions
     from modelcheck.explicit.reference.watch import Observer
 
-MOST_WORKERS: Final = 8
+MAX_WORKERS: Final = 8
 """More of them wait for each other more than they do."""
 
 _FEW_STEPS: Final = 2000
@@ -35,7 +35,7 @@ _FOR_LLVM: Final = 128 << 20
 
 
 def explore(
-    spec: Ready, options: Options, means: Means, observer: Observer | None = None
+    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None = None
 ) -> Result:
     """Explore a spec by the means that are asked for.
 
@@ -43,49 +43,51 @@ def explore(
     ends, or a person, before there is anything to search, the result says that.
     Raises: `ConfigError` (MC303) where compiled code is asked for and cannot be used.
     """
-    return explored(spec, options, means, observer)[0]
+    return explore_with_snapshot(spec, options, means, observer)[0]
 
 
-def explored(
-    spec: Ready, options: Options, means: Means, observer: Observer | None = None
-) -> tuple[Result, Past | None]:
+def explore_with_snapshot(
+    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None = None
+) -> tuple[Result, SearchRecord | None]:
     """Explore as `explore` does; give also what another search like it can begin with, if any."""
-    from modelcheck.explicit.reference.watch import ENDS, reason_of
+    from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS, reason_of
 
     try:
         return _explored(spec, options, means, observer)
-    except ENDS as end:
-        from modelcheck.explicit.reference.explore import unexplored  # slow to load
+    except STOP_EXCEPTIONS as end:
+        from modelcheck.explicit.reference.explore import empty_result  # slow to load
 
-        return unexplored(spec.program, options, reason_of(end)), None
+        return empty_result(spec.program, options, reason_of(end)), None
 
 
-def simulated(spec: Ready, options: Runs, observer: Observer | None = None) -> Result:
+def run_simulation(
+    spec: PreparedSpec, options: SimulationOptions, observer: Observer | None = None
+) -> Result:
     """Take random runs of a spec: by compiled code where that can be, and is worth its making."""
     from modelcheck.explicit.reference.simulate import simulate  # slow to load
 
     program, names = spec.program, options.properties
     is_refined = any(names is None or each.name in names for each in program.module.refinements)
-    if options.runs * options.max_length < _FEW_STEPS or is_refined or why_not_compiled():
+    if options.runs * options.max_length < _FEW_STEPS or is_refined or native_unavailable_reason():
         return simulate(program, options, observer)
     from modelcheck.explicit.native.unsupported import Unsupported
-    from modelcheck.explicit.native.walking import Compiled
+    from modelcheck.explicit.native.walking import NativeStepper
 
-    native, start = native_means(Means()), time.monotonic()
+    native, start = native_options(EngineOptions()), time.monotonic()
     try:
-        making = partial(Compiled, names=names, native=native)
+        making = partial(NativeStepper, names=names, native=native)
         return simulate(program, options, observer, making)
     except Unsupported:
         left = options.limits.after(time.monotonic() - start)
         return simulate(program, replace(options, limits=left), observer)
 
 
-def llvm_text(spec: Ready) -> str:
+def llvm_text(spec: PreparedSpec) -> str:
     """Give what is compiled of a spec, before it is optimised.
 
     Raises: `ConfigError` (MC303) where it cannot be compiled.
     """
-    found = why_not_compiled()
+    found = native_unavailable_reason()
     if found is None:
         from modelcheck.explicit.native.steps import compile_actions, compile_claims
         from modelcheck.explicit.native.unsupported import Unsupported
@@ -100,7 +102,7 @@ def llvm_text(spec: Ready) -> str:
     raise ConfigError(NoNativeEngine(spec.spec, found, "read another stage, as `--stage normal`"))
 
 
-def why_not_compiled() -> str | None:
+def native_unavailable_reason() -> str | None:
     """Say why this machine compiles nothing; `None` where it does."""
     if sys.byteorder != "little" or sys.maxsize < 1 << 62:
         return "compiled code is for little-endian processors of 64 bits"
@@ -121,12 +123,12 @@ def why_not_compiled() -> str | None:
 
 
 def _explored(
-    spec: Ready, options: Options, means: Means, observer: Observer | None
-) -> tuple[Result, Past | None]:
+    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None
+) -> tuple[Result, SearchRecord | None]:
     start = time.monotonic()
     if means.engine is Engine.PYTHON:
-        return _by_class(spec, options, observer), None
-    missing = why_not_compiled()
+        return _explore_in_python(spec, options, observer), None
+    missing = native_unavailable_reason()
     found = missing or _explore_natively(spec, options, means, observer)
     if isinstance(found, tuple):
         return found
@@ -139,10 +141,10 @@ def _explored(
     what = "explores" if missing else f"explores {spec.spec}"
     note = f"the python engine {what}: {found if isinstance(found, str) else found.advised}"
     rest = replace(options, limits=options.limits.after(time.monotonic() - start))
-    return replace(_by_class(spec, rest, observer), note=note), None
+    return replace(_explore_in_python(spec, rest, observer), note=note), None
 
 
-def _by_class(spec: Ready, options: Options, observer: Observer | None) -> Result:
+def _explore_in_python(spec: PreparedSpec, options: Options, observer: Observer | None) -> Result:
     """Explore a spec by running its class."""
     from modelcheck.explicit.reference.explore import explore  # slow to load
 
@@ -150,34 +152,36 @@ def _by_class(spec: Ready, options: Options, observer: Observer | None) -> Resul
 
 
 def _explore_natively(
-    spec: Ready, options: Options, means: Means, observer: Observer | None
-) -> tuple[Result, Past | None] | Unsupported:
+    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None
+) -> tuple[Result, SearchRecord | None] | Unsupported:
     """Give the result, or why compiled code cannot take the spec."""
     # Whoever asks for the python engine does not wait for LLVM to be loaded.
-    from modelcheck.explicit.native.explore import explored
+    from modelcheck.explicit.native.explore import explore_and_record
     from modelcheck.explicit.native.starts import BAD_START
     from modelcheck.explicit.native.unsupported import Unsupported
 
     start = time.monotonic()
     try:
-        return explored(spec.program, options, native_means(means), observer, means.every_state)
+        return explore_and_record(
+            spec.program, options, native_options(means), observer, means.every_state
+        )
     except Unsupported as unsupported:
         if unsupported.why == BAD_START:
             # The class makes the initial states, whatever explores: it shows what is wrong.
             rest = replace(options, limits=options.limits.after(time.monotonic() - start))
-            return _by_class(spec, rest, observer), None
+            return _explore_in_python(spec, rest, observer), None
         return unsupported
 
 
-def native_means(means: Means) -> Native:
+def native_options(means: EngineOptions) -> NativeOptions:
     """Say how compiled code explores by these means."""
     from modelcheck.explicit.native.cache import default_cache  # see above
-    from modelcheck.explicit.native.means import Native
+    from modelcheck.explicit.native.means import NativeOptions
 
     workers = means.workers or default_workers()
-    return Native(workers, means.is_symmetric, default_cache())
+    return NativeOptions(workers, means.is_symmetric, default_cache())
 
 
 def default_workers() -> int:
     """Give how many workers the processors at hand are worth."""
-    return max(1, min(processors(), MOST_WORKERS))
+    return max(1, min(usable_cpus(), MAX_WORKERS))

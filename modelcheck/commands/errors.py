@@ -126,7 +126,7 @@ class NoSuchStep(Diagnostic):
     last: int
 
 
-class FolderForOne(Diagnostic):
+class ExpectedSingleSpec(Diagnostic):
     """A folder is given where one spec is needed."""
 
     code: ClassVar[str] = "MC311"
@@ -148,7 +148,7 @@ class ExclusiveOptions(Diagnostic):
     why: str
 
 
-class OtherParameters(Diagnostic):
+class ParameterMismatch(Diagnostic):
     """A saved run does not fit the spec under the parameters of the call."""
 
     code: ClassVar[str] = "MC337"
@@ -174,7 +174,7 @@ class VariantOfVariant(Diagnostic):
     spec: str
 
 
-class OwnParameter(Diagnostic):
+class ParameterFixedByVariant(Diagnostic):
     """A parameter is given to a variant that sets it itself."""
 
     code: ClassVar[str] = "MC339"
@@ -199,7 +199,7 @@ class OverwrittenFile(Diagnostic):
     advice: str
 
 
-class NotShown(Diagnostic):
+class TraceNoLongerReproduces(Diagnostic):
     """A saved run does not show any more what it was saved for."""
 
     code: ClassVar[str] = "MC375"
@@ -211,7 +211,7 @@ class NotShown(Diagnostic):
     name: str
 
 
-class NothingBegun(Diagnostic):
+class TimeoutBeforeLoad(Diagnostic):
     """The time of a run was over before its spec was read."""
 
     code: ClassVar[str] = "MC385"
@@ -221,7 +221,7 @@ class NothingBegun(Diagnostic):
     spec: str
 
 
-GATE: tuple[type[Diagnostic], ...] = (
+USAGE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnknownProperty,
     UnknownConstraint,
     UnknownVariant,
@@ -232,12 +232,12 @@ GATE: tuple[type[Diagnostic], ...] = (
     UnknownCode,
     NothingToDebug,
     NoSuchStep,
-    FolderForOne,
+    ExpectedSingleSpec,
     ExclusiveOptions,
-    OtherParameters,
+    ParameterMismatch,
     VariantOfVariant,
-    OwnParameter,
+    ParameterFixedByVariant,
     OverwrittenFile,
-    NotShown,
-    NothingBegun,
+    TraceNoLongerReproduces,
+    TimeoutBeforeLoad,
 )

@@ -11,43 +11,43 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 
 from modelcheck.commands.errors import (
-    NothingBegun,
+    TimeoutBeforeLoad,
     UnknownConstraint,
     UnknownProperty,
 )
-from modelcheck.commands.judgement import OverrunError, judge
+from modelcheck.commands.judgement import LoadTimeoutError, spec_status
 from modelcheck.commands.opening import (
-    Ready,
+    NoteCallback,
+    PreparedSpec,
     Target,
-    Tell,
-    fitting,
-    opened,
-    ready,
+    applicable_parameters,
+    load_target,
+    prepare_spec,
     targets,
     with_model,
 )
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.reference.claims import assumptions
+from modelcheck.explicit.reference.claims import check_assumptions
 from modelcheck.explicit.reference.watch import (
-    TimeOver,
-    Watch,
+    LimitMonitor,
+    TimeLimitExceeded,
 )
 from modelcheck.frontend.loading import LoadedFile, SpecClass
-from modelcheck.ir.claims import IMPLIED, ClaimKind
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
-from modelcheck.manifests.given import Given
-from modelcheck.report.outcome import Outcome, Seconds
+from modelcheck.manifests.given import RawParameters
+from modelcheck.report.outcome import Outcome, Timings
 from modelcheck.semantics.verdict import (
     AssumptionResult,
     CoverResult,
-    Figures,
     Inconclusive,
     Limits,
     Method,
     PropertyResult,
     Reason,
     Result,
+    Statistics,
 )
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.spelling import did_you_mean
@@ -58,9 +58,9 @@ if TYPE_CHECKING:
 
 _T = TypeVar("_T")
 
-Checked: TypeAlias = Outcome | Rejected
+SpecResult: TypeAlias = Outcome | RejectedSpec
 
-Engine: TypeAlias = Callable[[Ready], Result]
+Engine: TypeAlias = Callable[[PreparedSpec], Result]
 """Looks at a spec whose assumptions hold, or at a variant."""
 
 
@@ -73,7 +73,7 @@ class Request(Protocol):
         ...
 
     @property
-    def given(self) -> Given:
+    def given(self) -> RawParameters:
         """The parameters."""
         ...
 
@@ -83,26 +83,26 @@ class Request(Protocol):
         ...
 
     @property
-    def tell(self) -> Tell:
+    def tell(self) -> NoteCallback:
         """Hears what of a folder is passed over."""
         ...
 
 
 @dataclass(frozen=True)
-class Opened:
+class SpecContext:
     """A class in an executed file, and when the work on it began."""
 
     target: Target
-    given: Given
+    given: RawParameters
     file: LoadedFile
     spec: SpecClass
     limits: Limits
     start: float
 
 
-def each_spec(
-    request: Request, work: Callable[[Opened], Iterator[Checked]], model: str | None = None
-) -> Iterator[Checked]:
+def for_each_spec(
+    request: Request, work: Callable[[SpecContext], Iterator[SpecResult]], model: str | None = None
+) -> Iterator[SpecResult]:
     """Do `work` on each spec that the call names, until Ctrl-C; `model` is of the manifest."""
     for target in targets(request.spec, request.tell):
         for found in _of_target(target, request, work, model):
@@ -111,73 +111,73 @@ def each_spec(
                 return
 
 
-def examine(
-    request: CheckRequest, engine: Callable[[Ready, LoadedFile], Result]
-) -> Iterator[Checked]:
+def run_engine(
+    request: CheckRequest, engine: Callable[[PreparedSpec, LoadedFile], Result]
+) -> Iterator[SpecResult]:
     """Let an engine of another kind look at what the request names, twins aside.
 
     It is given the spec and its file; where an assumption is false it is asked only if the
     request says so, or of a variant.
     """
 
-    def work(one: Opened) -> Iterator[Checked]:
+    def work(one: SpecContext) -> Iterator[SpecResult]:
         regardless = request.regardless or one.spec.variant is not None
         found = outcome_of(one, lambda spec: engine(spec, one.file), regardless=regardless)
         yield replace(found, model=request.model)
 
-    yield from each_spec(request, work, request.model)
+    yield from for_each_spec(request, work, request.model)
 
 
 def _of_target(
     target: Target,
     request: Request,
-    work: Callable[[Opened], Iterator[Checked]],
+    work: Callable[[SpecContext], Iterator[SpecResult]],
     model: str | None,
-) -> Iterator[Checked]:
+) -> Iterator[SpecResult]:
     """Do `work` on the classes that `target` means; what is wrong with one spoils no other."""
     start = time.perf_counter()
     try:
         given = with_model(target, request.given, model)
         file, specs = _within(
-            request.limits, _shown(target), lambda: opened(target, given, request.given)
+            request.limits, _shown(target), lambda: load_target(target, given, request.given)
         )
     except (SpecError, ConfigError) as error:
-        yield Rejected(_shown(target), error)
+        yield RejectedSpec(_shown(target), error)
         return
     for spec in specs:
         try:
-            fits = fitting(given, spec, request.given)
+            fits = applicable_parameters(given, spec, request.given)
             limits = request.limits
-            yield from work(Opened(target, fits, file, spec, limits, start))
+            yield from work(SpecContext(target, fits, file, spec, limits, start))
         except (SpecError, ConfigError) as error:
-            yield Rejected(f"{target.path}::{spec.name}", error)
+            yield RejectedSpec(f"{target.path}::{spec.name}", error)
         start = time.perf_counter()
 
 
 def _within(limits: Limits, spec: str, work: Callable[[], _T]) -> _T:
     """Give what `work` gives, which has to be done before anything can be said of a spec.
 
-    Raises: `OverrunError` (MC385) where the time is over first; what `work` raises.
+    Raises: `LoadTimeoutError` (MC385) where the time is over first; what `work` raises.
     """
     try:
-        return Watch(limits, None).in_time(work)
-    except TimeOver:
-        raise OverrunError(NothingBegun(spec)) from None
+        return LimitMonitor(limits, None).in_time(work)
+    except TimeLimitExceeded:
+        raise LoadTimeoutError(TimeoutBeforeLoad(spec)) from None
 
 
 def _shown(target: Target) -> str:
     return f"{target.path}{'' if target.class_name is None else f'::{target.class_name}'}"
 
 
-def check_names(spec: Ready, names: tuple[str, ...]) -> None:
+def check_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
     """Make sure that `names` are claims or covers of `spec`.
 
     Raises: `ConfigError` (MC301) for those that are not.
     """
     module = spec.loaded.module
     mapping = [each.name for each in module.refinements]
-    known = [each.name for each in module.claims if each.kind.is_asked_for]
-    known += [*(each.name for each in module.temporal), *mapping, *IMPLIED]
+    known = [each.name for each in module.claims if each.kind.is_selectable]
+    known += [*(each.name for each in module.temporal), *mapping, *IMPLICIT_CLAIMS]
     unknown = [name for name in names if name not in known]
     present = ", ".join(f"`{name}`" for name in known)
     findings = [
@@ -190,7 +190,7 @@ def check_names(spec: Ready, names: tuple[str, ...]) -> None:
         raise ConfigError(*findings)
 
 
-def check_constraints(spec: Ready, names: tuple[str, ...]) -> None:
+def check_constraints(spec: PreparedSpec, names: tuple[str, ...]) -> None:
     """Make sure that `names` are constraints of `spec`.
 
     Raises: `ConfigError` (MC386) for those that are not.
@@ -209,7 +209,7 @@ def check_constraints(spec: Ready, names: tuple[str, ...]) -> None:
 
 
 def outcome_of(
-    opened: Opened,
+    opened: SpecContext,
     engine: Engine,
     *,
     regardless: bool,
@@ -223,9 +223,9 @@ def outcome_of(
     """
     before = time.perf_counter() - opened.start
 
-    def prepared() -> tuple[Ready, tuple[AssumptionResult, ...]]:
-        spec = ready(opened.target, opened.given, opened.file, opened.spec)
-        return spec, assumptions(spec.program)
+    def prepared() -> tuple[PreparedSpec, tuple[AssumptionResult, ...]]:
+        spec = prepare_spec(opened.target, opened.given, opened.file, opened.spec)
+        return spec, check_assumptions(spec.program)
 
     name = f"{opened.target.path}::{opened.spec.name}"
     spec, assumed = _within(opened.limits.after(before), name, prepared)
@@ -238,19 +238,21 @@ def outcome_of(
     start = time.perf_counter()
     if regardless or all(each.holds for each in assumed):
         result = engine(spec)
-        result = replace(result, note=result.note or _unassumed(spec, result))
+        result = replace(result, note=result.note or _false_abstract_assumptions(spec, result))
         if result.unread:
-            from modelcheck.commands.in_vain import in_vain  # few results have some
+            from modelcheck.commands.in_vain import unused_ghost_warning  # few results have some
 
-            result = replace(result, note=result.note or in_vain(spec.spec, module, result))
+            result = replace(
+                result, note=result.note or unused_ghost_warning(spec.spec, module, result)
+            )
     else:
-        result = _unexplored(spec.loaded.module, assumed)
+        result = _skipped_result(spec.loaded.module, assumed)
     skipped_results: tuple[PropertyResult, ...] = ()
     if skipped and lists_lemmas:
         # With more claims to violate, this search ends no later than the first.
         skipped_results = tuple(each for each in engine(whole).properties if each.name in skipped)
     end = time.perf_counter()
-    verdict, reason, exit_code = judge(result)
+    verdict, reason, exit_code = spec_status(result)
     return Outcome(
         spec=spec.spec,
         spec_hash=spec.loaded.hash,
@@ -260,20 +262,20 @@ def outcome_of(
         verdict=verdict,
         reason=reason,
         exit_code=exit_code,
-        seconds=Seconds(before + spec.seconds, end - start, end - opened.start),
+        seconds=Timings(before + spec.seconds, end - start, end - opened.start),
         engine=result.engine,
         given=spec.given,
         skipped_lemmas=skipped_results,
     )
 
 
-def _unassumed(spec: Ready, result: Result) -> str | None:
+def _false_abstract_assumptions(spec: PreparedSpec, result: Result) -> str | None:
     """Say which assumptions of refined specs are false where this one's hold."""
     if not all(each.holds for each in result.assumptions):
         return None
     said: list[str] = []
     for each in result.matched:
-        assumed = assumptions(spec.program.abstract[each.name])
+        assumed = check_assumptions(spec.program.abstract[each.name])
         false = [assumption.name for assumption in assumed if not assumption.holds]
         if false:
             claimed = f"what is claimed of {each.abstract} may be false here"
@@ -281,15 +283,15 @@ def _unassumed(spec: Ready, result: Result) -> str | None:
     return "; ".join(said) or None
 
 
-def _unexplored(module: Module, assumed: tuple[AssumptionResult, ...]) -> Result:
+def _skipped_result(module: Module, assumed: tuple[AssumptionResult, ...]) -> Result:
     """Give the result of not looking, since an assumption is false."""
     reason = Reason.ASSUMPTION
-    wanted = [(each.name, each.kind) for each in module.claims if each.kind.is_broken_by_runs]
+    wanted = [(each.name, each.kind) for each in module.claims if each.kind.has_counterexamples]
     wanted += [(each.name, ClaimKind.TEMPORAL) for each in module.temporal]
     wanted += [(each.name, ClaimKind.REFINEMENT) for each in module.refinements]
     return Result(
         method=Method.EXHAUSTIVE,
-        figures=Figures(0, 0, 0),
+        figures=Statistics(0, 0, 0),
         complete=False,
         stopped=reason,
         properties=tuple(PropertyResult(name, kind, Inconclusive(reason)) for name, kind in wanted),

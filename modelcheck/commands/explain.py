@@ -6,14 +6,14 @@ from importlib.resources import files
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.errors import GATE, UnknownCode
+from modelcheck.commands.errors import USAGE_DIAGNOSTICS, UnknownCode
 from modelcheck.commands.mutants.errors import MUTATION
-from modelcheck.commands.proofs.certificate_errors import CERTIFICATES
+from modelcheck.commands.proofs.certificate_errors import CERTIFICATE_DIAGNOSTICS
 from modelcheck.commands.proofs.errors import PROVING
-from modelcheck.commands.proofs.searching_errors import SEARCHING
-from modelcheck.commands.sweep_errors import SWEEP
-from modelcheck.export.tla.errors import EXPORTING
-from modelcheck.frontend.errors.bodies import BODIES
+from modelcheck.commands.proofs.searching_errors import INFERENCE_DIAGNOSTICS
+from modelcheck.commands.sweep_errors import SWEEP_DIAGNOSTICS
+from modelcheck.export.tla.errors import EXPORT_DIAGNOSTICS
+from modelcheck.frontend.errors.bodies import STATEMENTS
 from modelcheck.frontend.errors.calls import CALLS
 from modelcheck.frontend.errors.checks import CHECKS
 from modelcheck.frontend.errors.classes import CLASSES
@@ -21,49 +21,49 @@ from modelcheck.frontend.errors.components import COMPONENTS
 from modelcheck.frontend.errors.expressions import EXPRESSIONS
 from modelcheck.frontend.errors.loading import LOADING
 from modelcheck.frontend.errors.refinements import REFINEMENTS
-from modelcheck.frontend.errors.runs import RUNS
+from modelcheck.frontend.errors.runs import TEMPORAL
 from modelcheck.frontend.errors.typing import TYPING
-from modelcheck.frontend.errors.unknowns import UNKNOWNS
+from modelcheck.frontend.errors.unknowns import PARAMETRIC
 from modelcheck.manifests.errors import MANIFEST
-from modelcheck.report.errors import REPORT
+from modelcheck.report.errors import REPORT_DIAGNOSTICS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 if TYPE_CHECKING:
     from importlib.resources.abc import Traversable
 
-ALL: tuple[type[Diagnostic], ...] = (
+ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *LOADING,
-    *BODIES,
+    *STATEMENTS,
     *EXPRESSIONS,
     *CALLS,
     *CLASSES,
     *COMPONENTS,
     *REFINEMENTS,
-    *RUNS,
+    *TEMPORAL,
     *CHECKS,
     *TYPING,
-    *UNKNOWNS,
-    *GATE,
+    *PARAMETRIC,
+    *USAGE_DIAGNOSTICS,
     *MANIFEST,
-    *SWEEP,
+    *SWEEP_DIAGNOSTICS,
     *MUTATION,
     *PROVING,
-    *CERTIFICATES,
-    *SEARCHING,
-    *REPORT,
-    *EXPORTING,
+    *CERTIFICATE_DIAGNOSTICS,
+    *INFERENCE_DIAGNOSTICS,
+    *REPORT_DIAGNOSTICS,
+    *EXPORT_DIAGNOSTICS,
 )
 
 RETIRED_CODES: tuple[str, ...] = ("MC107", "MC271", "MC276")
 """Codes that only earlier versions report.  They keep a page, and are never reused."""
 
 
-def page(code: str) -> str:
+def explanation_page(code: str) -> str:
     """Give the page that explains `code`: a bad call or spec, what is printed, the mended one.
 
     Raises: `ConfigError` (MC308) when there is no such code.
     """
-    known = sorted(each.code for each in ALL)
+    known = sorted(each.code for each in ALL_DIAGNOSTICS)
     asked = code.upper()
     if asked not in known and asked not in RETIRED_CODES:
         raise ConfigError(UnknownCode(code, known[0], known[-1]))

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.errors import UnreadableTrace
-from modelcheck.commands.opening import Ready, ready_one
-from modelcheck.explicit.reference.retracing import Strayed, Undecided, retrace
+from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
+from modelcheck.explicit.reference.retracing import NoMatchingStep, Undecided, infer_actions
 from modelcheck.export.tla.encoding import encoding_of
 from modelcheck.export.tla.world import fields_by_variable
-from modelcheck.export.traces.reading import read_told
-from modelcheck.export.traces.told import Told, UnreadableError
-from modelcheck.export.traces.typed import renamed, typed
-from modelcheck.report.errors import ValueMisfit
+from modelcheck.export.traces.reading import parse_trace
+from modelcheck.export.traces.told import RawTrace, TraceParseError
+from modelcheck.export.traces.typed import decode_value, renamed
+from modelcheck.report.errors import InvalidTraceValue
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -24,37 +24,39 @@ if TYPE_CHECKING:
     from modelcheck.explicit.reference.replay import Accepted
     from modelcheck.ir.module import Module
     from modelcheck.ir.values import Value
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
 
 
 @dataclass(frozen=True)
-class Retraced:
+class ExternalReplay:
     """What a spec makes of a run that another checker tells."""
 
-    ready: Ready
-    told: Told
-    found: Accepted | Strayed | Undecided
+    ready: PreparedSpec
+    told: RawTrace
+    found: Accepted | NoMatchingStep | Undecided
     omitted: tuple[str, ...]
     """The fields that some state of the trace does not give."""
 
 
-def retraced(spec: str, given: Given, path: Path, text: str) -> Retraced | None:
+def replay_external_trace(
+    spec: str, given: RawParameters, path: Path, text: str
+) -> ExternalReplay | None:
     """Take the run in `text`, the content of `path`; `None` if it is in no form of another checker.
 
     Raises: `SpecError`; `ConfigError` when the run is broken (MC307), or does not fit (MC334).
     """
     with _malformed(path):
-        told = read_told(text)
+        told = parse_trace(text)
     if told is None:
         return None
-    made = ready_one(spec, given)
+    made = prepare_single_spec(spec, given)
     module = made.loaded.module
     with _malformed(path):
         states = _states(told, module, path)
     omitted = tuple(
         field.name for field in module.fields if any(field.name not in each for each in states)
     )
-    return Retraced(made, told, retrace(made.program, states, told.loop), omitted)
+    return ExternalReplay(made, told, infer_actions(made.program, states, told.loop), omitted)
 
 
 @contextmanager
@@ -62,13 +64,13 @@ def _malformed(path: Path) -> Generator[None]:
     """Report a failure to parse the trace as MC307."""
     try:
         yield
-    except UnreadableError as error:
+    except TraceParseError as error:
         raise ConfigError(UnreadableTrace(str(path), str(error))) from error
     except RecursionError as error:
         raise ConfigError(UnreadableTrace(str(path), "a value is nested too deeply")) from error
 
 
-def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
+def _states(told: RawTrace, module: Module, path: Path) -> list[dict[str, Value]]:
     fields = {each.name: each.type for each in module.fields}
     names = {**{name: name for name in fields}, **fields_by_variable(module)}
     original = encoding_of(module).original_names()
@@ -79,15 +81,15 @@ def _states(told: Told, module: Module, path: Path) -> list[dict[str, Value]]:
             name = _field_name(variable, names)
             if name is None:
                 problem = f"{module.name} has no field {variable!r}"
-                raise ConfigError(ValueMisfit(str(path), number, problem))
+                raise ConfigError(InvalidTraceValue(str(path), number, problem))
             if name in known:
                 problem = f"{variable!r} is the second variable for the field {name!r}"
-                raise ConfigError(ValueMisfit(str(path), number, problem))
+                raise ConfigError(InvalidTraceValue(str(path), number, problem))
             try:
-                known[name] = typed(renamed(raw, original), fields[name])
-            except UnreadableError as error:
+                known[name] = decode_value(renamed(raw, original), fields[name])
+            except TraceParseError as error:
                 problem = f"{variable}: {error}"
-                raise ConfigError(ValueMisfit(str(path), number, problem)) from error
+                raise ConfigError(InvalidTraceValue(str(path), number, problem)) from error
         found.append(known)
     return found
 

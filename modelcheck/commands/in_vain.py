@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import Result
 
 
-def in_vain(spec: str, module: Module, result: Result) -> str | None:
+def unused_ghost_warning(spec: str, module: Module, result: Result) -> str | None:
     """Say which ghosts of the `spec` make states though no claim reads them."""
     if not result.unread:
         return None

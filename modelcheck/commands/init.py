@@ -10,14 +10,14 @@ from pathlib import Path
 from typing import Final
 from unicodedata import normalize
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
 _FILE: Final = "once"
 _CLASS: Final = re.compile(r"\bOnce\b")
 
 
-def new_files(name: str) -> dict[Path, str]:
+def starter_files(name: str) -> dict[Path, str]:
     """Give the texts of a spec and of its manifest, by path; `name` may end in `.py`.
 
     Raises: `ValueError`, with the way out, where that is not a name for a module.
@@ -33,7 +33,7 @@ def new_files(name: str) -> dict[Path, str]:
     class_name = _class_name(path.stem, {each for each in taken if not _CLASS.fullmatch(each)})
     spec = _CLASS.sub(class_name, spec)
     try:  # the name may also shadow a module that the checker needs, such as `warnings`
-        open_spec(path, {}, text=spec)
+        load_spec_file(path, {}, text=spec)
     except (SpecError, RuntimeError) as error:  # `Path.resolve` raises the latter for a link loop
         message = f"a spec cannot be loaded from `{path}` ({error}); use another name or folder"
         raise ValueError(message) from error

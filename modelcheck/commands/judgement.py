@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from modelcheck.report.outcome import Declared, RunVerdict
+from modelcheck.report.outcome import ExpectedViolations, OverallVerdict
 from modelcheck.semantics.verdict import Inconclusive, Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -15,98 +15,98 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import PropertyResult, Result
 
 
-class OverrunError(ConfigError):
+class LoadTimeoutError(ConfigError):
     """The time was over before there was anything to look at: exit code 20."""
 
 
 class BaselineError(ConfigError):
     """A spec that must pass before it is mutated does not: the exit code is that of its check."""
 
-    def __init__(self, diagnostic: Diagnostic, exit_code: Exit) -> None:
+    def __init__(self, diagnostic: Diagnostic, exit_code: ExitCode) -> None:
         """Keep the exit code of the failed check."""
         super().__init__(diagnostic)
         self.exit_code = exit_code
 
 
-def exit_of(error: SpecError | ConfigError) -> Exit:
+def exit_of(error: SpecError | ConfigError) -> ExitCode:
     """Give the exit code of a spec that cannot be run."""
     match error:
         case SpecError():
-            return Exit.REJECTED
-        case OverrunError():
-            return Exit.INCONCLUSIVE
+            return ExitCode.REJECTED
+        case LoadTimeoutError():
+            return ExitCode.INCONCLUSIVE
         case BaselineError():
             return error.exit_code
         case _:
-            return Exit.USAGE
+            return ExitCode.USAGE
 
 
-def worst(codes: Iterable[int]) -> Exit:
+def worst_exit_code(codes: Iterable[int]) -> ExitCode:
     """Give the exit code that wins among `codes`; of none, the one for success."""
     found = set(codes)
-    return next((code for code in Exit if code in found), Exit.HOLDS)
+    return next((code for code in ExitCode if code in found), ExitCode.HOLDS)
 
 
-class Judgement(NamedTuple):
+class Status(NamedTuple):
     """The verdict of a run, why it is not simply that all is well, and the exit code."""
 
-    verdict: RunVerdict
+    verdict: OverallVerdict
     reason: str | None
-    exit_code: Exit
+    exit_code: ExitCode
 
 
-def judge(result: Result) -> Judgement:
+def spec_status(result: Result) -> Status:
     """Judge a spec as it stands: by its claims first, then by its covers, and what it refines."""
     broken = [each for each in result.properties if isinstance(each.verdict, Violated)]
     if broken:
         codes = [_exit_of_broken(each) for each in broken]
-        return Judgement(RunVerdict.VIOLATED, None, worst(codes))
+        return Status(OverallVerdict.VIOLATED, None, worst_exit_code(codes))
     reason = _open_reason(result)
     if reason is not None:
-        code = Exit.ASSUMPTION if reason is Reason.ASSUMPTION else Exit.INCONCLUSIVE
-        return Judgement(RunVerdict.INCONCLUSIVE, reason.value, code)
+        code = ExitCode.ASSUMPTION if reason is Reason.ASSUMPTION else ExitCode.INCONCLUSIVE
+        return Status(OverallVerdict.INCONCLUSIVE, reason.value, code)
     unreached = _unreached(result)
-    code = Exit.HOLDS if unreached is None else Exit.UNREACHED
-    verdict = RunVerdict.WITHIN if result.within else RunVerdict.HOLDS
-    return Judgement(verdict, unreached, code)
+    code = ExitCode.HOLDS if unreached is None else ExitCode.UNREACHED
+    verdict = OverallVerdict.WITHIN if result.within else OverallVerdict.HOLDS
+    return Status(verdict, unreached, code)
 
 
 def _exit_of_broken(found: PropertyResult) -> int:
     """Give the exit code of a claim that is broken: a refinement may be so by a whole run."""
     is_endless = isinstance(found.verdict, Violated) and found.verdict.loop is not None
-    return Exit.LIVENESS if is_endless else found.kind.exit or Exit.SAFETY
+    return ExitCode.LIVENESS if is_endless else found.kind.exit or ExitCode.SAFETY
 
 
-def judge_twin(result: Result, declared: Declared) -> Judgement:
+def variant_status(result: Result, declared: ExpectedViolations) -> Status:
     """Judge a broken twin, which must break what it declares and nothing else.
 
     The verdict and reason are those of the twin as it stands; its covers do not count, unless it
     is to break nothing: it is then held to them as a spec is.
     """
-    verdict, reason, _ = judge(result)
+    verdict, reason, _ = spec_status(result)
     is_complete = result.is_answered and result.cutoff is None
     if not declared.found and not is_complete:
-        return Judgement(verdict, reason, Exit.INCONCLUSIVE)
+        return Status(verdict, reason, ExitCode.INCONCLUSIVE)
     if not set(declared.found) <= set(declared.breaks):
         why = _difference(declared.undeclared, declared.missing if is_complete else ())
-        return Judgement(verdict, why, Exit.UNREACHED)
+        return Status(verdict, why, ExitCode.UNREACHED)
     if not is_complete:
-        return Judgement(verdict, reason, Exit.INCONCLUSIVE)
+        return Status(verdict, reason, ExitCode.INCONCLUSIVE)
     if not declared.as_declared:
-        return Judgement(verdict, _difference((), declared.missing), Exit.UNREACHED)
+        return Status(verdict, _difference((), declared.missing), ExitCode.UNREACHED)
     unreached = None if declared.breaks else _unreached(result)
-    return Judgement(verdict, unreached, Exit.HOLDS if unreached is None else Exit.UNREACHED)
+    return Status(verdict, unreached, ExitCode.HOLDS if unreached is None else ExitCode.UNREACHED)
 
 
-def declared_and_found(
+def compare_violations(
     breaks: tuple[str, ...], result: Result, excused: frozenset[str] = frozenset()
-) -> Declared:
+) -> ExpectedViolations:
     """Give what a twin declares beside what it was found to break.
 
     Of the `excused`, which a twin may break, only those count that it names.
     """
     broken = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
-    return Declared(breaks, to_declare(broken, breaks, excused))
+    return ExpectedViolations(breaks, to_declare(broken, breaks, excused))
 
 
 def to_declare(

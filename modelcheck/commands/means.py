@@ -7,7 +7,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.again import Past  # which loads LLVM
+    from modelcheck.explicit.native.again import SearchRecord  # which loads LLVM
 
 
 class Engine(Enum):
@@ -19,7 +19,7 @@ class Engine(Enum):
 
 
 @dataclass(frozen=True)
-class Means:
+class EngineOptions:
     """By what a spec is explored; `workers` are those of compiled code, `None` as many as fit.
 
     `every_state` is what a search without symmetry has found, which was asked the same.
@@ -28,7 +28,7 @@ class Means:
     engine: Engine = Engine.AUTO
     is_symmetric: bool = True
     workers: int | None = None
-    every_state: Past | None = None
+    every_state: SearchRecord | None = None
 
 
-DEFAULT_MEANS: Final = Means()
+DEFAULT_ENGINE_OPTIONS: Final = EngineOptions()

@@ -8,27 +8,27 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.engines import default_workers
-from modelcheck.commands.mutants.changes import changes_of
-from modelcheck.commands.mutants.trying import Trial, check_baseline
-from modelcheck.commands.opening import Target, opened, ready, targets, with_model
-from modelcheck.commands.rejected import Rejected
-from modelcheck.commands.request import Tell, tell_nobody
-from modelcheck.commands.workers import Lost, side_by_side
+from modelcheck.commands.mutants.changes import find_mutations
+from modelcheck.commands.mutants.trying import MutantRunner, check_baseline
+from modelcheck.commands.opening import Target, load_target, prepare_spec, targets, with_model
+from modelcheck.commands.rejected import RejectedSpec
+from modelcheck.commands.request import NoteCallback, ignore_note
+from modelcheck.commands.workers import WorkerCrash, run_in_parallel
 from modelcheck.manifests.reading import manifest_path, read_manifest
-from modelcheck.report.mutants import Fate, Mutant, Mutated
-from modelcheck.report.phrases import why_open
+from modelcheck.report.mutants import Mutant, MutantStatus, MutationResult
+from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.opening import Ready
-    from modelcheck.manifests.given import Given
-    from modelcheck.report.mutants import Change
+    from modelcheck.commands.opening import PreparedSpec
+    from modelcheck.manifests.given import RawParameters
+    from modelcheck.report.mutants import Mutation
 
-Counter: TypeAlias = Callable[[int, int], None]
+ProgressCallback: TypeAlias = Callable[[int, int], None]
 """Hears how many mutants are done, and of how many."""
 
-_AT_ONCE: Final = 12
+_BATCH_SIZE: Final = 12
 """How many mutants a process is given: it reads the spec anew for them."""
 
 
@@ -41,19 +41,19 @@ class MutateRequest:
     """
 
     spec: str
-    given: Given = ()
+    given: RawParameters = ()
     limits: Limits = NO_LIMITS
     model: str | None = None
     floor: int | None = None
     processes: int | None = None
-    tell: Tell = tell_nobody
+    tell: NoteCallback = ignore_note
 
 
 @dataclass(frozen=True)
 class _Planned:
     """A spec that can be run, where it is, and how many mutants it has."""
 
-    spec: Ready
+    spec: PreparedSpec
     target: Target
     count: int
     floor: int | None
@@ -61,39 +61,45 @@ class _Planned:
 
 
 @dataclass(frozen=True)
-class _Piece:
+class _Batch:
     """Some of the mutants of a spec, by their places among all."""
 
     target: Target
-    given: Given
+    given: RawParameters
     limits: Limits
     begin: int
     end: int
 
 
-_Tried: TypeAlias = tuple[tuple[Mutant, ...], float]
+_BatchResult: TypeAlias = tuple[tuple[Mutant, ...], float]
 """What became of some mutants, and how many seconds of a processor that took."""
 
 
-def mutate(request: MutateRequest, observer: Counter) -> Iterator[Mutated | Rejected]:
+def mutate(
+    request: MutateRequest, observer: ProgressCallback
+) -> Iterator[MutationResult | RejectedSpec]:
     """Try the mutants of each spec that the call names.
 
     Raises: `ConfigError` when a folder has no spec.
     """
     plans = [_plan(each, request) for each in targets(request.spec, request.tell)]
     pieces = {
-        (number, begin): _Piece(
-            each.target, each.spec.given, request.limits, begin, min(begin + _AT_ONCE, each.count)
+        (number, begin): _Batch(
+            each.target,
+            each.spec.given,
+            request.limits,
+            begin,
+            min(begin + _BATCH_SIZE, each.count),
         )
         for number, each in enumerate(plans)
         if isinstance(each, _Planned)
-        for begin in range(0, each.count, _AT_ONCE)
+        for begin in range(0, each.count, _BATCH_SIZE)
     }
-    done = _done(list(pieces.values()), request.processes or default_workers())
-    found: dict[tuple[int, int], _Tried] = {}
+    done = _run_batches(list(pieces.values()), request.processes or default_workers())
+    found: dict[tuple[int, int], _BatchResult] = {}
     total = sum(each.end - each.begin for each in pieces.values())
     for number, plan in enumerate(plans):
-        if isinstance(plan, Rejected):
+        if isinstance(plan, RejectedSpec):
             yield plan
             continue
         own = [key for key in pieces if key[0] == number]
@@ -106,9 +112,10 @@ def mutate(request: MutateRequest, observer: Counter) -> Iterator[Mutated | Reje
         loaded = plan.spec.loaded
         if plan.cutoff is not None:
             request.tell(
-                f"the check of {plan.spec.spec} itself is incomplete: {why_open(plan.cutoff)}"
+                f"the check of {plan.spec.spec} itself is "
+                f"incomplete: {inconclusive_reason_text(plan.cutoff)}"
             )
-        yield Mutated(
+        yield MutationResult(
             plan.spec.spec,
             loaded.module,
             loaded.file.source,
@@ -119,7 +126,7 @@ def mutate(request: MutateRequest, observer: Counter) -> Iterator[Mutated | Reje
         )
 
 
-def _plan(target: Target, request: MutateRequest) -> _Planned | Rejected:
+def _plan(target: Target, request: MutateRequest) -> _Planned | RejectedSpec:
     try:
         given = with_model(target, request.given, request.model)
         spec = _ready(target, given)
@@ -129,38 +136,38 @@ def _plan(target: Target, request: MutateRequest) -> _Planned | Rejected:
         cutoff = check_baseline(spec, request.limits)
     except (SpecError, ConfigError) as error:
         name = f"::{target.class_name}" if target.class_name else ""
-        return Rejected(f"{target.path}{name}", error)
+        return RejectedSpec(f"{target.path}{name}", error)
     return _Planned(spec, target, len(_changes(spec)), floor, cutoff)
 
 
-def _ready(target: Target, given: Given) -> Ready:
-    file, specs = opened(target, given)
-    return ready(target, given, file, specs[0])
+def _ready(target: Target, given: RawParameters) -> PreparedSpec:
+    file, specs = load_target(target, given)
+    return prepare_spec(target, given, file, specs[0])
 
 
-def _changes(spec: Ready) -> tuple[Change, ...]:
-    return changes_of(spec.loaded.module, spec.loaded.file.source)
+def _changes(spec: PreparedSpec) -> tuple[Mutation, ...]:
+    return find_mutations(spec.loaded.module, spec.loaded.file.source)
 
 
-def _done(pieces: list[_Piece], processes: int) -> Iterator[tuple[int, _Tried]]:
+def _run_batches(pieces: list[_Batch], processes: int) -> Iterator[tuple[int, _BatchResult]]:
     """Try the mutants, some at a time; those whose process ends are undecided."""
     if min(processes, len(pieces)) <= 1:
-        yield from enumerate(map(_try, pieces))
+        yield from enumerate(map(_run_batch, pieces))
         return
     work = {number: (piece,) for number, piece in enumerate(pieces)}
-    for number, tried in side_by_side(_try, work, min(processes, len(pieces))):
-        yield number, _lost(pieces[number]) if isinstance(tried, Lost) else tried
+    for number, tried in run_in_parallel(_run_batch, work, min(processes, len(pieces))):
+        yield number, _lost(pieces[number]) if isinstance(tried, WorkerCrash) else tried
 
 
-def _try(piece: _Piece) -> _Tried:
+def _run_batch(piece: _Batch) -> _BatchResult:
     """Try some mutants, in a process that may have none of the others."""
     start = time.process_time()
     spec = _ready(piece.target, piece.given)
-    trial = Trial(spec, piece.target.path, piece.limits)
+    trial = MutantRunner(spec, piece.target.path, piece.limits)
     mutants = tuple(map(trial.tried, _changes(spec)[piece.begin : piece.end]))
     return mutants, time.process_time() - start
 
 
-def _lost(piece: _Piece) -> _Tried:
+def _lost(piece: _Batch) -> _BatchResult:
     changes = _changes(_ready(piece.target, piece.given))[piece.begin : piece.end]
-    return tuple(Mutant(each, Fate.UNDECIDED) for each in changes), 0.0
+    return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in changes), 0.0

@@ -8,20 +8,20 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from modelcheck.commands.errors import (
-    FolderForOne,
-    OwnParameter,
+    ExpectedSingleSpec,
+    ParameterFixedByVariant,
     UnknownVariant,
     VariantOfVariant,
 )
-from modelcheck.commands.request import Tell, tell_nobody
+from modelcheck.commands.request import NoteCallback, ignore_note
 from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.assignments import given_once, parameter_text
+from modelcheck.frontend.assignments import format_override, index_overrides
 from modelcheck.frontend.errors.loading import RepeatedParameter
-from modelcheck.frontend.loading import LoadedFile, SpecClass, open_spec
+from modelcheck.frontend.loading import LoadedFile, SpecClass, load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
 from modelcheck.frontend.text import read_source
 from modelcheck.ir.module import Typed
-from modelcheck.manifests.given import Given
+from modelcheck.manifests.given import RawParameters
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
 from modelcheck.source.spelling import did_you_mean
@@ -37,12 +37,12 @@ class Target:
 
 
 @dataclass(frozen=True)
-class Ready:
+class PreparedSpec:
     """A spec that can be run, the way to it, and the seconds that it took to get it."""
 
     spec: str
     loaded: LoadedSpec = field(repr=False)
-    given: Given
+    given: RawParameters
     seconds: float
 
     @property
@@ -50,7 +50,7 @@ class Ready:
         """What the reference engine runs."""
         return program_of(self.loaded)
 
-    def with_lemmas(self, names: Collection[str]) -> Ready:
+    def with_lemmas(self, names: Collection[str]) -> PreparedSpec:
         """Give the spec as one that has no lemmas but these."""
         module = self.loaded.module
         claims = tuple(each for each in module.claims if not each.lemma or each.name in names)
@@ -86,7 +86,7 @@ def sources_of(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:
     return found
 
 
-def targets(spec: str, tell: Tell = tell_nobody) -> list[Target]:
+def targets(spec: str, tell: NoteCallback = ignore_note) -> list[Target]:
     """Give what `path.py`, `path.py::Class` or a folder means.
 
     Raises: `ConfigError` when a folder has no spec (MC102), or its manifest is wrong.
@@ -95,9 +95,9 @@ def targets(spec: str, tell: Tell = tell_nobody) -> list[Target]:
     if separator:
         return [Target(Path(path), name)]
     if Path(spec).is_dir():
-        from modelcheck.manifests.search import search  # slow to load
+        from modelcheck.manifests.search import discover  # slow to load
 
-        folder = search(Path(spec))
+        folder = discover(Path(spec))
         for note in folder.notes:
             tell(note)
         return [Target(each, None, of_folder=True) for each in folder.specs]
@@ -107,21 +107,21 @@ def targets(spec: str, tell: Tell = tell_nobody) -> list[Target]:
 def one_target(spec: str) -> Target:
     """Give what `path.py` or `path.py::Class` means, where a folder will not do (MC311)."""
     if Path(spec).is_dir():
-        raise ConfigError(FolderForOne(spec))
+        raise ConfigError(ExpectedSingleSpec(spec))
     return targets(spec)[0]
 
 
-def opened(
-    target: Target, given: Given, called: Given | None = None
+def load_target(
+    target: Target, given: RawParameters, called: RawParameters | None = None
 ) -> tuple[LoadedFile, tuple[SpecClass, ...]]:
     """Execute the file of `target`, and give the classes that are meant.
 
     Of a file in a folder, that is every spec that is not a variant.  Where not all that is `given`
     stands in one place, `called` has what the call says, over the rest.
-    Raises: `SpecError` and `ConfigError`, as `open_spec` does; also where one parameter is set by
-    two names (MC117).
+    Raises: `SpecError` and `ConfigError`, as `load_spec_file` does; also where one parameter is set
+    by two names (MC117).
     """
-    file = open_spec(target.path, given_once(given))
+    file = load_spec_file(target.path, index_overrides(given))
     _check_names(file, given if called is None else called)
     if target.class_name is not None:
         return file, (file.named(target.class_name),)
@@ -129,7 +129,7 @@ def opened(
     return file, specs if target.of_folder and specs else (file.main(),)
 
 
-def _check_names(file: LoadedFile, given: Given) -> None:
+def _check_names(file: LoadedFile, given: RawParameters) -> None:
     """Make sure that no parameter is set twice, as `N` and as `switches.N`."""
     known: dict[str, str] = {}
     for name, text in given:
@@ -138,7 +138,9 @@ def _check_names(file: LoadedFile, given: Given) -> None:
             raise ConfigError(RepeatedParameter(meant, known[meant], here))
 
 
-def ready(target: Target, given: Given, file: LoadedFile, spec: SpecClass) -> Ready:
+def prepare_spec(
+    target: Target, given: RawParameters, file: LoadedFile, spec: SpecClass
+) -> PreparedSpec:
     """Give the class `spec` of `file`, typed; a variant under the parameters of its own.
 
     Raises: `SpecError` when it is outside of the language; `ConfigError` (MC339) when `given`
@@ -148,16 +150,16 @@ def ready(target: Target, given: Given, file: LoadedFile, spec: SpecClass) -> Re
     own = own_parameters(spec)
     if own:
         findings = [
-            OwnParameter(spec.name, name, own[name], text)
+            ParameterFixedByVariant(spec.name, name, own[name], text)
             for name, text in given
             if own.get(name, text) != text
         ]
         if findings:
             raise ConfigError(*findings)
         given = tuple({**dict(given), **own}.items())
-        file = open_spec(target.path, dict(given))
+        file = load_spec_file(target.path, dict(given))
     loaded = lower(file, spec.name)
-    return Ready(f"{target.path}::{spec.name}", loaded, given, time.perf_counter() - start)
+    return PreparedSpec(f"{target.path}::{spec.name}", loaded, given, time.perf_counter() - start)
 
 
 def lemmas_shown_first(spec: SpecClass) -> tuple[str, ...] | None:
@@ -172,10 +174,12 @@ def lemmas_shown_first(spec: SpecClass) -> tuple[str, ...] | None:
 def own_parameters(spec: SpecClass) -> dict[str, str]:
     """Give the parameters that a variant sets itself, as they are typed."""
     own = () if spec.variant is None else spec.variant.parameters
-    return {name: parameter_text(value) for name, value in own}
+    return {name: format_override(value) for name, value in own}
 
 
-def fitting(given: Given, spec: SpecClass, called: Given = ()) -> Given:
+def applicable_parameters(
+    given: RawParameters, spec: SpecClass, called: RawParameters = ()
+) -> RawParameters:
     """Give the parameters without those that a variant sets itself, but for `called` ones.
 
     So those of a model, or of the spec beside it, leave a variant what makes it one.
@@ -184,30 +188,30 @@ def fitting(given: Given, spec: SpecClass, called: Given = ()) -> Given:
     return tuple((name, text) for name, text in given if name not in own or name in kept)
 
 
-def with_model(target: Target, called: Given, model: str | None) -> Given:
+def with_model(target: Target, called: RawParameters, model: str | None) -> RawParameters:
     """Give the parameters of a model of the manifest, and over them those of the call.
 
     Raises: `ConfigError` when the manifest has faults, or no such model (MC305, MC313 to MC317).
     """
     if model is None:
         return called
-    from modelcheck.manifests.reading import model_named, read_manifest  # slow to load
+    from modelcheck.manifests.reading import get_model, read_manifest  # slow to load
 
-    named = model_named(read_manifest(target.path), model)
-    return tuple({**dict(named.parameters), **given_once(called)}.items())
+    named = get_model(read_manifest(target.path), model)
+    return tuple({**dict(named.parameters), **index_overrides(called)}.items())
 
 
-def ready_one(spec: str, given: Given) -> Ready:
+def prepare_single_spec(spec: str, given: RawParameters) -> PreparedSpec:
     """Give the one spec that `path.py` or `path.py::Class` means, ready to be run.
 
     Raises: `SpecError` and `ConfigError`.
     """
     target = one_target(spec)
     start = time.perf_counter()
-    file, (found,) = opened(target, given)
+    file, (found,) = load_target(target, given)
     seconds = time.perf_counter() - start
-    made = ready(target, given, file, found)
-    return Ready(made.spec, made.loaded, made.given, made.seconds + seconds)
+    made = prepare_spec(target, given, file, found)
+    return PreparedSpec(made.spec, made.loaded, made.given, made.seconds + seconds)
 
 
 def twins(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:
@@ -220,7 +224,7 @@ def twins(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:
             yield each
 
 
-def chosen_twins(
+def select_variants(
     path: Path, file: LoadedFile, base: SpecClass, wanted: str | None
 ) -> list[SpecClass]:
     """Give the variants of `base` that are `wanted` beside it: none, one by its name, or `all`.

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.commands.judgement import exit_of
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Rejected:
+class RejectedSpec:
     """A spec that cannot be run, or a call that does not fit it."""
 
     spec: str
@@ -25,7 +25,7 @@ class Rejected:
     """The error is that of a broken twin alone: its spec was run."""
 
     @property
-    def exit_code(self) -> Exit:
+    def exit_code(self) -> ExitCode:
         """What the rejection means to whoever asked."""
         return exit_of(self.error)
 

@@ -17,19 +17,19 @@ from importlib.machinery import PathFinder, all_suffixes
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.commands.engines import why_not_compiled
+from modelcheck.commands.engines import native_unavailable_reason
 from modelcheck.commands.means import Engine
-from modelcheck.explicit.native.cache import default_cache, key_of
-from modelcheck.host.build import build, is_changed
+from modelcheck.explicit.native.cache import cache_key, default_cache
+from modelcheck.host.build import build_id, package_changed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from modelcheck.commands.opening import Ready
+    from modelcheck.commands.opening import PreparedSpec
     from modelcheck.commands.request import CheckRequest
-    from modelcheck.explicit.native.again import Past
+    from modelcheck.explicit.native.again import SearchRecord
     from modelcheck.ir.module import Typed
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
     from modelcheck.source.span import SourceFile
 
 _ALWAYS_LOADED: Final = ("collections", "enum", "typing")
@@ -59,10 +59,10 @@ class Answer:
 
     spec: str
     hash: str
-    given: Given
+    given: RawParameters
     module: Typed
     sources: dict[str, SourceFile]
-    past: Past
+    past: SearchRecord
 
 
 def question_of(request: CheckRequest) -> Question | None:
@@ -88,8 +88,8 @@ def question_of(request: CheckRequest) -> Question | None:
         *(limits.states, limits.depth, request.means.is_symmetric, request.within),
         request.lists_lemmas,
     )
-    key = key_of(("answer", str(place), request.spec, repr(options)))
-    return Question(place, key, build(), time.time_ns())
+    key = cache_key(("answer", str(place), request.spec, repr(options)))
+    return Question(place, key, build_id(), time.time_ns())
 
 
 def recall(question: Question) -> Answer | None:
@@ -104,18 +104,18 @@ def recall(question: Question) -> Answer | None:
 
     kept: _Kept = pickle.loads(entry)  # noqa: S301  # nobody else can have written it: see `Cache`
     names, packages, circumstances, answer = kept
-    if _circumstances(question, names, packages) != circumstances or why_not_compiled():
+    if _circumstances(question, names, packages) != circumstances or native_unavailable_reason():
         return None
     found: Answer = pickle.loads(answer)  # noqa: S301  # as above
     return found
 
 
-def remember(question: Question, spec: Ready, past: Past) -> None:
+def remember(question: Question, spec: PreparedSpec, past: SearchRecord) -> None:
     """Keep what is known of a spec, if all that it was made from is known."""
     import pickle  # slow to load
 
     from modelcheck.frontend.closed import (  # the front end is loaded by now
-        PACKAGES,
+        ALLOWED_PACKAGES,
         is_closed,
         modules_named,
     )
@@ -125,12 +125,12 @@ def remember(question: Question, spec: Ready, past: Past) -> None:
     if not is_closed(modules, str(question.file.parent)):
         return
     names = modules_named(modules)
-    circumstances = _circumstances(question, names, PACKAGES & names, question.since)
-    if circumstances is None or is_changed():
+    circumstances = _circumstances(question, names, ALLOWED_PACKAGES & names, question.since)
+    if circumstances is None or package_changed():
         return
     answer = Answer(spec.spec, loaded.hash, spec.given, loaded.module, dict(loaded.sources), past)
     with suppress(RecursionError):  # of a spec that is nested too deeply for it
-        kept: _Kept = names, PACKAGES & names, circumstances, pickle.dumps(answer)
+        kept: _Kept = names, ALLOWED_PACKAGES & names, circumstances, pickle.dumps(answer)
         default_cache().store(question.key, pickle.dumps(kept))
 
 
@@ -160,7 +160,7 @@ def _circumstances(
             parts.append(f"{place} {stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}")
     except OSError:
         return None
-    return None if max(changed) > since - _TICK_NS else key_of(parts)
+    return None if max(changed) > since - _TICK_NS else cache_key(parts)
 
 
 def _beside(file: Path, names: frozenset[str]) -> list[str]:

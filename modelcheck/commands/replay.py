@@ -8,45 +8,62 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.engines import explore
-from modelcheck.commands.errors import NoSuchStep, NothingToDebug, OtherParameters, UnreadableTrace
+from modelcheck.commands.errors import (
+    NoSuchStep,
+    NothingToDebug,
+    ParameterMismatch,
+    UnreadableTrace,
+)
 from modelcheck.commands.examining import check_names
-from modelcheck.commands.means import DEFAULT_MEANS, Means
+from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.commands.opening import (
-    Ready,
-    fitting,
+    PreparedSpec,
+    applicable_parameters,
     lemmas_shown_first,
+    load_target,
     one_target,
-    opened,
-    ready,
+    prepare_spec,
     with_model,
 )
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.enter import Entry, enter, enter_claim
-from modelcheck.explicit.reference.replay import Accepted, Differs, Disallowed, Refused, replay
+from modelcheck.explicit.reference.enter import DebugCall, prepare_claim, prepare_step
+from modelcheck.explicit.reference.replay import (
+    Accepted,
+    ActionDisabled,
+    Refused,
+    StateMismatch,
+    replay,
+)
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.manifests.given import Given
-from modelcheck.report.errors import NotAReport, ValueMisfit
-from modelcheck.report.saved import SavedRun, other_constants, read_saved, shown_by, trace_of
-from modelcheck.semantics.trace import Binding, Trace, differing
+from modelcheck.manifests.given import RawParameters
+from modelcheck.report.errors import InvalidTraceValue, NotAReport
+from modelcheck.report.saved import (
+    SavedTrace,
+    changed_constants,
+    decode_trace,
+    read_saved_trace,
+    trace_subject,
+)
+from modelcheck.semantics.trace import Binding, Trace, state_diff
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.elsewhere import Elsewhere
+    from modelcheck.commands.elsewhere import CrossReplay
     from modelcheck.semantics.verdict import Result
 
 
 @dataclass(frozen=True)
-class Run:
+class LoadedTrace:
     """A run of a spec, and what it shows: the property or cover `name`, for this `binding`.
 
     `raiser` is the claim that raises at its end, where one does; `loop` is the step after which it
     repeats, if it has no end.  Of a run that was saved, `notes` says what is otherwise now.
     """
 
-    ready: Ready
+    ready: PreparedSpec
     name: str
     trace: Trace
     binding: Binding = ()
@@ -55,7 +72,7 @@ class Run:
     loop: int | None = None
 
 
-def saved_run(spec: str, given: Given, path: Path, name: str | None) -> Run:
+def saved_run(spec: str, given: RawParameters, path: Path, name: str | None) -> LoadedTrace:
     """Give the run that the saved report at `path` shows of `spec`, for the property `name`.
 
     The spec has the parameters of the report, except for those in `given`.
@@ -71,7 +88,7 @@ def reported(path: Path, name: str | None) -> str:
     Of several it is the first that is violated, with a run for the claim or cover `name`.
     Raises: `ConfigError` when it has no run (MC307, MC330 to MC336).
     """
-    target = read_saved(text_of(path), str(path), "", name, of_others=True).target
+    target = read_saved_trace(text_of(path), str(path), "", name, of_others=True).target
     try:
         Path(target).is_dir()
     except OSError as error:
@@ -80,7 +97,9 @@ def reported(path: Path, name: str | None) -> str:
     return target
 
 
-def own_or_other(spec: str, given: Given, path: Path, name: str | None) -> Run | Elsewhere:
+def load_or_cross_replay(
+    spec: str, given: RawParameters, path: Path, name: str | None
+) -> LoadedTrace | CrossReplay:
     """Give the run as `saved_run` does, or what `spec` makes of one of another class.
 
     Raises: as `saved_run`; MC333 only where the other class is of another protocol.
@@ -88,48 +107,48 @@ def own_or_other(spec: str, given: Given, path: Path, name: str | None) -> Run |
     saved, made, file = opened_for(spec, given, path, name, of_others=True)
     if saved.spec == made.loaded.module.name:
         return _own(saved, made, given)
-    from modelcheck.commands.elsewhere import taken_by  # seldom needed
+    from modelcheck.commands.elsewhere import cross_replay  # seldom needed
 
-    return taken_by(made, saved, file.parameters)
+    return cross_replay(made, saved, file.parameters)
 
 
 def opened_for(
-    spec: str, given: Given, path: Path, name: str | None, *, of_others: bool = False
-) -> tuple[SavedRun, Ready, LoadedFile]:
-    """Read a saved run as `read_saved` does, and open `spec` under its parameters.
+    spec: str, given: RawParameters, path: Path, name: str | None, *, of_others: bool = False
+) -> tuple[SavedTrace, PreparedSpec, LoadedFile]:
+    """Read a saved run as `read_saved_trace` does, and open `spec` under its parameters.
 
     Of those of another class, these are the ones that the file of `spec` has as well.
     """
     target = one_target(spec)
     text = text_of(path)
-    file, (found,) = opened(target, given)
-    saved = read_saved(text, str(path), found.name, name, of_others=of_others)
-    then = fitting(saved.parameters, found)
+    file, (found,) = load_target(target, given)
+    saved = read_saved_trace(text, str(path), found.name, name, of_others=of_others)
+    then = applicable_parameters(saved.parameters, found)
     if saved.spec != found.name:
         known = {each.name for each in file.parameters}
         then = tuple(each for each in then if each[0] in known or "." in each[0])
     merged = tuple({**dict(then), **dict(given)}.items())
     if merged != given:
-        file, (found,) = opened(target, merged, given)
-    return saved, ready(target, merged, file, found), file
+        file, (found,) = load_target(target, merged, given)
+    return saved, prepare_spec(target, merged, file, found), file
 
 
-def _own(saved: SavedRun, made: Ready, given: Given) -> Run:
+def _own(saved: SavedTrace, made: PreparedSpec, given: RawParameters) -> LoadedTrace:
     module = made.loaded.module
     changes = _changes(saved, given)
     notes = tuple(_notes(saved, changes, made))
     try:
-        shown, trace = shown_by(saved, module), trace_of(saved, module)
+        shown, trace = trace_subject(saved, module), decode_trace(saved, module)
     except ConfigError as error:
         (misfit,) = error.diagnostics
-        if changes is None or not isinstance(misfit, ValueMisfit):
+        if changes is None or not isinstance(misfit, InvalidTraceValue):
             raise
         problem = f"in step {misfit.step}, {misfit.problem}"
-        raise ConfigError(OtherParameters(saved.path, *changes, problem)) from error
-    return Run(made, saved.name, trace, shown.binding, shown.raiser, notes, saved.loop)
+        raise ConfigError(ParameterMismatch(saved.path, *changes, problem)) from error
+    return LoadedTrace(made, saved.name, trace, shown.binding, shown.raiser, notes, saved.loop)
 
 
-def _changes(saved: SavedRun, given: Given) -> tuple[str, str] | None:
+def _changes(saved: SavedTrace, given: RawParameters) -> tuple[str, str] | None:
     """Give the parameters that are otherwise now: as they were, and as they are."""
     known = dict(saved.parameters)
     others = [(name, text) for name, text in given if known.get(name, text) != text]
@@ -139,10 +158,10 @@ def _changes(saved: SavedRun, given: Given) -> tuple[str, str] | None:
     return then, " ".join(f"{name}={text}" for name, text in others)
 
 
-def _notes(saved: SavedRun, changes: tuple[str, str] | None, made: Ready) -> Iterator[str]:
+def _notes(saved: SavedTrace, changes: tuple[str, str] | None, made: PreparedSpec) -> Iterator[str]:
     if saved.spec_hash is not None and saved.spec_hash != made.loaded.hash:
         yield "the spec has changed since the run was saved"
-    for each in (changes, other_constants(saved, made.loaded.module)):
+    for each in (changes, changed_constants(saved, made.loaded.module)):
         if each is not None:
             yield f"the run was saved under {each[0]}, and is taken under {each[1]}"
 
@@ -157,14 +176,14 @@ def text_of(path: Path) -> str:
         raise ConfigError(UnreadableTrace(str(path), str(error))) from error
 
 
-def found_run(
+def find_trace(
     spec: str,
-    given: Given,
+    given: RawParameters,
     name: str | None,
-    means: Means = DEFAULT_MEANS,
+    means: EngineOptions = DEFAULT_ENGINE_OPTIONS,
     limits: Limits = NO_LIMITS,
     model: str | None = None,
-) -> Run:
+) -> LoadedTrace:
     """Give the run that a check of `spec` by these means shows for the claim or cover `name`.
 
     Without a name it is that of the first claim that is violated.  A `model` of the manifest
@@ -173,8 +192,8 @@ def found_run(
     """
     target = one_target(spec)
     merged = with_model(target, given, model)
-    file, (found,) = opened(target, merged, given)
-    made = ready(target, fitting(merged, found, given), file, found)
+    file, (found,) = load_target(target, merged, given)
+    made = prepare_spec(target, applicable_parameters(merged, found, given), file, found)
     lemmas = lemmas_shown_first(found)
     if name is None and lemmas is not None:
         made = made.with_lemmas(lemmas)
@@ -195,7 +214,7 @@ def found_run(
         raise ConfigError(NothingToDebug(made.spec, asked, _why_not(result)))
     shown = runs[chosen]
     loop = None if shown.loop is None else shown.loop.start
-    return Run(made, chosen, shown.trace, shown.binding, shown.raiser, loop=loop)
+    return LoadedTrace(made, chosen, shown.trace, shown.binding, shown.raiser, loop=loop)
 
 
 def _runs(result: Result) -> dict[str, Violated]:
@@ -217,7 +236,7 @@ def _why_not(result: Result) -> str:
     return f"the search ended early, reason {result.stopped.value}"
 
 
-def taken_again(run: Run) -> Accepted | Refused:
+def replay_trace(run: LoadedTrace) -> Accepted | Refused:
     """Take the run by running the author's class, up to the first step that is not allowed.
 
     The last step of one that repeats must lead back to where that begins.
@@ -228,34 +247,34 @@ def taken_again(run: Run) -> Accepted | Refused:
     *_, last = found.trace.steps
     back = found.trace.steps[run.loop].state or ()
     names = (each.name for each in run.ready.loaded.module.fields)
-    changed = differing(names, back, last.state or ())
-    return Refused(run.trace.depth, last.action, Differs(changed)) if changed else found
+    changed = state_diff(names, back, last.state or ())
+    return Refused(run.trace.depth, last.action, StateMismatch(changed)) if changed else found
 
 
-def barring(run: Run, refused: Refused, width: int) -> list[str]:
+def explain_disabled_step(run: LoadedTrace, refused: Refused, width: int) -> list[str]:
     """Give the lines on the guard that does not allow a step, in a report of this width."""
-    if not isinstance(refused.why, Disallowed):
+    if not isinstance(refused.why, ActionDisabled):
         return []
-    from modelcheck.report.guards import guard_lines  # seldom needed
+    from modelcheck.report.guards import explain_false_guard  # seldom needed
 
     loaded, steps = run.ready.loaded, run.trace.steps
     taken = replay(run.ready.program, Trace(steps[: refused.step]))
     state = taken.trace.steps[-1].state if isinstance(taken, Accepted) else None
     if state is None:
         return []
-    return guard_lines(loaded.module, loaded.sources, steps[refused.step], state, width)
+    return explain_false_guard(loaded.module, loaded.sources, steps[refused.step], state, width)
 
 
 @dataclass(frozen=True)
-class Stop:
+class Breakpoint:
     """Where a debugger begins: in step `number`, or after it in the `claim` that raises there."""
 
     number: int
     claim: str | None
-    entry: Entry | Refused
+    entry: DebugCall | Refused
 
 
-def stop_at(run: Run, number: int | None) -> Stop:
+def stop_at(run: LoadedTrace, number: int | None) -> Breakpoint:
     """Give step `number` of the run, by default the last, ready to be run by hand.
 
     Where a claim raises at the end of the run, it stands for the last step.
@@ -267,6 +286,6 @@ def stop_at(run: Run, number: int | None) -> Stop:
         raise ConfigError(NoSuchStep(chosen, last))
     program = run.ready.program
     if chosen == last and run.raiser is not None:
-        entered = enter_claim(program, run.trace, run.raiser, run.binding)
-        return Stop(chosen, run.raiser, entered)
-    return Stop(chosen, None, enter(program, run.trace, chosen))
+        entered = prepare_claim(program, run.trace, run.raiser, run.binding)
+        return Breakpoint(chosen, run.raiser, entered)
+    return Breakpoint(chosen, None, prepare_step(program, run.trace, chosen))

@@ -6,15 +6,15 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from modelcheck.commands.means import DEFAULT_MEANS, Means
-from modelcheck.manifests.given import Given
+from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS, EngineOptions
+from modelcheck.manifests.given import RawParameters
 from modelcheck.semantics.verdict import NO_LIMITS, Limits
 
-Tell: TypeAlias = Callable[[str], None]
+NoteCallback: TypeAlias = Callable[[str], None]
 """Told what of a folder is passed over, a sentence at a time."""
 
 
-def tell_nobody(note: str) -> None:
+def ignore_note(note: str) -> None:
     """Drop the note."""
 
 
@@ -33,15 +33,15 @@ class CheckRequest:
     """
 
     spec: str
-    given: Given = ()
+    given: RawParameters = ()
     limits: Limits = NO_LIMITS
     keep_going: bool = False
     properties: tuple[str, ...] = ()
     variant: str | None = None
-    means: Means = DEFAULT_MEANS
+    means: EngineOptions = DEFAULT_ENGINE_OPTIONS
     model: str | None = None
     regardless: bool = False
-    tell: Tell = tell_nobody
+    tell: NoteCallback = ignore_note
     needs_fairness: bool = False
     within: tuple[str, ...] = ()
     has_pictures: bool = False

@@ -11,36 +11,36 @@ from math import prod
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.check import check
-from modelcheck.commands.judgement import worst
-from modelcheck.commands.means import DEFAULT_MEANS, Means
+from modelcheck.commands.judgement import worst_exit_code
+from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.commands.opening import one_target
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.commands.request import CheckRequest
 from modelcheck.commands.sweep_errors import BadRange, NothingToSweep, TooManyCells
-from modelcheck.frontend.assignments import given_once
+from modelcheck.frontend.assignments import index_overrides
 from modelcheck.frontend.text import read_source
-from modelcheck.manifests.given import Given
-from modelcheck.report.outcome import RunVerdict
-from modelcheck.report.sweep import Axis, Cell, CellKind, Point, Sweep
+from modelcheck.manifests.given import RawParameters
+from modelcheck.report.outcome import OverallVerdict
+from modelcheck.report.sweep import Axis, Cell, CellVerdict, Point, Sweep
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.watch import Observer
     from modelcheck.report.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
 
-MOST_CELLS: Final = 1000
+MAX_CELLS: Final = 1000
 """More of them nobody reads."""
 
 _RANGE = re.compile(r"(-?\d{1,18})\s*\.\.\s*(-?\d{1,18})")
 
 _KINDS = {
-    RunVerdict.HOLDS: CellKind.HOLDS,
-    RunVerdict.WITHIN: CellKind.WITHIN,
-    RunVerdict.VIOLATED: CellKind.VIOLATED,
-    RunVerdict.INCONCLUSIVE: CellKind.INCONCLUSIVE,
+    OverallVerdict.HOLDS: CellVerdict.HOLDS,
+    OverallVerdict.WITHIN: CellVerdict.WITHIN,
+    OverallVerdict.VIOLATED: CellVerdict.VIOLATED,
+    OverallVerdict.INCONCLUSIVE: CellVerdict.INCONCLUSIVE,
 }
 
 
@@ -49,9 +49,9 @@ class SweepRequest:
     """What `mc sweep` is asked for: the limits are those of each cell."""
 
     spec: str
-    given: Given
+    given: RawParameters
     limits: Limits = NO_LIMITS
-    means: Means = DEFAULT_MEANS
+    means: EngineOptions = DEFAULT_ENGINE_OPTIONS
 
 
 def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
@@ -65,14 +65,14 @@ def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
     """
     path = one_target(request.spec).path
     read_source(path, str(path))  # what is wrong with it, no cell is needed to tell
-    axes, fixed = grid(request.given)
+    axes, fixed = parse_grid(request.given)
     start = time.perf_counter()
     cells = tuple(_cells(request, axes, fixed, observer))
-    code = worst(map(_counts, cells))
+    code = worst_exit_code(map(_cell_exit_code, cells))
     return Sweep(request.spec, axes, fixed, cells, time.perf_counter() - start, code)
 
 
-def grid(given: Given) -> tuple[tuple[Axis, ...], Given]:
+def parse_grid(given: RawParameters) -> tuple[tuple[Axis, ...], RawParameters]:
     """Give the axes, `NAME=FROM..TO` each, and the other parameters.
 
     Raises: `ConfigError` for what is not a range (MC327), too many cells (MC328), no range at all
@@ -81,7 +81,7 @@ def grid(given: Given) -> tuple[tuple[Axis, ...], Given]:
     findings: list[Diagnostic] = []
     axes: list[Axis] = []
     fixed: list[tuple[str, str]] = []
-    for name, text in given_once(given).items():
+    for name, text in index_overrides(given).items():
         found = _RANGE.fullmatch(text)
         if found is not None and int(found[1]) <= int(found[2]):
             axes.append(Axis(name, range(int(found[1]), int(found[2]) + 1)))
@@ -97,29 +97,31 @@ def grid(given: Given) -> tuple[tuple[Axis, ...], Given]:
     if not axes:
         raise ConfigError(NothingToSweep())
     count = prod(len(axis.values) for axis in axes)
-    if count > MOST_CELLS:
-        raise ConfigError(TooManyCells(f"{count:,}", f"{MOST_CELLS:,}"))
+    if count > MAX_CELLS:
+        raise ConfigError(TooManyCells(f"{count:,}", f"{MAX_CELLS:,}"))
     return tuple(axes), tuple(fixed)
 
 
 def _cells(
-    request: SweepRequest, axes: tuple[Axis, ...], fixed: Given, observer: Observer | None
+    request: SweepRequest, axes: tuple[Axis, ...], fixed: RawParameters, observer: Observer | None
 ) -> Iterator[Cell]:
     interrupted = False
     for values in product(*(axis.values for axis in axes)):
         point = tuple((axis.name, value) for axis, value in zip(axes, values, strict=True))
         if interrupted:
-            yield _cut_off(point)
+            yield _interrupted_cell(point)
             continue
         try:
             cell = _cell(request, point, fixed, observer)
         except KeyboardInterrupt:
-            cell = _cut_off(point)
+            cell = _interrupted_cell(point)
         interrupted = cell.reason == Reason.INTERRUPTED.value
         yield cell
 
 
-def _cell(request: SweepRequest, point: Point, fixed: Given, observer: Observer | None) -> Cell:
+def _cell(
+    request: SweepRequest, point: Point, fixed: RawParameters, observer: Observer | None
+) -> Cell:
     given = (*((name, str(value)) for name, value in point), *fixed)
     asked = CheckRequest(
         request.spec,
@@ -130,14 +132,14 @@ def _cell(request: SweepRequest, point: Point, fixed: Given, observer: Observer 
         regardless=True,
     )
     found = next(check(asked, observer))
-    if isinstance(found, Rejected):
+    if isinstance(found, RejectedSpec):
         findings = found.error.diagnostics
         reason = findings[0].message
-        return Cell(point, CellKind.REFUSED, found.exit_code, reason=reason, findings=findings)
-    return _told(point, found)
+        return Cell(point, CellVerdict.REFUSED, found.exit_code, reason=reason, findings=findings)
+    return _cell_from_outcome(point, found)
 
 
-def _told(point: Point, found: Outcome) -> Cell:
+def _cell_from_outcome(point: Point, found: Outcome) -> Cell:
     result = found.result
     return Cell(
         point,
@@ -152,19 +154,19 @@ def _told(point: Point, found: Outcome) -> Cell:
             each.name for each in result.covers if each.witness is None and result.is_answered
         ),
         outside=tuple(each.name for each in result.assumptions if not each.holds),
-        reason=found.reason if found.verdict is RunVerdict.INCONCLUSIVE else None,
+        reason=found.reason if found.verdict is OverallVerdict.INCONCLUSIVE else None,
         figures=result.figures,
         seconds=found.seconds.total,
     )
 
 
-def _cut_off(point: Point) -> Cell:
+def _interrupted_cell(point: Point) -> Cell:
     reason = Reason.INTERRUPTED.value
-    return Cell(point, CellKind.INCONCLUSIVE, Exit.INCONCLUSIVE, reason=reason)
+    return Cell(point, CellVerdict.INCONCLUSIVE, ExitCode.INCONCLUSIVE, reason=reason)
 
 
-def _counts(cell: Cell) -> int:
+def _cell_exit_code(cell: Cell) -> int:
     """Give the exit code that a cell counts for."""
-    if cell.holds or (cell.outside and cell.kind is CellKind.VIOLATED):
-        return Exit.HOLDS
+    if cell.holds or (cell.outside and cell.kind is CellVerdict.VIOLATED):
+        return ExitCode.HOLDS
     return cell.exit_code

@@ -39,4 +39,4 @@ class NothingToSweep(Diagnostic):
     advises: ClassVar[str] = "give one a range, as in `-p Process=3..7`, or call `mc check`"
 
 
-SWEEP: tuple[type[Diagnostic], ...] = (BadRange, TooManyCells, NothingToSweep)
+SWEEP_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (BadRange, TooManyCells, NothingToSweep)

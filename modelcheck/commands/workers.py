@@ -14,20 +14,20 @@ from multiprocessing import get_context
 from multiprocessing.connection import wait
 from typing import Any, Final, Generic, TypeAlias, TypeVar
 
-from modelcheck.host.endings import leave, outliving
-from modelcheck.host.pace import keep_pace
+from modelcheck.host.endings import flush_and_exit, outliving
+from modelcheck.host.pace import tune_runtime
 from modelcheck.source.diagnostic import InternalError
 
 _T = TypeVar("_T")
 
 _Pipe: TypeAlias = Any  # its class is another one on each system
 
-_LOOK_S: Final = 0.5
+_POLL_INTERVAL_S: Final = 0.5
 """How long a process may be dead before that is seen, where one that it forked has its pipe."""
 
 
 @dataclass(frozen=True)
-class Lost:
+class WorkerCrash:
     """The process that did a piece of work ended before there was a result."""
 
     exit_code: int | None
@@ -41,9 +41,9 @@ class Lost:
         return f"its process was ended by {known.get(-code, f'signal {-code}')}"
 
 
-def side_by_side(
+def run_in_parallel(
     work: Callable[..., _T], pieces: Mapping[int, tuple[object, ...]], processes: int
-) -> Iterator[tuple[int, _T | Lost]]:
+) -> Iterator[tuple[int, _T | WorkerCrash]]:
     """Do `work` on each of the pieces, in so many processes; give the results as they come.
 
     Whoever stops asking ends the processes.  `work` and all that it takes and gives can be
@@ -58,10 +58,10 @@ def side_by_side(
                 worker = _Worker(work)
                 busy[worker] = waiting.pop()
                 worker.begin(pieces[busy[worker]])
-            wait([each.pipe for each in busy], _LOOK_S)
+            wait([each.pipe for each in busy], _POLL_INTERVAL_S)
             for worker in [each for each in busy if each.is_done]:
                 number, result = busy.pop(worker), worker.result()
-                if waiting and not isinstance(result, Lost):
+                if waiting and not isinstance(result, WorkerCrash):
                     busy[worker] = waiting.pop()
                     worker.begin(pieces[busy[worker]])
                 else:
@@ -80,7 +80,7 @@ class _Worker(Generic[_T]):
         context = get_context("spawn")
         self.pipe: _Pipe
         self.pipe, other = context.Pipe()
-        self._process = context.Process(target=_serve, args=(work, other), daemon=True)
+        self._process = context.Process(target=_worker_loop, args=(work, other), daemon=True)
         self._process.start()
         other.close()
 
@@ -96,7 +96,7 @@ class _Worker(Generic[_T]):
         """Whether there is a result, or none to be had."""
         return self.pipe.poll() or not self._process.is_alive()
 
-    def result(self) -> _T | Lost:
+    def result(self) -> _T | WorkerCrash:
         """Give what came of the work."""
         try:
             result, error = self.pipe.recv() if self.pipe.poll() else (self._lost(), None)
@@ -106,9 +106,9 @@ class _Worker(Generic[_T]):
             raise InternalError(error)
         return result
 
-    def _lost(self) -> Lost:
+    def _lost(self) -> WorkerCrash:
         self._process.join()
-        return Lost(self._process.exitcode)
+        return WorkerCrash(self._process.exitcode)
 
     def end(self) -> None:
         """End the process, whatever threads and handlers a spec has left in it."""
@@ -117,10 +117,10 @@ class _Worker(Generic[_T]):
         self._process.join()
 
 
-def _serve(work: Callable[..., object], pipe: _Pipe) -> None:
+def _worker_loop(work: Callable[..., object], pipe: _Pipe) -> None:
     """Do what comes through the pipe, until nobody is there any more."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the process that gives out work
-    keep_pace()
+    tune_runtime()
     with outliving():
         try:
             while True:
@@ -131,4 +131,4 @@ def _serve(work: Callable[..., object], pipe: _Pipe) -> None:
                     answer = None, traceback.format_exc()
                 pipe.send(answer)
         except (EOFError, OSError, SystemExit):
-            leave(0)
+            flush_and_exit(0)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Judged:
+class LivenessResult:
     """Verdicts on claims about whole runs, and what of them was not put to the test.
 
     `states` says in how many states runs were looked for, if there was a search of its own.
@@ -29,14 +29,16 @@ class Judged:
     """The limit that ended the liveness check early."""
 
 
-def joined(result: Result, runs: Judged) -> Result:
+def merge_results(result: Result, runs: LivenessResult) -> Result:
     """Give a result with what is known of runs.
 
     Several claims may say that something raises: one of them does.  A refinement that compares
     fairness holds if both say so.
     """
     asked_twice = {each.name: each for each in runs.properties if each.kind is ClaimKind.REFINEMENT}
-    properties = tuple(_worse(each, asked_twice.get(each.name)) for each in result.properties)
+    properties = tuple(
+        _worse_verdict(each, asked_twice.get(each.name)) for each in result.properties
+    )
     known = {each.name for each in properties}
     found = {each.name: each for each in reversed(runs.properties) if each.name not in known}
     added = (each for each in runs.properties if found.get(each.name) is each)
@@ -52,12 +54,12 @@ def joined(result: Result, runs: Judged) -> Result:
     )
 
 
-def _worse(one: PropertyResult, other: PropertyResult | None) -> PropertyResult:
+def _worse_verdict(one: PropertyResult, other: PropertyResult | None) -> PropertyResult:
     """Give what is so of a claim of which there are two verdicts: the worse one counts."""
-    return one if other is None else max(one, other, key=_badness)
+    return one if other is None else max(one, other, key=_severity)
 
 
-def _badness(found: PropertyResult) -> int:
+def _severity(found: PropertyResult) -> int:
     match found.verdict:
         case Violated():
             return 3

@@ -6,10 +6,10 @@ from typing import Final
 
 from modelcheck.host.machine import available_bytes
 
-SPARED_BYTES: Final = 128 << 20
+RESERVED_BYTES: Final = 128 << 20
 """What a search should leave to others."""
 
 
-def is_short() -> bool:
+def is_memory_low() -> bool:
     """Tell whether the machine itself is about to run out of memory."""
-    return available_bytes() < SPARED_BYTES // 2
+    return available_bytes() < RESERVED_BYTES // 2

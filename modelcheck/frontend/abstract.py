@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import cast
 
-from modelcheck.frontend.errors.refinements import MissingParameter, OtherParameter
-from modelcheck.frontend.execution import LocalModule
+from modelcheck.frontend.errors.refinements import MissingParameter, ParameterMismatch
+from modelcheck.frontend.execution import UserModule
 from modelcheck.frontend.loading import LoadedFile, spec_classes
 from modelcheck.frontend.parameters import ParameterValue, find_parameters
 from modelcheck.lang import Map
@@ -16,7 +16,7 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 
-def abstract_file(loaded: LoadedFile, module: LocalModule) -> LoadedFile:
+def load_abstract_module(loaded: LoadedFile, module: UserModule) -> LoadedFile:
     """Give the `module` that `loaded` has imported as if it had been opened by itself."""
     if module.name == loaded.name:
         return loaded
@@ -34,7 +34,7 @@ def abstract_file(loaded: LoadedFile, module: LocalModule) -> LoadedFile:
     )
 
 
-def parameters_of(module: LocalModule) -> tuple[ParameterValue, ...]:
+def parameters_of(module: UserModule) -> tuple[ParameterValue, ...]:
     """Give the parameters of an executed module, with the values that they have there."""
     declarations = find_parameters(module.tree, module.source)
     return tuple(
@@ -62,7 +62,7 @@ def _parts(thing: object) -> object:
     return thing if isinstance(thing, int | Enum) else str(thing)
 
 
-def find_other_parameters(
+def check_parameters_match(
     loaded: LoadedFile, abstract: LoadedFile, name: str, span: Span
 ) -> Iterator[Diagnostic]:
     """Find the parameters of the file of the spec `name` that the file `loaded` does not share.
@@ -76,13 +76,15 @@ def find_other_parameters(
             continue
         if each.name not in loaded.namespace:
             yield MissingParameter(name, each.name, abstract.name, span=span)
-        elif (value := _value(here)) is None or _told(value) != _told(each.value):
-            shown = "something else" if value is None else _told(value)
-            instead = _advice(loaded, abstract, each.name, name)
-            yield OtherParameter(each.name, shown, _told(each.value), name, instead, span=span)
+        elif (value := _value(here)) is None or _format_value(value) != _format_value(each.value):
+            shown = "something else" if value is None else _format_value(value)
+            instead = _hint(loaded, abstract, each.name, name)
+            yield ParameterMismatch(
+                each.name, shown, _format_value(each.value), name, instead, span=span
+            )
 
 
-def _advice(loaded: LoadedFile, abstract: LoadedFile, parameter: str, name: str) -> str:
+def _hint(loaded: LoadedFile, abstract: LoadedFile, parameter: str, name: str) -> str:
     """Say why the parameter could not be given to the abstract file."""
     own = {each.name: each.value for each in loaded.parameters}
     if parameter not in own:
@@ -90,9 +92,9 @@ def _advice(loaded: LoadedFile, abstract: LoadedFile, parameter: str, name: str)
         return f"{literal}: what is computed here cannot be given to another file"
     theirs = next(each.value for each in abstract.parameters if each.name == parameter)
     if type(own[parameter]) is not type(theirs):
-        return f"give both the same kind of value: there it is {_told(theirs)}"
+        return f"give both the same kind of value: there it is {_format_value(theirs)}"
     return f"import `{name}` from where it is defined: `from {abstract.name} import {name}`"
 
 
-def _told(value: object) -> str:
+def _format_value(value: object) -> str:
     return value.name if isinstance(value, Enum) else str(value)

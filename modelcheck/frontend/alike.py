@@ -12,7 +12,9 @@ from enum import Enum
 from modelcheck.lang.sorts import Sort
 
 
-def tell_apart(own: Mapping[str, object], imported: Mapping[str, Mapping[str, object]]) -> None:
+def qualify_colliding_names(
+    own: Mapping[str, object], imported: Mapping[str, Mapping[str, object]]
+) -> None:
     """Name the classes of imported modules whose instances are values so that none are alike.
 
     What `own`, the spec's file, defines keeps its name.
@@ -20,7 +22,7 @@ def tell_apart(own: Mapping[str, object], imported: Mapping[str, Mapping[str, ob
     known: dict[str, dict[type, None]] = {}
     for namespace in (own, *imported.values()):
         for thing in namespace.values():
-            if isinstance(thing, type) and _has_values(thing):
+            if isinstance(thing, type) and _is_value_class(thing):
                 known.setdefault(thing.__qualname__, {})[thing] = None
     for name, classes in known.items():
         for cls in classes:
@@ -28,5 +30,5 @@ def tell_apart(own: Mapping[str, object], imported: Mapping[str, Mapping[str, ob
                 cls.__name__ = name if len(classes) == 1 else f"{cls.__module__}.{name}"
 
 
-def _has_values(cls: type[object]) -> bool:
+def _is_value_class(cls: type[object]) -> bool:
     return issubclass(cls, (Enum, Sort, tuple)) or "__dataclass_fields__" in vars(cls)

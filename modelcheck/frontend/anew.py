@@ -12,7 +12,7 @@ from types import ModuleType
 from typing import Final
 
 from modelcheck import lang
-from modelcheck.frontend.authored import is_authored, place_of
+from modelcheck.frontend.authored import is_user_module, module_path
 from modelcheck.host.names import are_same
 
 COMPONENTS: Final = "modelcheck.components"
@@ -43,7 +43,7 @@ class Anew:
         self._always = []
         self._places = {}
         for name, module in [*sys.modules.items()]:
-            place = place_of(module)
+            place = module_path(module)
             if _is_always_anew(name, place):
                 self._always.append(name)
             elif isinstance(place, str) and _is_anew_in(place, name, place):
@@ -55,7 +55,7 @@ def imported_since(before: Mapping[str, ModuleType], folder: str) -> dict[str, M
     if are_same(sys.modules.values(), before.values()):
         return {}
     since = [(name, one) for name, one in [*sys.modules.items()] if before.get(name) is not one]
-    places = {name: place_of(module) for name, module in since}
+    places = {name: module_path(module) for name, module in since}
     return {
         name: module
         for name, module in since
@@ -79,7 +79,7 @@ def is_beside(folder: str, place: object) -> bool:
 
 
 def _is_always_anew(name: str, place: object) -> bool:
-    return is_authored(name, place) or is_library(name)
+    return is_user_module(name, place) or is_library(name)
 
 
 def _is_anew_in(folder: str, name: str, place: object) -> bool:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from modelcheck.ir.expr import Arith, ArithOp, Constant, Domain, Expr, Literal, Negate, Size
-from modelcheck.ir.types import INT, IntType, SortType, StreamType
+from modelcheck.ir.types import INT, IntType, IterableType, SortType
 from modelcheck.source.span import SourceFile
 
 _OPERATORS: Final[Mapping[type[ast.operator], ArithOp]] = {
@@ -21,13 +21,13 @@ _OPERATORS: Final[Mapping[type[ast.operator], ArithOp]] = {
 }
 
 
-def literal(value: int) -> Literal:
+def synthetic_literal(value: int) -> Literal:
     """Give the literal that stands for `value`, which nobody wrote."""
     return Literal(value, IntType(value, value))
 
 
 @dataclass(frozen=True)
-class Arithmetic:
+class ConstantExprLowerer:
     """Reads the expressions of a file, whose `integers` are given by name and value.
 
     `unknown` has those by which nothing may be divided, since they may be 0; `sorts` those sorts
@@ -39,7 +39,7 @@ class Arithmetic:
     unknown: AbstractSet[str]
     sorts: Mapping[str, SortType] = field(default_factory=dict[str, SortType])
 
-    def read(self, node: ast.expr) -> Expr | None:
+    def lower(self, node: ast.expr) -> Expr | None:
         """Give the integer that `node` computes; `None` where it is more than arithmetic."""
         span = self.source.span(node)
         match node:
@@ -51,14 +51,14 @@ class Arithmetic:
                 name in self.sorts
             ):
                 sort = self.sorts[name]
-                elements = Domain(sort, StreamType(sort, ordered=not sort.symmetric), span=span)
+                elements = Domain(sort, IterableType(sort, ordered=not sort.symmetric), span=span)
                 return Size(elements, span=span)
             case ast.UnaryOp(op=ast.USub(), operand=inner):
-                operand = self.read(inner)
+                operand = self.lower(inner)
                 return None if operand is None else Negate(operand, span=span)
             case ast.BinOp(left=before, op=operator, right=after) if type(operator) in _OPERATORS:
                 op = _OPERATORS[type(operator)]
-                left, right = self.read(before), self.read(after)
+                left, right = self.lower(before), self.lower(after)
                 if left is None or right is None or not self._is_defined(op, right):
                     return None
                 return Arith(op, left, right, span=span)

@@ -16,11 +16,11 @@ import hashlib
 from collections.abc import Iterator, Mapping
 from typing import Final, TypeAlias, cast
 
-from modelcheck.frontend.execution import LocalModule
+from modelcheck.frontend.execution import UserModule
 from modelcheck.frontend.isolation import is_library
 from modelcheck.frontend.loading import LoadedFile
-from modelcheck.frontend.scope import statements
-from modelcheck.frontend.words import Words, find_words
+from modelcheck.frontend.scope import scope_statements
+from modelcheck.frontend.words import ApiImports, find_api_imports
 from modelcheck.lang import Spec
 
 _LENGTH: Final = 8
@@ -34,7 +34,7 @@ _Named: TypeAlias = dict[str, list[_Text]]
 """By name, what defines it."""
 
 
-def asked_of(file: LoadedFile, spec: type) -> str:
+def claim_digest(file: LoadedFile, spec: type) -> str:
     """Give the digest for a spec class of an executed file.
 
     It depends on the author's text alone, and neither on parameters nor on versions.
@@ -42,46 +42,48 @@ def asked_of(file: LoadedFile, spec: type) -> str:
     lineage = {(each.__module__, each.__name__) for each in spec.__mro__}
     asked: list[_Text] = []
     named: _Named = {}
-    modules = authored(file)
+    modules = user_modules(file)
     for module in modules.values():
-        words = find_words(module.tree)
+        words = find_api_imports(module.tree)
         _name_conditions(module.tree, words, named)
-        for each in statements(module.tree.body):
+        for each in scope_statements(module.tree.body):
             if isinstance(each, ast.Import | ast.ImportFrom):
                 _name_imports(each, modules, named)
             elif not isinstance(each, ast.ClassDef) or (module.name, each.name) not in lineage:
                 _name(each, words, named, with_steps=_is_spec(each, module))
             else:
-                _look_into(each, words, asked, named)
-    found = {"\0".join(each) for each in _with_what_they_name(asked, named)}
+                _collect_class(each, words, asked, named)
+    found = {"\0".join(each) for each in _dependency_closure(asked, named)}
     return hashlib.sha256("\n".join(sorted(found)).encode()).hexdigest()[:_LENGTH]
 
 
-def authored(file: LoadedFile) -> dict[str, LocalModule]:
+def user_modules(file: LoadedFile) -> dict[str, UserModule]:
     """Give the modules that a file is made of, by name: its folder's, and those from elsewhere."""
     names = [file.name, *file.imported, *file.executed.outside]
     found = {name: file.authored(name) for name in names if not is_library(name)}
     return {name: each for name, each in found.items() if each is not None}
 
 
-def _is_spec(statement: ast.stmt, module: LocalModule) -> bool:
+def _is_spec(statement: ast.stmt, module: UserModule) -> bool:
     """Tell whether this defines a spec: of one that is refined, the steps are what is asked."""
     value = module.namespace.get(statement.name) if isinstance(statement, ast.ClassDef) else None
     return isinstance(value, type) and issubclass(value, Spec)
 
 
-def _look_into(node: ast.ClassDef, words: Words, asked: list[_Text], named: _Named) -> None:
+def _collect_class(
+    node: ast.ClassDef, words: ApiImports, asked: list[_Text], named: _Named
+) -> None:
     """Take what a class of the spec asks; its helpers count where something names them."""
-    for member in statements(node.body):
-        if _is_aside(member) or _is_step(member, words):
+    for member in scope_statements(node.body):
+        if _is_ignored(member) or _is_step(member, words):
             continue
         if isinstance(member, ast.AnnAssign) or _marks(member, words):
-            asked.append(tuple(_parts(member, words)))
+            asked.append(tuple(_tokens(member, words)))
         else:
             _name(member, words, named)
 
 
-def _with_what_they_name(asked: list[_Text], named: _Named) -> Iterator[_Text]:
+def _dependency_closure(asked: list[_Text], named: _Named) -> Iterator[_Text]:
     waiting, seen = [*asked], set[str]()
     while waiting:
         parts = waiting.pop()
@@ -91,7 +93,9 @@ def _with_what_they_name(asked: list[_Text], named: _Named) -> Iterator[_Text]:
             waiting += named[name]
 
 
-def _name(statement: ast.stmt, words: Words, named: _Named, *, with_steps: bool = False) -> None:
+def _name(
+    statement: ast.stmt, words: ApiImports, named: _Named, *, with_steps: bool = False
+) -> None:
     """Keep what a statement defines or changes under its name.
 
     A broken twin is asked nothing of its own.
@@ -99,11 +103,11 @@ def _name(statement: ast.stmt, words: Words, named: _Named, *, with_steps: bool 
     if "variant" in _marks(statement, words):
         return
     for name in _defined(statement):
-        named.setdefault(name, []).append(tuple(_parts(statement, words, with_steps=with_steps)))
+        named.setdefault(name, []).append(tuple(_tokens(statement, words, with_steps=with_steps)))
 
 
 def _name_imports(
-    statement: ast.Import | ast.ImportFrom, modules: Mapping[str, LocalModule], named: _Named
+    statement: ast.Import | ast.ImportFrom, modules: Mapping[str, UserModule], named: _Named
 ) -> None:
     """Keep from which of the author's modules a name comes; where the line stands is all one."""
     origin, level = "", 0
@@ -115,15 +119,15 @@ def _name_imports(
             named.setdefault(alias.asname or alias.name, []).append(text)
 
 
-def _name_conditions(tree: ast.Module, words: Words, named: _Named) -> None:
+def _name_conditions(tree: ast.Module, words: ApiImports, named: _Named) -> None:
     """Keep under each name the conditions on which it is defined so and not otherwise."""
-    for each in statements(tree.body):
+    for each in scope_statements(tree.body):
         if isinstance(each, ast.If):
-            condition = tuple(_parts(each.test, words))
+            condition = tuple(_tokens(each.test, words))
             for branch, body in (("if", each.body), ("else", each.orelse)):
-                for inner in statements(body):
+                for inner in scope_statements(body):
                     for name in _defined(inner):
-                        text = (branch, *condition, *_parts(inner, words))
+                        text = (branch, *condition, *_tokens(inner, words))
                         named.setdefault(name, []).append(text)
 
 
@@ -146,7 +150,7 @@ def _defined(statement: ast.stmt) -> set[str]:
     return {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
-def _parts(node: ast.AST, words: Words, *, with_steps: bool = False) -> Iterator[str]:
+def _tokens(node: ast.AST, words: ApiImports, *, with_steps: bool = False) -> Iterator[str]:
     """Yield the tree as text, each name a part of its own."""
     yield f"{type(node).__name__}("
     for field, value in ast.iter_fields(node):
@@ -155,19 +159,19 @@ def _parts(node: ast.AST, words: Words, *, with_steps: bool = False) -> Iterator
         kept = [
             each
             for each in items
-            if not (each is None or _is_aside(each) or (_is_step(each, words) and not with_steps))
+            if not (each is None or _is_ignored(each) or (_is_step(each, words) and not with_steps))
         ]
         if kept:
             yield f"{field}="
         for each in kept:
             if isinstance(each, ast.AST):
-                yield from _parts(each, words)
+                yield from _tokens(each, words)
             else:
                 yield from (type(each).__name__, str(each))
     yield ")"
 
 
-def _is_aside(item: object) -> bool:
+def _is_ignored(item: object) -> bool:
     """Tell whether this is a docstring, or stands where something has to."""
     match item:
         case ast.Pass() | ast.Expr(value=ast.Constant()):
@@ -176,14 +180,14 @@ def _is_aside(item: object) -> bool:
             return False
 
 
-def _is_step(item: object, words: Words) -> bool:
+def _is_step(item: object, words: ApiImports) -> bool:
     return isinstance(item, ast.FunctionDef) and not _STEPS.isdisjoint(_marks(item, words))
 
 
-def _marks(statement: ast.stmt, words: Words) -> set[str]:
+def _marks(statement: ast.stmt, words: ApiImports) -> set[str]:
     """Give the words of the language that decorate a class or method."""
     marks = (
         statement.decorator_list if isinstance(statement, ast.ClassDef | ast.FunctionDef) else []
     )
     called = [each.func if isinstance(each, ast.Call) else each for each in marks]
-    return {word for each in called if (word := words.word(each)) is not None}
+    return {word for each in called if (word := words.resolve(each)) is not None}

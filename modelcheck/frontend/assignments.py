@@ -12,13 +12,19 @@ from modelcheck.frontend.errors.loading import (
     ComputedConstant,
     CyclicParameters,
     ImportedParameter,
-    ImpossibleSize,
+    InvalidSortSize,
+    ParameterTypeMismatch,
     RepeatedParameter,
     UnknownParameter,
     WrongLength,
-    WrongValue,
 )
-from modelcheck.frontend.parameters import Declarations, Declared, LiteralValue, Made, Member
+from modelcheck.frontend.parameters import (
+    Declarations,
+    EnumLiteral,
+    LiteralValue,
+    ParameterDeclaration,
+    RecordLiteral,
+)
 from modelcheck.lang.order import field_names
 from modelcheck.lang.sorts import MAX_SIZE
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
@@ -30,7 +36,7 @@ _LONGEST: Final = 60
 _WORD: Final = "an integer of at most 64 bits"
 
 
-def given_once(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
+def index_overrides(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
     """Give the texts of the parameters by name.
 
     Raises: `ConfigError` (MC117) when one is given twice.
@@ -46,10 +52,10 @@ def given_once(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
     return given
 
 
-def parameter_text(value: object) -> str:
+def format_override(value: object) -> str:
     """Give the text with which `-p` sets a parameter to `value`: `3`, `FAST`, `(1,2),(2,3)`."""
     if (parts := _parts_of(value)) is not None:
-        inner = [(parameter_text(each), _parts_of(each) is not None) for each in parts]
+        inner = [(format_override(each), _parts_of(each) is not None) for each in parts]
         text = ",".join(f"({each})" if is_whole else each for each, is_whole in inner)
         return f"{text}," if len(parts) == 1 else text
     match value:
@@ -57,7 +63,7 @@ def parameter_text(value: object) -> str:
             return "true" if value else "false"
         case Enum(name=name):
             return name
-        case Member(name=name):
+        case EnumLiteral(name=name):
             return name
         case _:
             return str(value)
@@ -68,27 +74,29 @@ def _parts_of(value: object) -> tuple[object, ...] | None:
     match value:
         case tuple():
             return cast("tuple[object, ...]", value)
-        case Made(parts=parts):
+        case RecordLiteral(parts=parts):
             return parts
-        case Member():
+        case EnumLiteral():
             return None
         case _:
             names = field_names(type(value))
             return None if names is None else tuple(getattr(value, name) for name in names)
 
 
-def read_values(declarations: Declarations, given: Mapping[str, str]) -> dict[str, LiteralValue]:
+def evaluate_overrides(
+    declarations: Declarations, given: Mapping[str, str]
+) -> dict[str, LiteralValue]:
     """Give the value of every parameter: as `given`, or its default.
 
     Raises: `ConfigError` (MC111 to MC118) with every finding there is.
     """
-    reader = _Reader(declarations, given)
+    reader = _OverrideResolver(declarations, given)
     findings: list[Diagnostic] = []
     values: dict[str, LiteralValue] = {}
     for name in [*declarations.parameters, *(n for n in given if n not in declarations.parameters)]:
         try:
             values[name] = reader.value(name, ())
-        except _Found as found:
+        except _OverrideError as found:
             if found.diagnostic not in findings:
                 findings.append(found.diagnostic)
     findings = findings or _wrong_lengths(declarations, given, values)
@@ -97,19 +105,19 @@ def read_values(declarations: Declarations, given: Mapping[str, str]) -> dict[st
     return values
 
 
-def number_text(value: int) -> str:
+def format_int(value: int) -> str:
     """Give `value` in digits, unless they would fill the screen."""
     return str(value) if abs(value) < 10**_LONGEST else "that many"
 
 
-class _Found(Exception):  # carries a finding up to the parameter it is about
+class _OverrideError(Exception):  # carries a finding up to the parameter it is about
     def __init__(self, diagnostic: Diagnostic) -> None:
         super().__init__(diagnostic)
         self.diagnostic = diagnostic
 
 
 @dataclass
-class _Reader:
+class _OverrideResolver:
     declarations: Declarations
     given: Mapping[str, str]
     done: dict[str, LiteralValue] = field(default_factory=dict[str, LiteralValue])
@@ -117,7 +125,7 @@ class _Reader:
     def value(self, name: str, path: tuple[str, ...]) -> LiteralValue:
         """Give the value of `name`; `path` has the parameters that wait for it."""
         if name in path:
-            raise _Found(_cycle(path[path.index(name) :]))
+            raise _OverrideError(_cycle(path[path.index(name) :]))
         if name not in self.done:
             self.done[name] = self._read(name, path)
         return self.done[name]
@@ -125,7 +133,7 @@ class _Reader:
     def _read(self, name: str, path: tuple[str, ...]) -> LiteralValue:
         declared = self.declarations.parameters.get(name)
         if declared is None:
-            raise _Found(_no_parameter(self.declarations, name))
+            raise _OverrideError(_no_parameter(self.declarations, name))
         if name not in self.given:
             return declared.default
         text = self.given[name].strip()
@@ -134,7 +142,9 @@ class _Reader:
         if not _fits(value):
             raise expression.wrong(_WORD)
         if declared.of == "sort" and isinstance(value, int) and not 1 <= value <= MAX_SIZE:
-            raise _Found(ImpossibleSize(name, number_text(value), MAX_SIZE, span=declared.span))
+            raise _OverrideError(
+                InvalidSortSize(name, format_int(value), MAX_SIZE, span=declared.span)
+            )
         return value
 
 
@@ -142,8 +152,8 @@ class _Reader:
 class _Expression:
     """The text of one parameter, being evaluated to the kind of value that its default has."""
 
-    reader: _Reader
-    declared: Declared
+    reader: _OverrideResolver
+    declared: ParameterDeclaration
     text: str
     path: tuple[str, ...]
 
@@ -161,10 +171,10 @@ class _Expression:
                 return self._boolean(tree)
             case int():
                 return self._integer(tree)
-            case Member(enum):
+            case EnumLiteral(enum):
                 return self._member(tree, enum)
-            case Made(record, parts):
-                return Made(record, self._parts(tree, parts))
+            case RecordLiteral(record, parts):
+                return RecordLiteral(record, self._parts(tree, parts))
             case tuple():
                 return self._tuple(tree, like)
 
@@ -213,18 +223,18 @@ class _Expression:
                 pass
         raise self.wrong()
 
-    def _member(self, tree: ast.expr, enum: str) -> Member:
+    def _member(self, tree: ast.expr, enum: str) -> EnumLiteral:
         members = self.reader.declarations.enums[enum] or ()
         match tree:
             case ast.Name(id=name) if name in members:
-                return Member(enum, name)
+                return EnumLiteral(enum, name)
             case ast.Attribute(value=ast.Name(id=owner), attr=name) if (
                 owner == enum.rpartition(".")[2] and name in members
             ):
-                return Member(enum, name)
+                return EnumLiteral(enum, name)
             case ast.Name() | ast.Attribute():
                 value = self._other(ast.unparse(tree))
-                if isinstance(value, Member) and value.enum == enum:
+                if isinstance(value, EnumLiteral) and value.enum == enum:
                     return value
             case _:
                 pass
@@ -262,7 +272,7 @@ class _Expression:
             raise self.wrong()
         return self.reader.value(name, self.path)
 
-    def wrong(self, wanted: str | None = None) -> _Found:
+    def wrong(self, wanted: str | None = None) -> _OverrideError:
         """Say that the text is not a value of the right kind, or not what is `wanted`."""
         name, default = self.declared.name, self.declared.default
         match default:
@@ -274,26 +284,28 @@ class _Expression:
                     f"write a number, as in `-p {name}={default}`, or + - * // % "
                     "over numbers and integer parameters"
                 )
-            case Member(enum):
+            case EnumLiteral(enum):
                 members = self.reader.declarations.enums[enum] or ()
                 expected = f"a member of `{enum}`"
                 advice = did_you_mean(self.text, list(members)) or f"write {_listed(members)}"
             case tuple((int(), *_)):
                 expected = "a tuple of integers"
-                advice = f"write `-p {name}={parameter_text(default)}`"
+                advice = f"write `-p {name}={format_override(default)}`"
             case _:
                 expected = "a tuple like this one"
-                advice = f"write `-p {name}={parameter_text(default)}`"
+                advice = f"write `-p {name}={format_override(default)}`"
         advice = did_you_mean(self.text, list(self.reader.declarations.parameters)) or advice
         shown = self.text if len(self.text) <= _LONGEST else f"{self.text[:_LONGEST]}..."
         text = f"`{shown}`" if shown else "nothing"
         expected = wanted or expected
-        return _Found(WrongValue(name, text, expected, advice, span=self.declared.span))
+        return _OverrideError(
+            ParameterTypeMismatch(name, text, expected, advice, span=self.declared.span)
+        )
 
 
 def _is_part(tree: ast.Tuple, like: LiteralValue) -> bool:
     """Tell whether a tuple is what is to be in one, as `(1, 2)` is among edges."""
-    inner = like.parts if isinstance(like, Made) else like
+    inner = like.parts if isinstance(like, RecordLiteral) else like
     return isinstance(inner, tuple) and not any(isinstance(each, ast.Tuple) for each in tree.elts)
 
 
@@ -301,7 +313,7 @@ def _fits(value: LiteralValue) -> bool:
     match value:
         case int():
             return -(2**63) <= value < 2**63
-        case tuple(parts) | Made(parts=parts):
+        case tuple(parts) | RecordLiteral(parts=parts):
             return all(map(_fits, parts))
         case _:
             return True
@@ -367,7 +379,7 @@ def _wrong_lengths(
     return findings
 
 
-def wrong_length(declared: Declared, count: int, size: int) -> WrongLength:
+def wrong_length(declared: ParameterDeclaration, count: int, size: int) -> WrongLength:
     """Give the finding that the `each` of `declared` has `count` values for `size` elements."""
     default = declared.default if isinstance(declared.default, tuple) else ()
     example = (*default, *[default[-1] if default else 0] * size)[:size]
@@ -376,7 +388,7 @@ def wrong_length(declared: Declared, count: int, size: int) -> WrongLength:
         _counted(count, "value"),
         _counted(size, "element"),
         declared.sort or "",
-        parameter_text(example),
+        format_override(example),
         span=declared.span,
     )
 

@@ -7,19 +7,19 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.errors.loading import (
-    EndlessExecution,
     ExecutedOnce,
     FailedExecution,
     FailedImport,
-    ImpossibleSize,
+    ImportTimeout,
+    InvalidSortSize,
 )
-from modelcheck.frontend.isolation import Overdue
+from modelcheck.frontend.isolation import ModuleTimeout
 from modelcheck.frontend.outside import Once
-from modelcheck.frontend.text import parse, syntax_finding
-from modelcheck.frontend.words import check_words
+from modelcheck.frontend.text import parse, syntax_diagnostic
+from modelcheck.frontend.words import check_api_names
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.source.diagnostic import Diagnostic, SpecError
-from modelcheck.source.span import NOWHERE, SourceFile, Span, char_column
+from modelcheck.source.span import NO_SPAN, SourceFile, Span, char_column
 
 if TYPE_CHECKING:
     from traceback import FrameSummary
@@ -30,7 +30,9 @@ SourceOf = Callable[[str], SourceFile | None]
 """Gives the author's source under a real path, or `None` for the files of others."""
 
 
-def blame(error: BaseException, source_of: SourceOf, limit_s: float) -> list[Diagnostic]:
+def diagnose_exception(
+    error: BaseException, source_of: SourceOf, limit_s: float
+) -> list[Diagnostic]:
     """Give what to say about `error`, which came out of the execution of a module.
 
     The place is the innermost one in a file that `source_of` knows; of what took too long,
@@ -38,24 +40,24 @@ def blame(error: BaseException, source_of: SourceOf, limit_s: float) -> list[Dia
     """
     source, span = _place(error, source_of)
     match error:
-        case Overdue():
-            return [EndlessExecution(f"{limit_s:g}", span=outermost(_frames(error), source_of))]
+        case ModuleTimeout():
+            return [ImportTimeout(f"{limit_s:g}", span=top_level_span(_frames(error), source_of))]
         case Once():
             return [ExecutedOnce(error.modules[-1].__name__, _described(error.error), span=span)]
         case SizeError(args=(str() as name, size)):
-            return [ImpossibleSize(name, _shortened(str(size)), MAX_SIZE, span=span)]
+            return [InvalidSortSize(name, _truncate(str(size)), MAX_SIZE, span=span)]
         case SyntaxError(filename=str() as filename) if (broken := source_of(filename)) is not None:
-            return _broken(error, broken)
+            return _syntax_diagnostic(error, broken)
         case ImportError():
-            words = _words_of(source) if source is not None else []
-            return words or [FailedImport(_shortened(_text(error)), _advice(error), span=span)]
+            words = _unknown_api_names(source) if source is not None else []
+            return words or [FailedImport(_truncate(_text(error)), _advice(error), span=span)]
         case SystemExit():
             return [FailedExecution("ends the program", span=span)]
         case _:
             return [FailedExecution(f"raises {_described(error)}", span=span)]
 
 
-def outermost(frames: Iterable[FrameSummary], source_of: SourceOf) -> Span:
+def top_level_span(frames: Iterable[FrameSummary], source_of: SourceOf) -> Span:
     """Give the place of the top-level statement that is being executed, in these frames."""
     for frame in frames:
         source = source_of(frame.filename)
@@ -64,10 +66,10 @@ def outermost(frames: Iterable[FrameSummary], source_of: SourceOf) -> Span:
         for statement in parse(source).body:
             if frame.lineno <= (statement.end_lineno or statement.lineno):
                 return source.span(statement)
-    return NOWHERE
+    return NO_SPAN
 
 
-def last_line(error: BaseException, filename: str) -> int | None:
+def innermost_line(error: BaseException, filename: str) -> int | None:
     """Give the innermost line of the file `filename` that `error` passed, if it did."""
     lines = [each.lineno for each in _frames(error) if each.filename == filename]
     return lines[-1] if lines else None
@@ -78,7 +80,7 @@ def _place(error: BaseException, source_of: SourceOf) -> tuple[SourceFile | None
         source = source_of(frame.filename)
         if source is not None and frame.lineno is not None:
             return source, _span(frame, frame.lineno, source)
-    return None, NOWHERE
+    return None, NO_SPAN
 
 
 def _frames(error: BaseException) -> traceback.StackSummary:
@@ -100,13 +102,13 @@ def _span(frame: FrameSummary, number: int, source: SourceFile) -> Span:
     )
 
 
-def _broken(error: SyntaxError, source: SourceFile) -> list[Diagnostic]:
+def _syntax_diagnostic(error: SyntaxError, source: SourceFile) -> list[Diagnostic]:
     """Parse again: what the parser accepts, the compiler has refused."""
     try:
         parse(source)
     except SpecError as found:
         return list(found.diagnostics)
-    return [syntax_finding(error, source, in_bytes=True)]
+    return [syntax_diagnostic(error, source, in_bytes=True)]
 
 
 def _advice(error: ImportError) -> str:
@@ -117,17 +119,17 @@ def _advice(error: ImportError) -> str:
     return "look the name up in the module that it is imported from"
 
 
-def _words_of(source: SourceFile) -> list[Diagnostic]:
+def _unknown_api_names(source: SourceFile) -> list[Diagnostic]:
     """Find the unknown words of a local module: they are why its import of the language failed."""
     try:
-        return check_words(parse(source), source)
+        return check_api_names(parse(source), source)
     except SpecError:
         return []
 
 
 def _described(error: BaseException) -> str:
     text = _text(error)
-    return f"{type(error).__name__}: {_shortened(text)}" if text else type(error).__name__
+    return f"{type(error).__name__}: {_truncate(text)}" if text else type(error).__name__
 
 
 def _text(error: BaseException) -> str:
@@ -137,6 +139,6 @@ def _text(error: BaseException) -> str:
         return ""
 
 
-def _shortened(text: str) -> str:
+def _truncate(text: str) -> str:
     first = text.strip().partition("\n")[0]
     return first if len(first) <= _LONGEST else f"{first[:_LONGEST]}..."

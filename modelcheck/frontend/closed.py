@@ -18,16 +18,16 @@ from collections.abc import Iterable, Iterator
 from collections.abc import Set as AbstractSet
 from typing import Final
 
-from modelcheck.frontend.execution import LocalModule
+from modelcheck.frontend.execution import UserModule
 from modelcheck.frontend.isolation import is_library
-from modelcheck.frontend.nodes import nodes_of
-from modelcheck.frontend.quoted import unquoted
+from modelcheck.frontend.nodes import walk
+from modelcheck.frontend.quoted import normalise_annotations
 from modelcheck.frontend.text import parse
 
-PACKAGES: Final = frozenset({"annotated_types"})
+ALLOWED_PACKAGES: Final = frozenset({"annotated_types"})
 """The packages whose names may be used; which release is installed is not in any text."""
 
-_MODULES: Final = PACKAGES | {
+_MODULES: Final = ALLOWED_PACKAGES | {
     "__future__",
     "collections",
     "collections.abc",
@@ -43,7 +43,7 @@ _FUNCTIONS: Final = frozenset(
 _DECORATORS: Final = frozenset({"classmethod", "property", "staticmethod"})
 _METHODS: Final = frozenset({"items", "keys", "values"})
 
-_PLAIN: Final = (
+_PURE_NODES: Final = (
     *(ast.Constant, ast.Tuple, ast.List, ast.Dict, ast.Subscript, ast.Slice, ast.Starred),
     *(ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.Compare, ast.IfExp, ast.keyword),
     *(ast.GeneratorExp, ast.ListComp, ast.comprehension),
@@ -52,7 +52,7 @@ _PLAIN: Final = (
 """What an expression may be made of.  No sets: their order is another in each process."""
 
 
-def is_closed(modules: Iterable[LocalModule], folder: str) -> bool:
+def is_closed(modules: Iterable[UserModule], folder: str) -> bool:
     """Tell whether what the modules define follows from their texts.
 
     Those of the author must be files that stand in `folder` itself.
@@ -63,26 +63,26 @@ def is_closed(modules: Iterable[LocalModule], folder: str) -> bool:
     }
     if any(file != f"{folder}/{name}.py" for name, file in beside.items()):
         return False
-    return _are_closed(found.values(), found.keys())
+    return _are_hermetic(found.values(), found.keys())
 
 
-def follows_from_texts(modules: Iterable[LocalModule]) -> bool:
+def is_hermetic(modules: Iterable[UserModule]) -> bool:
     """Tell whether what the author's modules define follows from their texts, wherever they stand.
 
     They import no others, under any parameters.  Components are those of the checker.
     """
     found = tuple(modules)
     own = [each for each in found if not is_library(each.name)]
-    return _are_closed(own, {each.name for each in found})
+    return _are_hermetic(own, {each.name for each in found})
 
 
-def _are_closed(modules: Iterable[LocalModule], local: AbstractSet[str]) -> bool:
-    return all(_Reader(local).is_closed(each) for each in modules)
+def _are_hermetic(modules: Iterable[UserModule], local: AbstractSet[str]) -> bool:
+    return all(_HermeticityChecker(local).is_closed(each) for each in modules)
 
 
-def modules_named(modules: Iterable[LocalModule]) -> frozenset[str]:
+def modules_named(modules: Iterable[UserModule]) -> frozenset[str]:
     """Give the first parts of the names of all that the modules import."""
-    nodes = (node for each in modules for node in nodes_of(each.tree))
+    nodes = (node for each in modules for node in walk(each.tree))
     names = (name for node in nodes for name in _imported(node))
     return frozenset(name.partition(".")[0] for name in names)
 
@@ -110,7 +110,7 @@ def _defined(body: list[ast.stmt]) -> Iterator[str]:
                 pass
 
 
-class _Reader:
+class _HermeticityChecker:
     """Looks at one file; `local` are the names of the modules that are looked at as well."""
 
     def __init__(self, local: AbstractSet[str]) -> None:
@@ -119,9 +119,9 @@ class _Reader:
         """The names of what may be called."""
         self._named = {*_FUNCTIONS, *_TYPES}
 
-    def is_closed(self, module: LocalModule) -> bool:
+    def is_closed(self, module: UserModule) -> bool:
         """Tell whether all that the file defines follows from its text."""
-        tree = unquoted(parse(module.source))
+        tree = normalise_annotations(parse(module.source))
         self._know(_defined(tree.body))
         self._called -= {each.name for each in tree.body if isinstance(each, ast.FunctionDef)}
         return self._run(tree.body)
@@ -179,7 +179,7 @@ class _Reader:
         defaults = [*node.args.defaults, *(each for each in node.args.kw_defaults if each)]
         types = [
             each.annotation
-            for each in nodes_of(node)
+            for each in walk(node)
             if isinstance(each, ast.arg | ast.AnnAssign) and each.annotation is not None
         ]
         if node.returns is not None:
@@ -196,7 +196,7 @@ class _Reader:
 
     def _is_known(self, root: ast.expr) -> bool:
         """Tell whether the value of an expression follows from the text."""
-        nodes = nodes_of(root)
+        nodes = walk(root)
         names = [each for each in nodes if isinstance(each, ast.Name)]
         inner = {each.id for each in names if isinstance(each.ctx, ast.Store)}
         return all(self._is_plain(each, inner) for each in nodes)
@@ -212,4 +212,4 @@ class _Reader:
             case ast.Call(func=ast.Attribute(value=ast.Name(), attr=name), args=[], keywords=[]):
                 return name in _METHODS
             case _:
-                return isinstance(node, _PLAIN)
+                return isinstance(node, _PURE_NODES)

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
-from modelcheck.frontend.arithmetic import literal
-from modelcheck.frontend.dependence import Dependence, listed
+from modelcheck.frontend.arithmetic import synthetic_literal
+from modelcheck.frontend.dependence import Dependencies, format_names
 from modelcheck.frontend.errors.unknowns import NotCounters
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.ir.expr import Arith, ArithOp, Expr
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import BagType, IntType, ListType, MapType, RecordType, Type
-from modelcheck.ir.unknowns import Between, Bounds, OfFields, OfValues, Unbounded
+from modelcheck.ir.unknowns import Bounds, IntBounds, MapBounds, NoSymbolicBounds, RecordBounds
 
 _Side: TypeAlias = Literal["low", "high"]
 
@@ -27,18 +27,18 @@ _SIDES: Final[dict[str, tuple[_Side, int]]] = {
 """The end of an interval that each word bounds, and what makes the bound inclusive."""
 
 
-def bounds_of(field: Field, annotation: ast.expr | None, dependence: Dependence) -> Bounds:
+def field_bounds(field: Field, annotation: ast.expr | None, dependence: Dependencies) -> Bounds:
     """Give the bounds of a field; `annotation` is `None` where another file has it.
 
-    Raises: `Found` with MC344 when they depend on an unknown, and it is not a counter.
+    Raises: `LoweringError` with MC344 when they depend on an unknown, and it is not a counter.
     """
-    return _Reader(field, dependence).read(annotation, field.type)
+    return _BoundsExtractor(field, dependence).read(annotation, field.type)
 
 
 @dataclass(frozen=True)
-class _Reader:
+class _BoundsExtractor:
     field: Field
-    dependence: Dependence
+    dependence: Dependencies
 
     def read(self, node: ast.expr | None, type_: Type) -> Bounds:
         if node is None or not self.dependence.of(node):
@@ -48,33 +48,33 @@ class _Reader:
                 return self.read(self.dependence.aliases[name], type_)
             case ast.Name(id=name), RecordType() if name in self.dependence.classes:
                 return self._record(self.dependence.classes[name], type_)
-            case ast.Subscript(value=head, slice=inner), _ if _word(head) == "Ghost":
+            case ast.Subscript(value=head, slice=inner), _ if _last_name(head) == "Ghost":
                 return self.read(inner, type_)
             case ast.Subscript(value=head, slice=ast.Tuple(elts=[base, *metadata])), _ if (
-                _word(head) == "Annotated"
+                _last_name(head) == "Annotated"
             ):
                 return self._annotated(base, metadata, type_)
             case ast.Subscript(slice=ast.Tuple(elts=[key, value])), MapType():
                 if self.dependence.of(key):
-                    raise Found(
+                    raise LoweringError(
                         self._no(f"how many keys, `{ast.unparse(key)}`, it has {self._depend(key)}")
                     )
-                return OfValues(self.read(value, type_.value))
+                return MapBounds(self.read(value, type_.value))
             case _:
-                raise Found(self._no(f"`{ast.unparse(node)}` {self._depend(node)}"))
+                raise LoweringError(self._no(f"`{ast.unparse(node)}` {self._depend(node)}"))
 
     def _record(self, node: ast.ClassDef, type_: RecordType) -> Bounds:
-        annotations = dict(annotations_in(node))
-        return OfFields(
+        annotations = dict(field_annotations(node))
+        return RecordBounds(
             tuple((name, self.read(annotations.get(name), each)) for name, each in type_.fields)
         )
 
     def _annotated(self, base: ast.expr, metadata: list[ast.expr], type_: Type) -> Bounds:
         is_fixed = not any(self.dependence.of(each) for each in metadata)
         is_half = is_fixed or not self.dependence.of(base)
-        if is_half and isinstance(type_, IntType) and _word(base) != "int":
+        if is_half and isinstance(type_, IntType) and _last_name(base) != "int":
             # An integer keeps both bounds, and which of them is narrower depends.
-            raise Found(self._no(f"bounds stand in `{ast.unparse(base)}` and beside it"))
+            raise LoweringError(self._no(f"bounds stand in `{ast.unparse(base)}` and beside it"))
         if is_fixed:
             return self.read(base, type_)
         depends = self._depend(*metadata)
@@ -82,36 +82,38 @@ class _Reader:
             case IntType() if not self.dependence.of(base):
                 return self._interval(metadata)
             case ListType():
-                raise Found(self._no(f"the length of the list {depends}"))
+                raise LoweringError(self._no(f"the length of the list {depends}"))
             case BagType():
-                raise Found(self._no(f"what the Counter may hold {depends}"))
+                raise LoweringError(self._no(f"what the Counter may hold {depends}"))
             case _:
-                raise Found(self._no(f"what bounds `{ast.unparse(base)}` {depends}"))
+                raise LoweringError(self._no(f"what bounds `{ast.unparse(base)}` {depends}"))
 
-    def _interval(self, metadata: list[ast.expr]) -> Between:
+    def _interval(self, metadata: list[ast.expr]) -> IntBounds:
         ends: dict[_Side, Expr] = {}
         for word, node in [pair for each in metadata for pair in self._bounds(each)]:
             side, step = _SIDES[word]
-            bound = self.dependence.arithmetic.read(node)
+            bound = self.dependence.arithmetic.lower(node)
             if bound is None or side in ends:
-                raise Found(self._unread(node))
-            ends[side] = Arith(ArithOp.ADD, bound, literal(step)) if step else bound
-        return Between(ends.get("low"), ends.get("high"))
+                raise LoweringError(self._unread(node))
+            ends[side] = Arith(ArithOp.ADD, bound, synthetic_literal(step)) if step else bound
+        return IntBounds(ends.get("low"), ends.get("high"))
 
     def _bounds(self, node: ast.expr) -> Iterator[tuple[str, ast.expr]]:
         """Give the words and bounds of `Interval(ge=0, le=N)`, or of `Ge(0)` and the like."""
         match node:
-            case ast.Call(func=function, args=[], keywords=words) if _word(function) == "Interval":
+            case ast.Call(func=function, args=[], keywords=words) if (
+                _last_name(function) == "Interval"
+            ):
                 for each in words:
                     if each.arg not in _SIDES:
-                        raise Found(self._unread(each))
+                        raise LoweringError(self._unread(each))
                     yield each.arg, each.value
             case ast.Call(func=function, args=[bound], keywords=[]) if (
-                _word(function).lower() in _SIDES
+                _last_name(function).lower() in _SIDES
             ):
-                yield _word(function).lower(), bound
+                yield _last_name(function).lower(), bound
             case _:
-                raise Found(self._unread(node))
+                raise LoweringError(self._unread(node))
 
     def _unread(self, bound: ast.AST) -> NotCounters:
         return self._no(f"the bound `{ast.unparse(bound)}` is not followed")
@@ -121,10 +123,10 @@ class _Reader:
 
     def _depend(self, *nodes: ast.expr) -> str:
         names = frozenset[str]().union(*(self.dependence.of(each) for each in nodes))
-        return f"depends on {listed(names)}"
+        return f"depends on {format_names(names)}"
 
 
-def annotations_in(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
+def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
     """Give the fields that a class declares, and the annotation of each."""
     for statement in node.body:
         match statement:
@@ -134,7 +136,7 @@ def annotations_in(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
                 pass
 
 
-def _word(node: ast.expr) -> str:
+def _last_name(node: ast.expr) -> str:
     """Give the last part of a dotted name."""
     match node:
         case ast.Name(id=name) | ast.Attribute(attr=name):
@@ -147,11 +149,11 @@ def _of_type(type_: Type) -> Bounds:
     """Give the bounds of a type in which nothing is unknown."""
     match type_:
         case IntType(low, high):
-            ends = (None if each is None else literal(each) for each in (low, high))
-            return Between(*ends)
+            ends = (None if each is None else synthetic_literal(each) for each in (low, high))
+            return IntBounds(*ends)
         case MapType(value=value):
-            return OfValues(_of_type(value))
+            return MapBounds(_of_type(value))
         case RecordType(fields=fields):
-            return OfFields(tuple((name, _of_type(each)) for name, each in fields))
+            return RecordBounds(tuple((name, _of_type(each)) for name, each in fields))
         case _:
-            return Unbounded()
+            return NoSymbolicBounds()

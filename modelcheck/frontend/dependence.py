@@ -11,12 +11,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
-from modelcheck.frontend.arithmetic import Arithmetic
-from modelcheck.frontend.errors.unknowns import NotFollowed, UnknownSize
-from modelcheck.frontend.quoted import unquoted
-from modelcheck.frontend.scope import classes
+from modelcheck.frontend.arithmetic import ConstantExprLowerer
+from modelcheck.frontend.errors.unknowns import UnknownSize, UnsupportedDependency
+from modelcheck.frontend.quoted import normalise_annotations
+from modelcheck.frontend.scope import module_classes
 from modelcheck.frontend.text import parse
-from modelcheck.frontend.words import Words, find_words
+from modelcheck.frontend.words import ApiImports, find_api_imports
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import SortType
 from modelcheck.source.diagnostic import Diagnostic
@@ -34,7 +34,7 @@ _LONGEST: Final = 60
 
 
 @dataclass(frozen=True)
-class Dependence:
+class Dependencies:
     """How the constants, types and classes of a file depend on unknowns.
 
     `definitions` are the constants that do, in the order of the source; `arithmetic` reads what
@@ -43,38 +43,38 @@ class Dependence:
 
     roots: Roots
     definitions: tuple[tuple[str, Expr], ...]
-    arithmetic: Arithmetic
+    arithmetic: ConstantExprLowerer
     aliases: Mapping[str, ast.expr]
     classes: Mapping[str, ast.ClassDef]
     findings: tuple[Diagnostic, ...]
 
     def of(self, node: ast.AST) -> frozenset[str]:
         """Give the unknowns that `node` may depend on; none if it does not."""
-        return depends(node, self.roots)
+        return symbolic_dependencies(node, self.roots)
 
 
-def depends(node: ast.AST, roots: Roots) -> frozenset[str]:
+def symbolic_dependencies(node: ast.AST, roots: Roots) -> frozenset[str]:
     """Give the unknowns that `node` may depend on, by the names that it reads."""
     names = [each for each in ast.walk(node) if isinstance(each, ast.Name)]
     read = (each.id for each in names if isinstance(each.ctx, ast.Load))
     return frozenset[str]().union(*(roots.get(name, frozenset()) for name in read))
 
 
-def find_dependence(
+def analyse_dependencies(
     source: SourceFile,
     unknowns: tuple[str, ...],
     integers: Mapping[str, int],
     modules: Mapping[str, Mapping[str, object]],
     sorts: Mapping[str, SortType],
-) -> Dependence:
+) -> Dependencies:
     """Give what depends on `unknowns` in the file `source`.
 
     `integers` are the module's names of integers with their values, `modules` the namespaces of
     the author's modules, `sorts` those of the unknowns that are sorts.
     """
-    tree = unquoted(parse(source))
+    tree = normalise_annotations(parse(source))
     roots = _roots(tree, unknowns)
-    return _Finder(source, tree, roots, unknowns, modules, sorts).find(integers)
+    return _DependencyVisitor(source, tree, roots, unknowns, modules, sorts).find(integers)
 
 
 def _roots(tree: ast.Module, unknowns: tuple[str, ...]) -> Roots:
@@ -86,7 +86,7 @@ def _roots(tree: ast.Module, unknowns: tuple[str, ...]) -> Roots:
         for statement in tree.body:
             for name in _bound(statement):
                 what = statement.value if isinstance(statement, ast.AnnAssign) else statement
-                found = frozenset[str]() if what is None else depends(what, roots)
+                found = frozenset[str]() if what is None else symbolic_dependencies(what, roots)
                 if found:
                     roots[name] = roots.get(name, frozenset()) | found
     return roots
@@ -108,7 +108,7 @@ def _bound(statement: ast.stmt) -> list[str]:
 
 
 @dataclass(frozen=True)
-class _Finder:
+class _DependencyVisitor:
     source: SourceFile
     tree: ast.Module
     roots: Roots
@@ -116,10 +116,10 @@ class _Finder:
     modules: Mapping[str, Mapping[str, object]]
     sorts: Mapping[str, SortType]
 
-    def find(self, integers: Mapping[str, int]) -> Dependence:
-        words = find_words(self.tree)
+    def find(self, integers: Mapping[str, int]) -> Dependencies:
+        words = find_api_imports(self.tree)
         known = {n: v for n, v in integers.items() if n not in self.roots or n in self.unknowns}
-        arithmetic = Arithmetic(self.source, known, self.roots.keys(), self.sorts)
+        arithmetic = ConstantExprLowerer(self.source, known, self.roots.keys(), self.sorts)
         findings = [*self._bound_twice()]
         definitions: list[tuple[str, Expr]] = []
         aliases: dict[str, ast.expr] = {}
@@ -129,11 +129,11 @@ class _Finder:
                     ast.AnnAssign(target=ast.Name(id=name), value=value)
                     | ast.Assign(targets=[ast.Name(id=name)], value=value)
                 ) if value is not None:
-                    if name in self.unknowns or not depends(value, self.roots):
+                    if name in self.unknowns or not symbolic_dependencies(value, self.roots):
                         continue
                     if self._is_element(value, words):
                         continue
-                    expression = arithmetic.read(value)
+                    expression = arithmetic.lower(value)
                     if _is_alias(statement) and name not in integers:
                         aliases[name] = value
                     elif expression is None or name not in integers:
@@ -144,21 +144,23 @@ class _Finder:
                 case ast.ClassDef():
                     findings += self._class(statement, words)
                 case ast.FunctionDef():
-                    findings += self._executed("a default or decorator", [*_head(statement)])
-                case _ if depends(statement, self.roots):
+                    findings += self._executed(
+                        "a default or decorator", [*_definition_time_nodes(statement)]
+                    )
+                case _ if symbolic_dependencies(statement, self.roots):
                     findings.append(self._unfollowed("this statement", statement))
                 case _:
                     pass
-        defined = {each.name: each for each in classes(self.tree)}
-        return Dependence(
+        defined = {each.name: each for each in module_classes(self.tree)}
+        return Dependencies(
             self.roots, tuple(definitions), arithmetic, aliases, defined, tuple(findings)
         )
 
-    def _is_element(self, value: ast.expr, words: Words) -> bool:
+    def _is_element(self, value: ast.expr, words: ApiImports) -> bool:
         """Tell whether a constant names an element, as every size of the sort has one."""
         match value:
             case ast.Call(func=function, args=[ast.Name(id=name)], keywords=[]):
-                return words.word(function) == "one" and name in self.sorts
+                return words.resolve(function) == "one" and name in self.sorts
             case _:
                 return False
 
@@ -174,10 +176,10 @@ class _Finder:
                     yield self._unfollowed(f"`{name}`", statement, self.roots[name])
             seen |= {*names}
 
-    def _class(self, node: ast.ClassDef, words: Words) -> Iterator[Diagnostic]:
-        if any(words.word(base) in {"Symmetric", "Ordered"} for base in node.bases):
+    def _class(self, node: ast.ClassDef, words: ApiImports) -> Iterator[Diagnostic]:
+        if any(words.resolve(base) in {"Symmetric", "Ordered"} for base in node.bases):
             for keyword in node.keywords:
-                if depends(keyword, self.roots):
+                if symbolic_dependencies(keyword, self.roots):
                     text, span = ast.unparse(keyword.value), self.source.span(keyword.value)
                     yield UnknownSize(node.name, text, span=span)
         else:
@@ -187,7 +189,7 @@ class _Finder:
             match statement:
                 case ast.FunctionDef(name=name):
                     what = f"a default or decorator of `{name}`"
-                    yield from self._executed(what, [*_head(statement)])
+                    yield from self._executed(what, [*_definition_time_nodes(statement)])
                 case ast.AnnAssign(target=target, value=value):
                     if value is not None:
                         yield from self._executed(
@@ -207,20 +209,22 @@ class _Finder:
         values = {name: each for name, each in self.roots.items() if name not in code}
         for part in parts:
             calls = [each.func for each in ast.walk(part) if isinstance(each, ast.Call)]
-            found = depends(part, values).union(*(depends(each, self.roots) for each in calls))
+            found = symbolic_dependencies(part, values).union(
+                *(symbolic_dependencies(each, self.roots) for each in calls)
+            )
             if found:
                 yield self._unfollowed(what, part, found)
 
     def _unfollowed(
         self, what: str, node: _Part, roots: frozenset[str] | None = None
-    ) -> NotFollowed:
+    ) -> UnsupportedDependency:
         text = ast.unparse(node).partition("\n")[0]
         shown = text if len(text) <= _LONGEST else f"{text[:_LONGEST]}..."
-        names = listed(depends(node, self.roots) if roots is None else roots)
-        return NotFollowed(what, names, shown, span=self.source.span(node))
+        names = format_names(symbolic_dependencies(node, self.roots) if roots is None else roots)
+        return UnsupportedDependency(what, names, shown, span=self.source.span(node))
 
 
-def listed(names: frozenset[str]) -> str:
+def format_names(names: frozenset[str]) -> str:
     """Give the names as a sentence has them, in alphabetical order."""
     return ", ".join(f"`{each}`" for each in sorted(names))
 
@@ -232,7 +236,7 @@ def _is_alias(statement: ast.AnnAssign | ast.Assign) -> bool:
     return isinstance(statement.value, ast.Subscript)
 
 
-def _head(function: ast.FunctionDef) -> Iterator[ast.expr]:
+def _definition_time_nodes(function: ast.FunctionDef) -> Iterator[ast.expr]:
     """Give what of a function runs when it is defined."""
     yield from function.decorator_list
     yield from function.args.defaults

@@ -6,25 +6,25 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
-from modelcheck.frontend.ancestry import Ancestry, Missing, Told
+from modelcheck.frontend.ancestry import BaseClassResolver, Classification, UnresolvedBase
 from modelcheck.frontend.errors.loading import NoSpec
-from modelcheck.frontend.imports import leads_to_language
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.imports import imports_language
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.text import read_source
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 
 @dataclass(frozen=True)
-class Unsure:
+class Undetermined:
     """A file may be a spec, and nothing of it points to that."""
 
     why: str
 
 
-Answer: TypeAlias = bool | Unsure
+Answer: TypeAlias = bool | Undetermined
 
 
-def is_spec(path: Path, ancestry: Ancestry) -> Answer:
+def defines_spec(path: Path, ancestry: BaseClassResolver) -> Answer:
     """Tell whether the file at `path` defines a class that derives from `Spec`.
 
     One that cannot be read is taken for a spec: to check it says what is wrong.  A file is run
@@ -35,27 +35,31 @@ def is_spec(path: Path, ancestry: Ancestry) -> Answer:
     except ConfigError:
         return True
     except SpecError:
-        return _leads_to_language(path) or Unsure("no Python, and `modelcheck` is not imported")
-    if isinstance(kind, Missing):
-        return Unsure(f"a class derives from something of `{kind.module}`, which is not found")
-    if kind is Told.UNKNOWN:
-        return _leads_to_language(path) and _defines_one(path)
-    return kind is Told.SPEC
+        return _imports_language(path) or Undetermined(
+            "no Python, and `modelcheck` is not imported"
+        )
+    if isinstance(kind, UnresolvedBase):
+        return Undetermined(
+            f"a class derives from something of `{kind.module}`, which is not found"
+        )
+    if kind is Classification.UNKNOWN:
+        return _imports_language(path) and _probe_by_import(path)
+    return kind is Classification.SPEC
 
 
-def _leads_to_language(path: Path) -> bool:
+def _imports_language(path: Path) -> bool:
     """Tell whether a file imports the language; one whose bytes are not text may do so."""
     try:
         source = read_source(path, str(path))
     except (ConfigError, SpecError):
         return True
-    return leads_to_language(path.resolve(), source.text, set())
+    return imports_language(path.resolve(), source.text, set())
 
 
-def _defines_one(path: Path) -> bool:
+def _probe_by_import(path: Path) -> bool:
     """Run the file to see; what goes wrong then is for its check to say."""
     try:
-        open_spec(path, {})
+        load_spec_file(path, {})
     except SpecError as error:
         return not any(isinstance(each, NoSpec) for each in error.diagnostics)
     except ConfigError:

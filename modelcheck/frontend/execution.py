@@ -14,23 +14,29 @@ from pathlib import Path
 from types import CodeType, FrameType, ModuleType
 from typing import Final
 
-from modelcheck.frontend.alike import tell_apart
+from modelcheck.frontend.alike import qualify_colliding_names
 from modelcheck.frontend.anew import LIBRARY, is_library
-from modelcheck.frontend.assignments import number_text, wrong_length
-from modelcheck.frontend.blame import blame, last_line, outermost
+from modelcheck.frontend.assignments import format_int, wrong_length
+from modelcheck.frontend.blame import diagnose_exception, innermost_line, top_level_span
 from modelcheck.frontend.errors.loading import (
-    EndlessExecution,
-    ImpossibleSize,
+    ImportTimeout,
+    InvalidSortSize,
     ReplacesBuiltin,
     WrongLength,
 )
-from modelcheck.frontend.isolation import Given, run_module
-from modelcheck.frontend.iteration import GLOBALS, iterate_in_order
-from modelcheck.frontend.parameters import Computed, Declarations, Declared, LiteralValue, place
+from modelcheck.frontend.isolation import ParameterOverrides, run_module
+from modelcheck.frontend.iteration import INJECTED_GLOBALS, canonicalise_iteration
+from modelcheck.frontend.parameters import (
+    Computed,
+    Declarations,
+    LiteralValue,
+    ParameterDeclaration,
+    substitute_parameters,
+)
 from modelcheck.frontend.text import compile_tree, parse, read_source
-from modelcheck.frontend.written import code_of, tree_of
-from modelcheck.host.alarm import Halt
-from modelcheck.host.endings import leave
+from modelcheck.frontend.written import cached_ast, cached_code
+from modelcheck.host.alarm import LimitExceeded
+from modelcheck.host.endings import flush_and_exit
 from modelcheck.host.restoring import ReplacedBuiltin
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.lang.values import LengthError
@@ -47,7 +53,7 @@ _UNHEARD: Final = (
 
 
 @dataclass(frozen=True, eq=False)
-class LocalModule:
+class UserModule:
     """A module of the author: its name as classes and functions know it (`__module__`)."""
 
     name: str
@@ -57,11 +63,11 @@ class LocalModule:
     @cached_property
     def tree(self) -> ast.Module:
         """The syntax tree of the text as written."""
-        return tree_of(self.source)
+        return cached_ast(self.source)
 
 
 @dataclass(frozen=True, eq=False)
-class Executed:
+class ExecutedModule:
     """The globals of an executed file, and the author's modules that it has imported, by name.
 
     `imported` are those in its folder, and the components, which are read as the file itself is;
@@ -69,10 +75,10 @@ class Executed:
     """
 
     namespace: Mapping[str, object] = field(repr=False)
-    imported: Mapping[str, LocalModule]
+    imported: Mapping[str, UserModule]
     outside: Mapping[str, Mapping[str, object]] = field(repr=False)
 
-    def authored(self, name: str) -> LocalModule | None:
+    def user_modules(self, name: str) -> UserModule | None:
         """Give an imported module that is not a component; `None` if there is none to be read."""
         if name in self.imported and not is_library(name):
             return self.imported[name]
@@ -81,13 +87,13 @@ class Executed:
             return None
         try:
             source = read_source(Path(file), os.path.relpath(file))
-            return LocalModule(name, source, self.outside[name])
+            return UserModule(name, source, self.outside[name])
         except (ConfigError, SpecError):
             return None
 
 
 @dataclass(frozen=True)
-class Execution:
+class ModuleRunner:
     """One execution of a file; `path` is the real one, which debuggers and tracebacks read.
 
     `given` tells whether the call set parameters: sizes and lengths that do not fit are then
@@ -99,21 +105,21 @@ class Execution:
     source: SourceFile
     declarations: Declarations
     given: bool
-    shared: Given = field(default_factory=dict[str, Mapping[str, LiteralValue]])
+    shared: ParameterOverrides = field(default_factory=dict[str, Mapping[str, LiteralValue]])
 
     @property
     def name(self) -> str:
         """The module's name: the file's, as an import would have it; never `__main__`."""
         return self.path.stem if self.path.stem != "__main__" else "spec"
 
-    def run(self, values: Mapping[str, LiteralValue] | None, limit_s: float) -> Executed:
+    def run(self, values: Mapping[str, LiteralValue] | None, limit_s: float) -> ExecutedModule:
         """Execute the file, with `values` for its parameters, or as it is written.
 
         Raises: `SpecError` when that fails or takes longer than `limit_s` seconds.
         """
         code = self._code(values)
         module = ModuleType(self.name)
-        vars(module).update(GLOBALS)
+        vars(module).update(INJECTED_GLOBALS)
         module.__file__ = str(self.path)
         module.__package__ = ""
         linecache.checkcache(str(self.path))
@@ -126,42 +132,42 @@ class Execution:
                 limit_s,
                 lambda frame: self._give_up(frame, limit_s),
             )
-        except (KeyboardInterrupt, Halt):
+        except (KeyboardInterrupt, LimitExceeded):
             raise
         except BaseException as error:  # noqa: BLE001  # whatever the author's module raises
             raise self._rejected(error, limit_s) from None
         imported = {
-            name: LocalModule(name, local, vars(each))
+            name: UserModule(name, local, vars(each))
             for name, each in sorted(modules.items())
             if (local := self._source_of(vars(each).get("__file__"))) is not None
         }
         outside = {name: vars(each) for name, each in modules.items() if name not in imported}
         authored = {name: each.namespace for name, each in imported.items() if not is_library(name)}
-        tell_apart(vars(module), authored)
-        return Executed(vars(module), imported, outside)
+        qualify_colliding_names(vars(module), authored)
+        return ExecutedModule(vars(module), imported, outside)
 
     def _code(self, values: Mapping[str, LiteralValue] | None) -> CodeType:
         if values is None:
-            return code_of(self.source, str(self.path))
-        placed = place(parse(self.source), self.source, values)
-        return compile_tree(iterate_in_order(placed), str(self.path), self.source)
+            return cached_code(self.source, str(self.path))
+        placed = substitute_parameters(parse(self.source), self.source, values)
+        return compile_tree(canonicalise_iteration(placed), str(self.path), self.source)
 
     def _rejected(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
-        findings = self._misfits(error) or blame(error, self._source_of, limit_s)
-        if self.given and all(isinstance(each, ImpossibleSize | WrongLength) for each in findings):
+        findings = self._misfits(error) or diagnose_exception(error, self._source_of, limit_s)
+        if self.given and all(isinstance(each, InvalidSortSize | WrongLength) for each in findings):
             return ConfigError(*findings)
         return SpecError(*findings)
 
     def _misfits(self, error: BaseException) -> list[Diagnostic]:
         """Find the sizes and lengths in the file itself that `error` is about."""
-        line = last_line(error, str(self.path))
-        sizes: dict[str, Computed | Declared] = {
+        line = innermost_line(error, str(self.path))
+        sizes: dict[str, Computed | ParameterDeclaration] = {
             **self.declarations.computed,
             **self.declarations.parameters,
         }
         match error:
             case SizeError(args=(str() as name, int() as size)) if name in sizes:
-                return [ImpossibleSize(name, number_text(size), MAX_SIZE, span=sizes[name].span)]
+                return [InvalidSortSize(name, format_int(size), MAX_SIZE, span=sizes[name].span)]
             case ReplacedBuiltin(args=(str() as name,)):
                 return [ReplacesBuiltin(name, span=self._change_of(name))]
             case LengthError(args=(_, int() as size, int() as count)):
@@ -182,10 +188,10 @@ class Execution:
 
     def _give_up(self, frame: FrameType | None, limit_s: float) -> None:
         """Say that nothing ends the module but the end of the process, and end that."""
-        place = outermost(traceback.extract_stack(frame), self._source_of)
-        finding = EndlessExecution(f"{limit_s:g}", _UNHEARD, span=place)
+        place = top_level_span(traceback.extract_stack(frame), self._source_of)
+        finding = ImportTimeout(f"{limit_s:g}", _UNHEARD, span=place)
         print(render((finding,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
-        leave(_REJECTED)
+        flush_and_exit(_REJECTED)
 
     def _source_of(self, filename: object) -> SourceFile | None:
         """Give the source of a file in the spec's folder, its path shown beside the spec's."""

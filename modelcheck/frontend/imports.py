@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Final, TypeAlias
 
 from modelcheck.frontend.modules import (
-    Elsewhere,
     Module,
-    Place,
-    module_above,
-    module_named,
+    ModuleLocation,
+    OpaqueModule,
+    find_module,
+    find_relative_module,
 )
-from modelcheck.frontend.scope import statements
+from modelcheck.frontend.scope import scope_statements
 from modelcheck.frontend.text import parse, read_source
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
@@ -25,7 +25,7 @@ _NAME: Final = re.compile(r"[\w.]+")
 
 
 @dataclass(frozen=True)
-class Imported:
+class ImportRef:
     """`import module`, or `from module import member`; `level` counts the dots before it."""
 
     module: str
@@ -40,41 +40,41 @@ class Imported:
     def place(self, folder: Path) -> Module:
         """Give where the module stands that a file in `folder` imports."""
         if self.level:
-            return module_above(self.module, self.level, folder)
-        return module_named(self.module, folder)
+            return find_relative_module(self.module, self.level, folder)
+        return find_module(self.module, folder)
 
 
-Bound: TypeAlias = Imported | ast.expr | ast.stmt
+Binding: TypeAlias = ImportRef | ast.expr | ast.stmt
 
 
 @dataclass(frozen=True)
-class Text:
+class ModuleSymbols:
     """A module's text: what each of its names may be, and the modules of which it takes all."""
 
     folder: Path
     tree: ast.Module
-    names: Mapping[str, tuple[Bound, ...]]
-    starred: tuple[Imported, ...]
+    names: Mapping[str, tuple[Binding, ...]]
+    starred: tuple[ImportRef, ...]
 
 
-def read_text(path: Path) -> Text:
+def read_symbols(path: Path) -> ModuleSymbols:
     """Read the module at `path`, a real one.
 
     Raises: `SpecError` and `ConfigError` where it is not Python, or cannot be read.
     """
     tree = parse(read_source(path, str(path)))
-    names: dict[str, tuple[Bound, ...]] = {}
-    starred: list[Imported] = []
-    for statement in statements(tree.body):
+    names: dict[str, tuple[Binding, ...]] = {}
+    starred: list[ImportRef] = []
+    for statement in scope_statements(tree.body):
         for name, bound in _bound(statement):
-            if name == "*" and isinstance(bound, Imported):
+            if name == "*" and isinstance(bound, ImportRef):
                 starred.append(bound)
             else:
                 names[name] = (*names.get(name, ()), bound)
-    return Text(path.parent, tree, names, tuple(starred))
+    return ModuleSymbols(path.parent, tree, names, tuple(starred))
 
 
-def _bound(statement: ast.stmt) -> Iterator[tuple[str, Bound]]:
+def _bound(statement: ast.stmt) -> Iterator[tuple[str, Binding]]:
     """Yield the names that a statement gives a meaning to, with what that may be."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
@@ -82,10 +82,10 @@ def _bound(statement: ast.stmt) -> Iterator[tuple[str, Bound]]:
         case ast.Import(names=aliases):
             for each in aliases:
                 first = each.name.partition(".")[0]
-                yield each.asname or first, Imported(each.name if each.asname else first)
+                yield each.asname or first, ImportRef(each.name if each.asname else first)
         case ast.ImportFrom(module=module, names=aliases, level=level):
             for each in aliases:
-                yield each.asname or each.name, Imported(module or "", level, each.name)
+                yield each.asname or each.name, ImportRef(module or "", level, each.name)
         case ast.Assign(targets=targets, value=value):
             for each in targets:
                 yield from ((name, value) for name in _stored(each))
@@ -105,7 +105,7 @@ def _stored(target: ast.expr) -> Iterator[str]:
     return (each.id for each in ast.walk(target) if isinstance(each, ast.Name))
 
 
-def leads_to_language(path: Path, text: str, seen: set[Path]) -> bool:
+def imports_language(path: Path, text: str, seen: set[Path]) -> bool:
     """Tell whether a file imports the language, be it by way of the author's other files.
 
     It may be no Python: lines that look like imports are taken for some.  `seen` is added to.
@@ -114,29 +114,31 @@ def leads_to_language(path: Path, text: str, seen: set[Path]) -> bool:
     for found in _IMPORT.finditer(text):
         for each in _imported(found[1], found[2]):
             match each.place(path.parent):
-                case Elsewhere.LANGUAGE:
+                case OpaqueModule.LANGUAGE:
                     return True
-                case Place(file=Path() as file) if file not in seen and _is_authors(file):
-                    if leads_to_language(file, _raw(file), seen):
+                case ModuleLocation(file=Path() as file) if file not in seen and _is_user_module(
+                    file
+                ):
+                    if imports_language(file, _raw(file), seen):
                         return True
                 case _:
                     pass
     return False
 
 
-def _imported(word: str, rest: str) -> Iterator[Imported]:
+def _imported(word: str, rest: str) -> Iterator[ImportRef]:
     first, *others = _NAME.findall(rest) or [""]
     if word == "import":
-        yield from (Imported(each) for each in (first, *others) if each.strip("."))
+        yield from (ImportRef(each) for each in (first, *others) if each.strip("."))
         return
     module = first.lstrip(".")
     level = len(first) - len(module)
-    yield Imported(module, level)
+    yield ImportRef(module, level)
     inner = (f"{module}.{each}".strip(".") for each in others if each != "import")
-    yield from (Imported(each, level) for each in inner)
+    yield from (ImportRef(each, level) for each in inner)
 
 
-def _is_authors(file: Path) -> bool:
+def _is_user_module(file: Path) -> bool:
     return "site-packages" not in file.parts
 
 

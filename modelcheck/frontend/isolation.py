@@ -26,11 +26,11 @@ from modelcheck.frontend.anew import (
     is_beside,
     is_library,
 )
-from modelcheck.frontend.authored import is_authored
-from modelcheck.frontend.iteration import GLOBALS, iterate_in_order
+from modelcheck.frontend.authored import is_user_module
+from modelcheck.frontend.iteration import INJECTED_GLOBALS, canonicalise_iteration
 from modelcheck.frontend.outside import Again, Known, Steps
-from modelcheck.frontend.parameters import LiteralValue, place_known
-from modelcheck.host.alarm import GiveUp, watched
+from modelcheck.frontend.parameters import LiteralValue, substitute_matching
+from modelcheck.host.alarm import GiveUp, run_with_watchdog
 from modelcheck.host.endings import outliving, vanish
 from modelcheck.host.restoring import restored, surely, with_builtins
 from modelcheck.source.span import SourceFile
@@ -42,11 +42,11 @@ _ANEW: Final = Anew()
 """What all specs have anew, of the modules that are loaded."""
 
 
-class Overdue(BaseException):
+class ModuleTimeout(BaseException):
     """The time for a module is over; no `except Exception` of the module catches it."""
 
 
-Given: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
+ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
 """By the name of a module, the values that its parameters have."""
 
 
@@ -54,7 +54,7 @@ def run_module(
     code: CodeType,
     module: ModuleType,
     folder: Path,
-    given: Given,
+    given: ParameterOverrides,
     limit_s: float,
     give_up: GiveUp | None = None,
 ) -> dict[str, ModuleType]:
@@ -67,7 +67,7 @@ def run_module(
     nor `module` are in `sys.modules`.  What the module prints goes to standard error, and what it
     does to the process is undone: see `restored`.
     Raises: whatever the module raises; `Ended` where it would end the process; `ReplacedBuiltin`;
-    `Overdue` after `limit_s` seconds.  Where it cannot be ended then, `give_up` is called.
+    `ModuleTimeout` after `limit_s` seconds.  Where it cannot be ended then, `give_up` is called.
     """
     names = dict(vars(module))
     clock, which, process = time.monotonic, os.getpid, os.getpid()
@@ -83,15 +83,15 @@ def run_module(
     def run(again: Again | None) -> dict[str, ModuleType]:
         end = clock() + limit_s
 
-        def look() -> type[Overdue] | None:
-            return Overdue if clock() >= end else None
+        def look() -> type[ModuleTimeout] | None:
+            return ModuleTimeout if clock() >= end else None
 
         vars(module).clear()
         vars(module).update(names)
         steps = Steps(_OUTSIDE, folder, given, again)
         steps.read(code)
         with _isolated(module, folder, given, steps) as imported, outliving(), restored():
-            watched(lambda: with_builtins(execute), look, give_up)
+            run_with_watchdog(lambda: with_builtins(execute), look, give_up)
         return imported
 
     again: Again | None = None
@@ -106,7 +106,7 @@ def run_module(
 
 @contextmanager
 def _isolated(
-    module: ModuleType, folder: Path, given: Given, steps: Steps
+    module: ModuleType, folder: Path, given: ParameterOverrides, steps: Steps
 ) -> Generator[dict[str, ModuleType]]:
     imported: dict[str, ModuleType] = {}
     path, finders, writes_no_bytecode = sys.path, sys.meta_path, sys.dont_write_bytecode
@@ -136,7 +136,7 @@ def _isolated(
             del sys.modules[name]
         others.update(sys.modules)
         sys.path.insert(0, str(folder))
-        sys.meta_path.insert(0, _Finder(folder, given, steps))
+        sys.meta_path.insert(0, _UserModuleFinder(folder, given, steps))
         sys.dont_write_bytecode = True
         importlib.invalidate_caches()
         steps.begin()
@@ -146,10 +146,10 @@ def _isolated(
         surely(undo)
 
 
-class _Finder(MetaPathFinder):
+class _UserModuleFinder(MetaPathFinder):
     """Finds the author's modules of source: those under a folder are read as the spec itself is."""
 
-    def __init__(self, folder: Path, given: Given, steps: Steps) -> None:
+    def __init__(self, folder: Path, given: ParameterOverrides, steps: Steps) -> None:
         self._folder = folder_text(folder)
         self._given = given
         self._steps = steps
@@ -164,8 +164,8 @@ class _Finder(MetaPathFinder):
         name, file, given = found.loader.name, found.loader.path, self._given.get(fullname)
         if is_library(fullname) or given is not None or is_beside(self._folder, found.origin):
             self._steps.leave()
-            found.loader = _LocalLoader(name, file, given or {}, self._steps)
-        elif is_authored(fullname, found.origin):
+            found.loader = _RewritingLoader(name, file, given or {}, self._steps)
+        elif is_user_module(fullname, found.origin):
             found.loader = _OutsideLoader(name, file, self._steps)
         else:
             return None
@@ -201,8 +201,8 @@ class _OutsideLoader(SourceFileLoader):
         self._steps.execute(module, super().exec_module)
 
 
-class _LocalLoader(SourceFileLoader):
-    """Loads a module from its source, with what `iterate_in_order` changes in it."""
+class _RewritingLoader(SourceFileLoader):
+    """Loads a module from its source, with what `canonicalise_iteration` changes in it."""
 
     def __init__(
         self, fullname: str, path: str, given: Mapping[str, LiteralValue], steps: Steps
@@ -223,7 +223,7 @@ class _LocalLoader(SourceFileLoader):
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module."""
-        vars(module).update(GLOBALS)
+        vars(module).update(INJECTED_GLOBALS)
         self._steps.attempt(module, super().exec_module)
 
 
@@ -235,5 +235,5 @@ def _as_written(filename: str, data: bytes) -> CodeType:
 def _compiled(filename: str, data: bytes, given: Mapping[str, LiteralValue]) -> CodeType:
     tree = ast.parse(data, filename)
     if given:
-        tree = place_known(tree, SourceFile(filename, decode_source(data)), given)
-    return compile(iterate_in_order(tree), filename, "exec", dont_inherit=True, optimize=0)
+        tree = substitute_matching(tree, SourceFile(filename, decode_source(data)), given)
+    return compile(canonicalise_iteration(tree), filename, "exec", dont_inherit=True, optimize=0)

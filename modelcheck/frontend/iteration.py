@@ -11,7 +11,7 @@ from __future__ import annotations
 import ast
 from typing import Final, TypeVar
 
-from modelcheck.frontend.nodes import nodes_of
+from modelcheck.frontend.nodes import walk
 from modelcheck.lang.order import in_order
 
 _N = TypeVar("_N", bound=ast.AST)
@@ -21,12 +21,12 @@ _COPIES: Final = ("list", "tuple")
 _ORDERED: Final = ("range", "sorted")
 
 
-def iterate_in_order(tree: _N) -> _N:
+def canonicalise_iteration(tree: _N) -> _N:
     """Change `tree` so that no order of a set or dict shows; lines and columns stay.
 
-    Requires: the code will find `GLOBALS` among its globals.
+    Requires: the code will find `INJECTED_GLOBALS` among its globals.
     """
-    for node in nodes_of(tree):
+    for node in walk(tree):
         match node:
             case ast.comprehension(iter=iterable) | ast.For(iter=iterable):
                 node.iter = _wrapped(iterable)
@@ -37,7 +37,7 @@ def iterate_in_order(tree: _N) -> _N:
     return tree
 
 
-GLOBALS: Final = {_NAME: in_order}
+INJECTED_GLOBALS: Final = {_NAME: in_order}
 """What the changed code needs."""
 
 

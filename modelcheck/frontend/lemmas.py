@@ -6,7 +6,7 @@ from modelcheck.lang import Spec
 from modelcheck.lang.marks import MARK, Mark, Role
 
 
-def excused_of(cls: type[Spec]) -> frozenset[str]:
+def exempt_claims(cls: type[Spec]) -> frozenset[str]:
     """Name the lemmas of `cls`, and its mapping, those of its bases included.
 
     Lemmas are there to help proofs; a protocol that is changed mostly refines nothing.  Those of

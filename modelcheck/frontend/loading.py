@@ -12,26 +12,26 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Final
 
-from modelcheck.frontend.assignments import read_values
+from modelcheck.frontend.assignments import evaluate_overrides
 from modelcheck.frontend.errors.loading import NoSpec, SeveralSpecs, UnknownClass
-from modelcheck.frontend.execution import Executed, Execution, LocalModule
-from modelcheck.frontend.isolation import Given
-from modelcheck.frontend.lost import find_lost
+from modelcheck.frontend.execution import ExecutedModule, ModuleRunner, UserModule
+from modelcheck.frontend.isolation import ParameterOverrides
+from modelcheck.frontend.lost import check_unreachable_definitions
 from modelcheck.frontend.parameters import (
     Declarations,
+    EnumLiteral,
     LiteralValue,
-    Made,
-    Member,
     ParameterValue,
+    RecordLiteral,
 )
 from modelcheck.frontend.qualified import (
-    by_module,
-    parameter_meant,
-    with_imported,
+    group_by_module,
+    resolve_parameter,
+    with_imported_parameters,
 )
-from modelcheck.frontend.scope import classes
+from modelcheck.frontend.scope import module_classes
 from modelcheck.frontend.text import read_source
-from modelcheck.frontend.written import misuses_in, read_written
+from modelcheck.frontend.written import declaration_errors, parse_module
 from modelcheck.lang import Spec
 from modelcheck.lang.marks import VARIANT, VariantMark
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -74,10 +74,10 @@ class LoadedFile:
     namespace: Mapping[str, object] = field(repr=False)
     specs: tuple[SpecClass, ...]
     parameters: tuple[ParameterValue, ...]
-    imported: Mapping[str, LocalModule]
+    imported: Mapping[str, UserModule]
     """The modules in the spec's folder that were imported, by name."""
     hash: str
-    executed: Executed = field(repr=False)
+    executed: ExecutedModule = field(repr=False)
     shared: tuple[str, ...] = ()
     """The modules that have their parameters from this file."""
     given: Mapping[str, str] = field(default_factory=dict[str, str])
@@ -110,7 +110,7 @@ class LoadedFile:
             raise ConfigError(UnknownClass(self.path, name, present, advice))
         return by_name[name]
 
-    def source_of(self, module: str) -> LocalModule | None:
+    def source_of(self, module: str) -> UserModule | None:
         """Give the author's module of that name, as in a class's `__module__`, if it is one."""
         if module == self.name:
             return self._own
@@ -121,20 +121,20 @@ class LoadedFile:
         found = self.executed.outside.get(module)
         return dict(vars(sys.modules[module]) if found is None else found)
 
-    def authored(self, module: str) -> LocalModule | None:
+    def authored(self, module: str) -> UserModule | None:
         """Give a module of the author's, in the spec's folder or elsewhere; no component."""
-        return self._own if module == self.name else self.executed.authored(module)
+        return self._own if module == self.name else self.executed.user_modules(module)
 
-    def modules(self) -> tuple[LocalModule, ...]:
+    def modules(self) -> tuple[UserModule, ...]:
         """Give the module of the file itself, and the author's modules that it imports."""
         return self._own, *self.imported.values()
 
     @cached_property
-    def _own(self) -> LocalModule:
+    def _own(self) -> UserModule:
         return _parsed(self.name, self.source, self.namespace, self.tree)
 
 
-def open_spec(
+def load_spec_file(
     path: Path,
     parameters: Mapping[str, str],
     *,
@@ -152,28 +152,30 @@ def open_spec(
     """
     name = str(path) if shown is None else shown
     source = read_source(path, name) if text is None else SourceFile(name, text)
-    written = read_written(source)
+    written = parse_module(source)
     tree, declarations, refined = written.tree, written.declarations, written.refined
-    execution = Execution(path.resolve(), source, declarations, given=bool(parameters))
+    execution = ModuleRunner(path.resolve(), source, declarations, given=bool(parameters))
     known, names = declarations, {each: each for each in parameters}
-    first: _First | None = None
-    if _asks_elsewhere(declarations, parameters):
-        first = _first(execution, refined, parameters, limit_s)
-        known, names = _elsewhere(execution, first.executed, parameters)
+    first: _InitialImport | None = None
+    if _may_be_imported_parameter(declarations, parameters):
+        first = _initial_import(execution, refined, parameters, limit_s)
+        known, names = _all_parameters(execution, first.executed, parameters)
     # Of two names for one parameter the later counts, as the call's does over a manifest's.
     texts = {names[name]: text for name, text in parameters.items()}
-    given = by_module(read_values(known, texts), texts)
+    given = group_by_module(evaluate_overrides(known, texts), texts)
     values = given.pop("")
-    shared = _shared(refined, values, given)
+    shared = _propagated_overrides(refined, values, given)
     if first is not None and (first.values, first.shared) == (values, shared):
         executed = first.executed
     else:
         executed = replace(execution, shared=shared).run(values if parameters else None, limit_s)
     namespace, imported = executed.namespace, executed.imported
-    if findings := [each for one in imported.values() for each in misuses_in(one.source)]:
+    if findings := [each for one in imported.values() for each in declaration_errors(one.source)]:
         raise SpecError(*findings)
     own = _parsed(execution.name, source, namespace, tree)
-    if findings := [each for one in (own, *imported.values()) for each in find_lost(one)]:
+    if findings := [
+        each for one in (own, *imported.values()) for each in check_unreachable_definitions(one)
+    ]:
         raise SpecError(*findings)
     specs = spec_classes(tree, source, namespace, execution.name)
     if not specs:
@@ -198,14 +200,14 @@ def open_spec(
 
 def _parsed(
     name: str, source: SourceFile, namespace: Mapping[str, object], tree: ast.Module
-) -> LocalModule:
+) -> UserModule:
     """Give a module of which the text need not be parsed again."""
-    module = LocalModule(name, source, namespace)
+    module = UserModule(name, source, namespace)
     vars(module)["tree"] = tree  # the cached property
     return module
 
 
-def _asks_elsewhere(own: Declarations, given: Mapping[str, str]) -> bool:
+def _may_be_imported_parameter(own: Declarations, given: Mapping[str, str]) -> bool:
     """Tell whether a parameter may be that of an imported module, or follow one."""
     elsewhere = own.imported.keys() | given.keys() if "*" in own.imported else own.imported.keys()
     return any(
@@ -215,32 +217,32 @@ def _asks_elsewhere(own: Declarations, given: Mapping[str, str]) -> bool:
 
 
 @dataclass(frozen=True)
-class _First:
+class _InitialImport:
     """An execution of the file from which its modules are known, and under which parameters."""
 
-    executed: Executed
+    executed: ExecutedModule
     values: Mapping[str, LiteralValue]
-    shared: Given
+    shared: ParameterOverrides
 
 
-def _first(
-    execution: Execution, refined: Iterable[str], given: Mapping[str, str], limit_s: float
-) -> _First:
+def _initial_import(
+    execution: ModuleRunner, refined: Iterable[str], given: Mapping[str, str], limit_s: float
+) -> _InitialImport:
     """Execute the file as it stands, but for numbers that are given by the name of a module.
 
     Mostly that is what is asked for, and some modules can be executed only once.
     """
-    values = read_values(execution.declarations, {})
+    values = evaluate_overrides(execution.declarations, {})
     numbers: dict[str, dict[str, LiteralValue]] = {}
     for name, text in given.items():
         module, _, last = name.rpartition(".")
         if module and text.isdecimal():
             numbers.setdefault(module, {})[last] = int(text)
 
-    def run(given: Given) -> _First:
-        shared = _shared(refined, values, given)
+    def run(given: ParameterOverrides) -> _InitialImport:
+        shared = _propagated_overrides(refined, values, given)
         now = replace(execution, given=False, shared=shared)
-        return _First(now.run(None, limit_s), values, shared)
+        return _InitialImport(now.run(None, limit_s), values, shared)
 
     try:
         return run(numbers)
@@ -248,34 +250,34 @@ def _first(
         return run({})  # what is wrong with a number is said of it, not of the file
 
 
-def _shared(
-    refined: Iterable[str], values: Mapping[str, LiteralValue], given: Given
+def _propagated_overrides(
+    refined: Iterable[str], values: Mapping[str, LiteralValue], given: ParameterOverrides
 ) -> dict[str, Mapping[str, LiteralValue]]:
     """Give the values for other modules: what is `given`, and those of the file for `refined`."""
     return {**given, **{name: {**values, **given.get(name, {})} for name in refined}}
 
 
-def _elsewhere(
-    execution: Execution, executed: Executed, given: Iterable[str]
+def _all_parameters(
+    execution: ModuleRunner, executed: ExecutedModule, given: Iterable[str]
 ) -> tuple[Declarations, dict[str, str]]:
     """Give the parameters of the file and of what it imports, and which are meant by `given`."""
     own, source = execution.declarations, execution.source
-    itself = LocalModule(execution.name, source, executed.namespace)
+    itself = UserModule(execution.name, source, executed.namespace)
 
     @cache
-    def authored(name: str) -> LocalModule | None:
-        return itself if name == itself.name else executed.authored(name)
+    def authored(name: str) -> UserModule | None:
+        return itself if name == itself.name else executed.user_modules(name)
 
     modules = map(authored, sorted({*executed.imported, *executed.outside}))
-    known = with_imported(own, [each for each in modules if each is not None])
-    return known, {each: parameter_meant(each, known, itself.name, authored) for each in given}
+    known = with_imported_parameters(own, [each for each in modules if each is not None])
+    return known, {each: resolve_parameter(each, known, itself.name, authored) for each in given}
 
 
 def spec_classes(
     tree: ast.Module, source: SourceFile, namespace: Mapping[str, object], module: str
 ) -> tuple[SpecClass, ...]:
     """Give the subclasses of `Spec` that the module defines, in the order of the source."""
-    nodes = {node.name: node for node in classes(tree)}
+    nodes = {node.name: node for node in module_classes(tree)}
     found: list[SpecClass] = []
     for name, node in nodes.items():
         cls = namespace.get(name)
@@ -305,10 +307,10 @@ def _parameters(
 
 def _evaluated(value: LiteralValue, namespace: Mapping[str, object]) -> object:
     match value:
-        case Member(enum, name):
+        case EnumLiteral(enum, name):
             member = getattr(namespace[enum], name)
             return member if isinstance(member, Enum) else int(member)
-        case Made(name, parts):
+        case RecordLiteral(name, parts):
             record = namespace[name]
             made = tuple(_evaluated(each, namespace) for each in parts)
             return record(*made) if callable(record) else made
@@ -318,7 +320,7 @@ def _evaluated(value: LiteralValue, namespace: Mapping[str, object]) -> object:
             return value
 
 
-def _hash(source: SourceFile, imported: Mapping[str, LocalModule]) -> str:
+def _hash(source: SourceFile, imported: Mapping[str, UserModule]) -> str:
     """Hash the texts, with the line ends of all systems alike."""
     digest = hashlib.sha256("\n".join(source.lines).encode())
     for name, module in sorted(imported.items()):

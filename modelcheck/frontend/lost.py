@@ -10,39 +10,42 @@ import ast
 from collections.abc import Iterator, Mapping
 from types import FunctionType
 
-from modelcheck.frontend.errors.classes import MarkOutsideOfClass, SpecOutOfReach
-from modelcheck.frontend.execution import LocalModule
-from modelcheck.frontend.replaced import find_replaced
-from modelcheck.frontend.scope import classes
+from modelcheck.frontend.errors.classes import DecoratorOutsideClass, NestedSpec
+from modelcheck.frontend.execution import UserModule
+from modelcheck.frontend.replaced import find_redefinitions
+from modelcheck.frontend.scope import module_classes
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 
-def find_lost(module: LocalModule) -> list[Diagnostic]:
+def check_unreachable_definitions(module: UserModule) -> list[Diagnostic]:
     """Find what of an executed module is lost (MC178, MC369, MC370), in the order of the source."""
     things = [each for each in module.namespace.values() if isinstance(each, type)]
     bases = {base for each in things for base in each.__mro__}
     parts = frozenset(each.__name__ for each in bases if issubclass(each, Spec | Component))
-    found = [*find_replaced(module.tree, module.source, parts), *_marked(module)]
-    found += _out_of_reach(module, things)
+    found = [
+        *find_redefinitions(module.tree, module.source, parts),
+        *_decorated_module_functions(module),
+    ]
+    found += _nested_specs(module, things)
     return sorted(found, key=lambda each: (each.span.line, each.span.column))
 
 
-def _marked(module: LocalModule) -> Iterator[Diagnostic]:
+def _decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]:
     """Find functions of the module with a mark that only methods may have."""
     for thing in module.namespace.values():
         if not isinstance(thing, FunctionType) or getattr(thing, MARK, None) is None:
             continue
         name = thing.__name__
         if thing.__module__ == module.name and thing.__qualname__ == name:
-            yield MarkOutsideOfClass(name, span=_span(name, module))
+            yield DecoratorOutsideClass(name, span=_span(name, module))
 
 
-def _out_of_reach(module: LocalModule, things: list[type]) -> Iterator[Diagnostic]:
+def _nested_specs(module: UserModule, things: list[type]) -> Iterator[Diagnostic]:
     """Find specs that are made in a function, or inside of a class."""
-    reached = {each.name for each in classes(module.tree)}
+    reached = {each.name for each in module_classes(module.tree)}
     waiting, seen = things.copy(), set[type]()
     while waiting:
         cls = waiting.pop()
@@ -54,10 +57,10 @@ def _out_of_reach(module: LocalModule, things: list[type]) -> Iterator[Diagnosti
         waiting += [each for each in members.values() if isinstance(each, type)]
         name = cls.__name__
         if issubclass(cls, Spec) and (cls.__qualname__ != name or name not in reached):
-            yield SpecOutOfReach(cls.__qualname__, name, span=_span(name, module))
+            yield NestedSpec(cls.__qualname__, name, span=_span(name, module))
 
 
-def _span(name: str, module: LocalModule) -> Span:
+def _span(name: str, module: UserModule) -> Span:
     """Give where the class or function `name` is defined; the file, if that is elsewhere."""
     for each in ast.walk(module.tree):
         if isinstance(each, ast.ClassDef | ast.FunctionDef) and each.name == name:

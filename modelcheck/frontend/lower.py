@@ -6,32 +6,32 @@ import ast
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from modelcheck.frontend.abstract import abstract_file, find_other_parameters
-from modelcheck.frontend.checks.all import find_violations
+from modelcheck.frontend.abstract import check_parameters_match, load_abstract_module
+from modelcheck.frontend.checks.all import run_checks
 from modelcheck.frontend.loading import LoadedFile
-from modelcheck.frontend.lowering.context import Context, Found, Kinds
-from modelcheck.frontend.lowering.declared import declared_constants, named_values
-from modelcheck.frontend.lowering.depending import depends
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError, Visitors
+from modelcheck.frontend.lowering.declared import declared_constants, named_constants
+from modelcheck.frontend.lowering.depending import parameter_usage
 from modelcheck.frontend.lowering.expressions import lower_expression
 from modelcheck.frontend.lowering.mapping import (
-    abstract_of,
     as_claim,
-    lower_mapping,
-    place_of_mark,
+    decorator_span,
+    lower_refinement_mapping,
+    resolve_abstract_spec,
 )
 from modelcheck.frontend.lowering.marked import PyDomain
-from modelcheck.frontend.lowering.members import Members, Method, read_members
-from modelcheck.frontend.lowering.parts import Part
+from modelcheck.frontend.lowering.members import Members, Method, collect_members
+from modelcheck.frontend.lowering.parts import Instance
 from modelcheck.frontend.lowering.roles import (
+    check_unused_helpers,
     lower_actions,
     lower_claims,
-    lower_runs,
-    lower_start,
-    lower_unused,
+    lower_spec_init,
+    lower_temporal_claims,
 )
-from modelcheck.frontend.lowering.size import check_size
+from modelcheck.frontend.lowering.size import check_state_size
 from modelcheck.frontend.lowering.statements import lower_block
-from modelcheck.frontend.lowering.uncalled import find_uncalled
+from modelcheck.frontend.lowering.uncalled import find_unused_methods
 from modelcheck.frontend.lowering.variants import check_variant
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
@@ -67,20 +67,22 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
     Raises: `SpecError` with every finding; `ConfigError` when there is no such class.
     """
     spec = loaded.named(name)
-    context = Context(loaded, spec.cls, Part(spec.cls), Kinds(lower_expression, lower_block))
-    members = read_members(context)
-    check_size(members.fields, spec, context)
-    init = lower_start(members, spec, context)
+    context = LoweringContext(
+        loaded, spec.cls, Instance(spec.cls), Visitors(lower_expression, lower_block)
+    )
+    members = collect_members(context)
+    check_state_size(members.fields, spec, context)
+    init = lower_spec_init(members, spec, context)
     actions, domains = lower_actions(members, spec, context)
     claims = lower_claims(members, context)
-    temporal, fair = lower_runs(members, context)
+    temporal, fair = lower_temporal_claims(members, context)
     check_variant(spec, members, context)
-    refined = () if is_refined else _refined(members, context)
-    lower_unused(members, context)
-    uncalled = find_uncalled(members, context)
+    refined = () if is_refined else _lower_refinements(members, context)
+    check_unused_helpers(members, context)
+    uncalled = find_unused_methods(members, context)
     if context.findings or init is None:
         raise SpecError(*context.findings, *uncalled)
-    found = depends(loaded, spec.cls)
+    found = parameter_usage(loaded, spec.cls)
     parameters = [(each.name, each.value) for each in (*loaded.parameters, *found.imported)]
     module = Typed(
         Module(
@@ -89,7 +91,7 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
             doc=ast.get_docstring(spec.node) or "",
             named=tuple(context.named.values()),
             constants=declared_constants(context),
-            parameters=named_values(parameters, context),
+            parameters=named_constants(parameters, context),
             fields=members.fields,
             init=init,
             actions=actions,
@@ -98,18 +100,18 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
             temporal=temporal,
             fair=fair,
             idle=found.idle,
-            fixed=named_values(found.fixed, context),
+            fixed=named_constants(found.fixed, context),
             span=spec.span,
         )
     )
-    if violations := (*find_violations(_with_all_bodies(module)), *uncalled):
+    if violations := (*run_checks(_with_all_claim_bodies(module)), *uncalled):
         raise SpecError(*violations)
     return LoadedSpec(
         module,
         spec.cls,
         context.classes,
         domains,
-        tuple(part.wiring for part in context.root.inner() if part.wiring is not None),
+        tuple(part.wiring for part in context.root.child() if part.wiring is not None),
         _sources(loaded),
         loaded.hash,
         loaded,
@@ -117,7 +119,7 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
     )
 
 
-def _with_all_bodies(module: Typed) -> Typed:
+def _with_all_claim_bodies(module: Typed) -> Typed:
     """Give the spec with all that is judged among its claims, whose rules it keeps."""
     bodies = [each for claim in module.temporal for each in claim.bodies]
     bodies += [each.function for each in module.fair]
@@ -132,25 +134,31 @@ def _sources(loaded: LoadedFile) -> dict[str, SourceFile]:
     return {each.path: each for each in files}
 
 
-def _refined(members: Members, context: Context) -> list[tuple[Refinement, LoadedSpec]]:
+def _lower_refinements(
+    members: Members, context: LoweringContext
+) -> list[tuple[Refinement, LoadedSpec]]:
     """Give the mappings of the spec, and the specs that they lead to, under the same parameters."""
-    found = (_mapped(method, mark, context) for method, mark in members.marked(Role.REFINES))
+    found = (
+        _lower_refinement(method, mark, context) for method, mark in members.with_role(Role.REFINES)
+    )
     return [each for each in found if each is not None]
 
 
-def _mapped(method: Method, mark: Mark, context: Context) -> tuple[Refinement, LoadedSpec] | None:
-    span = place_of_mark(method)
+def _lower_refinement(
+    method: Method, mark: Mark, context: LoweringContext
+) -> tuple[Refinement, LoadedSpec] | None:
+    span = decorator_span(method)
     try:
-        named, module = abstract_of(method, mark, context)
-        file = abstract_file(context.loaded, module)
-        different = [*find_other_parameters(context.loaded, file, named.__name__, span)]
+        named, module = resolve_abstract_spec(method, mark, context)
+        file = load_abstract_module(context.loaded, module)
+        different = [*check_parameters_match(context.loaded, file, named.__name__, span)]
         for each in different:
             context.report(each)
         if different:
             return None
         abstract = lower(file, named.__name__, is_refined=True)
-        refinement = lower_mapping(method, mark, named, abstract.module, context)
-    except Found as found:
+        refinement = lower_refinement_mapping(method, mark, named, abstract.module, context)
+    except LoweringError as found:
         context.keep(found)
         return None
     return refinement, abstract

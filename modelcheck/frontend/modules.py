@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final, TypeAlias
 
 
-class Elsewhere(Enum):
+class OpaqueModule(Enum):
     """Where a module is whose text need not be read."""
 
     LANGUAGE = "modelcheck itself"
@@ -21,19 +21,19 @@ class Elsewhere(Enum):
 
 
 @dataclass(frozen=True)
-class Place:
+class ModuleLocation:
     """A module's file, `None` of a folder without `__init__.py`, and where its submodules are."""
 
     file: Path | None
     folders: tuple[Path, ...]
 
 
-Module: TypeAlias = Place | Elsewhere
+Module: TypeAlias = ModuleLocation | OpaqueModule
 
 _LANGUAGE: Final = "modelcheck"
 
 
-def module_named(name: str, folder: Path) -> Module:
+def find_module(name: str, folder: Path) -> Module:
     """Give the place of the module `name`, imported by a file in `folder`.
 
     It is looked for in that folder, as `mc check` does, then among what is installed, then in the
@@ -41,32 +41,32 @@ def module_named(name: str, folder: Path) -> Module:
     """
     first, *rest = name.split(".")
     if first == _LANGUAGE:
-        return Elsewhere.LANGUAGE
-    for found in _beginnings(first, folder):
+        return OpaqueModule.LANGUAGE
+    for found in _top_level_candidates(first, folder):
         for each in rest:
             found = submodule(found, each)  # noqa: PLW2901  # one step further down
-        if found is not Elsewhere.NOWHERE:
+        if found is not OpaqueModule.NOWHERE:
             return found
-    return Elsewhere.NOWHERE
+    return OpaqueModule.NOWHERE
 
 
-def _beginnings(name: str, folder: Path) -> Iterator[Module]:
+def _top_level_candidates(name: str, folder: Path) -> Iterator[Module]:
     """Yield the places of a module without dots, the likely ones first."""
-    yield _within((folder,), name)
+    yield _search_path((folder,), name)
     installed = _installed(name)
     # Packages leave folders such as `tests` behind, which are not what an author means.
-    is_folder = isinstance(installed, Place) and installed.file is None
+    is_folder = isinstance(installed, ModuleLocation) and installed.file is None
     if not is_folder:
         yield installed
-    yield _within(folder.parents, name)
+    yield _search_path(folder.parents, name)
     if is_folder:
         yield installed
 
 
-def module_above(name: str, level: int, folder: Path) -> Module:
+def find_relative_module(name: str, level: int, folder: Path) -> Module:
     """Give the place of a module that a file in `folder` imports with `level` dots before it."""
     above = [folder, *folder.parents][level - 1 :][:1]
-    found: Module = _package(above[0]) if above else Elsewhere.NOWHERE
+    found: Module = _package(above[0]) if above else OpaqueModule.NOWHERE
     for each in name.split(".") if name else ():
         found = submodule(found, each)
     return found
@@ -74,10 +74,10 @@ def module_above(name: str, level: int, folder: Path) -> Module:
 
 def submodule(module: Module, name: str) -> Module:
     """Give the place of a module in a package."""
-    return _within(module.folders, name) if isinstance(module, Place) else module
+    return _search_path(module.folders, name) if isinstance(module, ModuleLocation) else module
 
 
-def _within(folders: Sequence[Path], name: str) -> Module:
+def _search_path(folders: Sequence[Path], name: str) -> Module:
     """Give the first module `name` in `folders`; a folder without `__init__.py` comes last."""
     plain: list[Path] = []
     for folder in folders:
@@ -85,30 +85,30 @@ def _within(folders: Sequence[Path], name: str) -> Module:
         if (inner / "__init__.py").is_file():
             return _package(inner)
         if (file := folder / f"{name}.py").is_file():
-            return Place(file.resolve(), ())
+            return ModuleLocation(file.resolve(), ())
         if any((folder / f"{name}{suffix}").is_file() for suffix in all_suffixes()):
-            return Elsewhere.STANDARD
+            return OpaqueModule.STANDARD
         if inner.is_dir():
             plain.append(inner)
-    return Place(None, tuple(plain)) if plain else Elsewhere.NOWHERE
+    return ModuleLocation(None, tuple(plain)) if plain else OpaqueModule.NOWHERE
 
 
-def _package(folder: Path) -> Place:
+def _package(folder: Path) -> ModuleLocation:
     file = folder / "__init__.py"
-    return Place(file.resolve() if file.is_file() else None, (folder,))
+    return ModuleLocation(file.resolve() if file.is_file() else None, (folder,))
 
 
 def _installed(name: str) -> Module:
     """Look a module up as an import does, which runs nothing where its name has no dot."""
     if name in sys.stdlib_module_names:
-        return Elsewhere.STANDARD
+        return OpaqueModule.STANDARD
     try:
         found = find_spec(name)
     except (ImportError, ValueError):
-        return Elsewhere.NOWHERE
+        return OpaqueModule.NOWHERE
     if found is None:
-        return Elsewhere.NOWHERE
+        return OpaqueModule.NOWHERE
     folders = tuple(map(Path, found.submodule_search_locations or ()))
     if found.origin is not None and found.origin.endswith(".py"):
-        return Place(Path(found.origin).resolve(), folders)
-    return Place(None, folders) if folders else Elsewhere.STANDARD
+        return ModuleLocation(Path(found.origin).resolve(), folders)
+    return ModuleLocation(None, folders) if folders else OpaqueModule.STANDARD

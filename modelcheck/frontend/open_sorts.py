@@ -10,21 +10,21 @@ import ast
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from modelcheck.frontend.dependence import Dependence, depends, listed
-from modelcheck.frontend.errors.unknowns import NotFollowed, OtherAtSize
+from modelcheck.frontend.dependence import Dependencies, format_names, symbolic_dependencies
+from modelcheck.frontend.errors.unknowns import SizeDependentSpec, UnsupportedDependency
 from modelcheck.frontend.loading import LoadedFile
-from modelcheck.frontend.quoted import unquoted
+from modelcheck.frontend.quoted import normalise_annotations
 from modelcheck.frontend.text import parse
-from modelcheck.frontend.unknowns import dependence_of, same_names
+from modelcheck.frontend.unknowns import dependencies_of, find_name_collisions
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.module import Module, Normal
-from modelcheck.ir.text_module import show_condition, show_step
+from modelcheck.ir.module import Module, NormalModule
+from modelcheck.ir.text_module import show_normal_claim, show_step
 from modelcheck.ir.types import SortType, show_type
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 
 @dataclass(frozen=True)
-class OpenSorts:
+class UnboundedSorts:
     """The `sorts` that may have any size, the `integers` that may be any, and what follows.
 
     `definitions` are the constants that are computed from them, each after those it reads.
@@ -41,27 +41,31 @@ def sorts_among(module: Module, names: tuple[str, ...]) -> Mapping[str, SortType
     return {name: sorts[name] for name in names if name in sorts}
 
 
-def open_sorts(loaded: LoadedFile, module: Module, names: tuple[str, ...]) -> OpenSorts:
+def analyse_unbounded_sorts(
+    loaded: LoadedFile, module: Module, names: tuple[str, ...]
+) -> UnboundedSorts:
     """Give what follows from the parameters `names`, sorts among them.
 
     Raises: `ConfigError` when one cannot be unknown (MC340, MC341), something depends on one in a
     way that is not followed (MC342, MC343), or another constant has the name of one (MC346).
     """
     sorts = sorts_among(module, names)
-    dependence = dependence_of(loaded, names, sorts)
-    findings = [*dependence.findings, *_types_that_depend(loaded, dependence, sorts)]
+    dependence = dependencies_of(loaded, names, sorts)
+    findings = [*dependence.findings, *_dependent_bounds(loaded, dependence, sorts)]
     integers = tuple(name for name in names if name not in sorts)
-    findings += same_names(module, {*integers, *(name for name, _ in dependence.definitions)})
+    findings += find_name_collisions(
+        module, {*integers, *(name for name, _ in dependence.definitions)}
+    )
     if findings:
         raise ConfigError(*findings)
-    return OpenSorts(sorts, integers, dependence.definitions)
+    return UnboundedSorts(sorts, integers, dependence.definitions)
 
 
-def _types_that_depend(
-    loaded: LoadedFile, dependence: Dependence, sorts: Mapping[str, SortType]
+def _dependent_bounds(
+    loaded: LoadedFile, dependence: Dependencies, sorts: Mapping[str, SortType]
 ) -> Iterator[Diagnostic]:
     """Find types with bounds that follow from a parameter: they are read with one value of it."""
-    tree = unquoted(parse(loaded.source))
+    tree = normalise_annotations(parse(loaded.source))
     numbers = {name for name, roots in dependence.roots.items() if roots - sorts.keys()}
     numbers |= {name for name, _ in dependence.definitions}
 
@@ -80,32 +84,34 @@ def _types_that_depend(
                 what = f"the type of `{name}`"
             case _:
                 continue
-        roots = depends(annotation, dependence.roots)
+        roots = symbolic_dependencies(annotation, dependence.roots)
         text, span = ast.unparse(annotation), loaded.source.span(annotation)
         if roots <= sorts.keys():
-            yield OtherAtSize(what, listed(roots), text, min(roots), span=span)
+            yield SizeDependentSpec(what, format_names(roots), text, min(roots), span=span)
         else:
-            yield NotFollowed(what, listed(roots), text, span=span)
+            yield UnsupportedDependency(what, format_names(roots), text, span=span)
 
 
 def _names(part: ast.expr) -> frozenset[str]:
     return frozenset(each.id for each in ast.walk(part) if isinstance(each, ast.Name))
 
 
-def check_alike(one: Normal, other: Normal, sorts: Mapping[str, SortType]) -> None:
+def check_size_independent(
+    one: NormalModule, other: NormalModule, sorts: Mapping[str, SortType]
+) -> None:
     """Make sure that two readings differ in the sizes of the sorts only.
 
     Raises: `ConfigError` (MC347) with the first thing that does not.
     """
-    for (what, text), (_, instead) in zip(_parts(one), _parts(other), strict=True):
+    for (what, text), (_, instead) in zip(_definitions(one), _definitions(other), strict=True):
         if text != instead:
             lines = zip(text.splitlines(), instead.splitlines(), strict=False)
             shown = next((mine for mine, theirs in lines if mine != theirs), text)
             named = ", ".join(f"`{name}`" for name in sorts)
-            raise ConfigError(OtherAtSize(what, named, shown.strip(), next(iter(sorts))))
+            raise ConfigError(SizeDependentSpec(what, named, shown.strip(), next(iter(sorts))))
 
 
-def _parts(normal: Normal) -> Iterator[tuple[str, str]]:
+def _definitions(normal: NormalModule) -> Iterator[tuple[str, str]]:
     """Give everything that a spec says, by what it is."""
     for field in normal.module.fields:
         yield f"the type of `{field.name}`", show_type(field.type)
@@ -116,4 +122,4 @@ def _parts(normal: Normal) -> Iterator[tuple[str, str]]:
     for claim in normal.claims:
         for each in claim.parameters:
             yield f"the type of `{each.name}`", show_type(each.type)
-        yield f"`{claim.name}`", show_condition(claim)
+        yield f"`{claim.name}`", show_normal_claim(claim)

@@ -9,7 +9,7 @@ import ast
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.frontend.scope import classes
+from modelcheck.frontend.scope import module_classes
 from modelcheck.frontend.text import parse
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from modelcheck.source.span import SourceFile, Span
 
-CLAIMS: Final = frozenset({"invariant", "refines", "step_invariant", "temporal"})
+CLAIM_DECORATORS: Final = frozenset({"invariant", "refines", "step_invariant", "temporal"})
 """The marks of what a run may break."""
 
 
@@ -33,9 +33,9 @@ class Outline:
 
 def outlines(tree: ast.Module) -> list[Outline]:
     """Give the specs that a module defines, but for twins, which stand with theirs."""
-    found = {each.name: each for each in specs(classes(tree))}
-    above = {name: _lineage(each, found) for name, each in found.items()}
-    twins = [each for each in found.values() if "variant" in marks(each)]
+    found = {each.name: each for each in specs(module_classes(tree))}
+    above = {name: _local_ancestors(each, found) for name, each in found.items()}
+    twins = [each for each in found.values() if "variant" in decorator_names(each)]
     return [
         Outline(
             name,
@@ -52,12 +52,12 @@ def specs(among: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
     """Yield the classes that derive from `Spec` or another spec, and twins."""
     known = {"Spec"}
     for each in among:
-        if {*map(_last_name, each.bases)} & known or "variant" in marks(each):
+        if {*map(_last_name, each.bases)} & known or "variant" in decorator_names(each):
             known.add(each.name)
             yield each
 
 
-def marks(node: ast.stmt) -> set[str]:
+def decorator_names(node: ast.stmt) -> set[str]:
     """Give the names of the decorators of a class or method."""
     decorators: Iterable[ast.expr] = getattr(node, "decorator_list", ())
     return {
@@ -69,7 +69,7 @@ def _last_name(expression: ast.expr) -> str | None:
     return getattr(expression, "attr", getattr(expression, "id", None))
 
 
-def _lineage(node: ast.ClassDef, known: dict[str, ast.ClassDef]) -> dict[str, None]:
+def _local_ancestors(node: ast.ClassDef, known: dict[str, ast.ClassDef]) -> dict[str, None]:
     """Give the specs of the file that a class derives from, or is a variant of; itself first."""
     found = {node.name: None}
     of = (
@@ -82,7 +82,7 @@ def _lineage(node: ast.ClassDef, known: dict[str, ast.ClassDef]) -> dict[str, No
     for base in (*node.bases, *of):
         name = _last_name(base)
         if name in known and name != node.name:
-            found |= _lineage(known[name], known)
+            found |= _local_ancestors(known[name], known)
     return found
 
 
@@ -90,20 +90,20 @@ def _claims(lineage: Iterable[str], known: dict[str, ast.ClassDef]) -> Iterator[
     """Yield the claims of a spec, those of its bases first."""
     for name in reversed([*lineage]):
         for each in known[name].body:
-            if isinstance(each, ast.FunctionDef) and marks(each) & CLAIMS:
+            if isinstance(each, ast.FunctionDef) and decorator_names(each) & CLAIM_DECORATORS:
                 yield each
 
 
-def places(source: SourceFile) -> dict[str, dict[str, Span]]:
+def spec_locations(source: SourceFile) -> dict[str, dict[str, Span]]:
     """Give by the name of each spec and twin where it stands, with all methods that it has.
 
     Raises: `SpecError` where the source is not Python.
     """
-    found = {each.name: each for each in specs(classes(parse(source)))}
+    found = {each.name: each for each in specs(module_classes(parse(source)))}
     return {
         name: {
             each.name: source.name_span(each)
-            for above in reversed([*_lineage(node, found)])
+            for above in reversed([*_local_ancestors(node, found)])
             for each in (*found[above].body, node)
             if isinstance(each, ast.FunctionDef | ast.ClassDef)
         }

@@ -22,7 +22,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, TypeAlias
 
-from modelcheck.frontend.authored import authored_modules, place_of
+from modelcheck.frontend.authored import module_path, user_modules
 from modelcheck.frontend.holding import Holding, is_submodule
 
 _Key: TypeAlias = tuple[object, ...]
@@ -161,7 +161,7 @@ class Steps:
         if self._is_within:
             self.attempt(module, execute)
             return
-        key, before = self._key(module.__spec__), authored_modules().keys() - {module.__name__}
+        key, before = self._key(module.__spec__), user_modules().keys() - {module.__name__}
         self._is_within = True
         try:
             with _watching(self._look):
@@ -170,7 +170,7 @@ class Steps:
             self._is_within = False
         if not self._is_shared:
             return
-        after = authored_modules()
+        after = user_modules()
         modules = {name: after[name] for name in sorted(after.keys() - before)}
         earlier = (each for step in self._path for each in step.modules.values())
         held = (*(earlier if self._is_known else ()), *modules.values())
@@ -197,7 +197,7 @@ class Steps:
 
     def _look(self, name: str) -> None:
         """Look at an import by a module: what is in the spec's folder is another one for each."""
-        place = place_of(sys.modules.get(name.partition(".")[0]))
+        place = module_path(sys.modules.get(name.partition(".")[0]))
         if isinstance(place, str) and Path(place).is_relative_to(self._folder):
             self.leave()
 
@@ -240,7 +240,7 @@ def _asks(code: CodeType) -> bool:
 
 def _file(module: ModuleType) -> _Key:
     """Give what tells the file of a module from others, and from itself once it has changed."""
-    place = place_of(module)
+    place = module_path(module)
     if not isinstance(place, str) or not os.path.exists(place):  # noqa: PTH110  # hundreds of them
         return (place,)
     found = os.stat(place)  # noqa: PTH116

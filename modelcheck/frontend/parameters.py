@@ -12,12 +12,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
-from modelcheck.frontend.words import Words, find_words
+from modelcheck.frontend.words import ApiImports, find_api_imports
 from modelcheck.source.span import SourceFile, Span
 
 
 @dataclass(frozen=True)
-class Member:
+class EnumLiteral:
     """A member of an enum, before the enum exists."""
 
     enum: str
@@ -25,14 +25,14 @@ class Member:
 
 
 @dataclass(frozen=True)
-class Made:
+class RecordLiteral:
     """A record in a tuple, before its class exists."""
 
     record: str
     parts: tuple[LiteralValue, ...]
 
 
-LiteralValue: TypeAlias = "int | bool | Member | Made | tuple[LiteralValue, ...]"
+LiteralValue: TypeAlias = "int | bool | EnumLiteral | RecordLiteral | tuple[LiteralValue, ...]"
 
 Known: TypeAlias = Mapping[str, tuple[str, ...] | None]
 """The enums of a file with their members, and its other classes."""
@@ -41,7 +41,7 @@ Kind: TypeAlias = Literal["sort", "constant", "each"]
 
 
 @dataclass(frozen=True)
-class Declared:
+class ParameterDeclaration:
     """A parameter as the file declares it: `node` is the literal that a value replaces.
 
     `sort` names the sort of an `each`; `line` is where it is called.
@@ -73,7 +73,7 @@ class Declarations:
     module of every imported name, `plain` the literals that are assigned without `Final`.
     """
 
-    parameters: Mapping[str, Declared]
+    parameters: Mapping[str, ParameterDeclaration]
     computed: Mapping[str, Computed]
     enums: Known
     imported: Mapping[str, str]
@@ -93,17 +93,17 @@ class ParameterValue:
 
 def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
     """Give the declarations at the top level of `tree`, in the order of the source."""
-    words = find_words(tree)
+    words = find_api_imports(tree)
     enums = {
         node.name: _members(node) if any(map(_is_enum, node.bases)) else None
         for node in tree.body
         if isinstance(node, ast.ClassDef)
     }
-    parameters: dict[str, Declared] = {}
+    parameters: dict[str, ParameterDeclaration] = {}
     computed: dict[str, Computed] = {}
     for node in tree.body:
         found = _declaration(node, words, enums, source)
-        if isinstance(found, Declared):
+        if isinstance(found, ParameterDeclaration):
             parameters[found.name] = found
         elif isinstance(found, Computed):
             computed[found.name] = found
@@ -116,24 +116,26 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
     )
 
 
-def place(tree: ast.Module, source: SourceFile, values: Mapping[str, LiteralValue]) -> ast.Module:
+def substitute_parameters(
+    tree: ast.Module, source: SourceFile, values: Mapping[str, LiteralValue]
+) -> ast.Module:
     """Put `values` in the place of the literals of `tree`, which is changed; places stay.
 
     Requires: `tree` was parsed from `source`, and is nobody else's.
     """
     declared = find_parameters(tree, source).parameters
-    put = _Put({id(declared[name].node): value for name, value in values.items()})
+    put = _Substituter({id(declared[name].node): value for name, value in values.items()})
     for statement in tree.body:
         put.visit(statement)
     return tree
 
 
-def place_known(
+def substitute_matching(
     tree: ast.Module, source: SourceFile, values: Mapping[str, LiteralValue]
 ) -> ast.Module:
     """Put those of `values` in place that `tree` has a parameter for, of that name and kind.
 
-    Requires: as `place` does.
+    Requires: as `substitute_parameters` does.
     """
     declared = find_parameters(tree, source).parameters
     fitting = {
@@ -141,14 +143,14 @@ def place_known(
         for name, value in values.items()
         if name in declared and _kind(declared[name].default) == _kind(value)
     }
-    return place(tree, source, fitting)
+    return substitute_parameters(tree, source, fitting)
 
 
 def _kind(value: LiteralValue) -> type | str:
-    return value.enum if isinstance(value, Member) else type(value)
+    return value.enum if isinstance(value, EnumLiteral) else type(value)
 
 
-class _Put(ast.NodeTransformer):
+class _Substituter(ast.NodeTransformer):
     """Replaces expressions by literals, by the expressions' identity."""
 
     def __init__(self, values: Mapping[int, LiteralValue]) -> None:
@@ -165,9 +167,9 @@ class _Put(ast.NodeTransformer):
 
 def _expression(value: LiteralValue) -> ast.expr:
     match value:
-        case Member(enum, name):
+        case EnumLiteral(enum, name):
             return ast.Attribute(ast.Name(enum, ast.Load()), name, ast.Load())
-        case Made(record, parts):
+        case RecordLiteral(record, parts):
             return ast.Call(ast.Name(record, ast.Load()), [_expression(each) for each in parts], [])
         case tuple():
             return ast.Tuple([_expression(each) for each in value], ast.Load())
@@ -176,18 +178,20 @@ def _expression(value: LiteralValue) -> ast.expr:
 
 
 def _declaration(
-    node: ast.stmt, words: Words, enums: Known, source: SourceFile
-) -> Declared | Computed | None:
+    node: ast.stmt, words: ApiImports, enums: Known, source: SourceFile
+) -> ParameterDeclaration | Computed | None:
     match node:
         case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation, value=ast.expr() as it):
             return _constant(name, it, words, enums, source) if _is_final(annotation) else None
         case ast.ClassDef(name=name, bases=bases, keywords=keywords):
             sizes = [each.value for each in keywords if each.arg == "size"]
-            if not sizes or all(words.word(base) not in ("Symmetric", "Ordered") for base in bases):
+            if not sizes or all(
+                words.resolve(base) not in ("Symmetric", "Ordered") for base in bases
+            ):
                 return None
             size = _literal(sizes[0], {})
             if type(size) is int:
-                return Declared(name, size, "sort", sizes[0], source.span(sizes[0]))
+                return ParameterDeclaration(name, size, "sort", sizes[0], source.span(sizes[0]))
             return Computed(name, sizes[0], source.span(sizes[0]))
         case _:
             return None
@@ -196,20 +200,22 @@ def _declaration(
 def _constant(
     name: str,
     value: ast.expr,
-    words: Words,
+    words: ApiImports,
     enums: Known,
     source: SourceFile,
-) -> Declared | Computed:
+) -> ParameterDeclaration | Computed:
     literal = _literal(value, enums)
     if literal is not None:
-        return Declared(name, literal, "constant", value, source.span(value))
+        return ParameterDeclaration(name, literal, "constant", value, source.span(value))
     match value:
         case ast.Call(lineno=line, func=func, args=[ast.Name(id=sort), ast.expr() as values]) if (
-            words.word(func) == "each"
+            words.resolve(func) == "each"
         ):
             literal = _literal(values, {})
             if isinstance(literal, tuple) and all(type(each) is int for each in literal):
-                return Declared(name, literal, "each", values, source.span(values), sort, line)
+                return ParameterDeclaration(
+                    name, literal, "each", values, source.span(values), sort, line
+                )
         case _:
             pass
     return Computed(name, value, source.span(value))
@@ -222,7 +228,7 @@ def _literal(node: ast.expr, enums: Known) -> LiteralValue | None:
         case ast.UnaryOp(op=ast.USub(), operand=ast.Constant(value=int() as value)):
             return None if isinstance(value, bool) else -value
         case ast.Attribute(value=ast.Name(id=enum), attr=name) if name in (enums.get(enum) or ()):
-            return Member(enum, name)
+            return EnumLiteral(enum, name)
         case ast.Tuple(elts=parts):
             found = _parts(parts, enums) or ()
             return found if len({shape_of(each) for each in found}) == 1 else None
@@ -239,7 +245,7 @@ def _inner(node: ast.expr, enums: Known) -> LiteralValue | None:
             enums.get(name, ()) is None
         ):
             found = _parts(parts, enums)
-            return None if found is None else Made(name, found)
+            return None if found is None else RecordLiteral(name, found)
         case _:
             return _literal(node, enums)
 
@@ -255,7 +261,7 @@ def shape_of(value: LiteralValue) -> object:
     match value:
         case tuple():
             return tuple(map(shape_of, value))
-        case Made(record):
+        case RecordLiteral(record):
             return record
         case _:
             return _kind(value)

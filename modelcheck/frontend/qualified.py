@@ -10,25 +10,25 @@ import ast
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
-from modelcheck.frontend.execution import LocalModule
+from modelcheck.frontend.execution import UserModule
 from modelcheck.frontend.parameters import (
     Declarations,
+    EnumLiteral,
     LiteralValue,
-    Member,
     find_parameters,
 )
-from modelcheck.frontend.reaching import Walk
+from modelcheck.frontend.reaching import DefinitionGraph
 
 
-def with_imported(own: Declarations, modules: Iterable[LocalModule]) -> Declarations:
+def with_imported_parameters(own: Declarations, modules: Iterable[UserModule]) -> Declarations:
     """Give what `-p` can name in a file and in the modules that it imports."""
     parameters, computed, enums = dict(own.parameters), dict(own.computed), dict(own.enums)
     for module in modules:
         there, before = find_parameters(module.tree, module.source), f"{module.name}."
         for name, each in there.parameters.items():
             default = each.default
-            if isinstance(default, Member):
-                default = Member(before + default.enum, default.name)
+            if isinstance(default, EnumLiteral):
+                default = EnumLiteral(before + default.enum, default.name)
             sort = None if each.sort is None else before + each.sort
             parameters[before + name] = replace(
                 each, name=before + name, default=default, sort=sort
@@ -39,18 +39,18 @@ def with_imported(own: Declarations, modules: Iterable[LocalModule]) -> Declarat
     return replace(own, parameters=parameters, computed=computed, enums=enums)
 
 
-def parameter_meant(
-    given: str, known: Declarations, name: str, modules: Callable[[str], LocalModule | None]
+def resolve_parameter(
+    given: str, known: Declarations, name: str, modules: Callable[[str], UserModule | None]
 ) -> str:
     """Give the parameter that a name stands for; the name itself where there is none.
 
     `name` is that of the spec's own module.
     """
-    walk, seen, now = Walk(modules), set[str](), given
+    walk, seen, now = DefinitionGraph(modules), set[str](), given
     while now not in known.parameters and now not in seen:
         seen.add(now)
         before, _, last = now.rpartition(".")
-        module, there = walk.home((before or name, last))
+        module, there = walk.defining_module((before or name, last))
         now = there if module == name else f"{module}.{there}"
         constant = known.computed.get(now)
         if "." in now and constant is not None and isinstance(constant.expression, ast.Name):
@@ -58,7 +58,7 @@ def parameter_meant(
     return now if now in known.parameters else given
 
 
-def by_module(
+def group_by_module(
     values: Mapping[str, LiteralValue], given: Mapping[str, str]
 ) -> dict[str, dict[str, LiteralValue]]:
     """Sort values by the module of their parameters, each as this knows it.
@@ -70,7 +70,7 @@ def by_module(
         module, _, last = name.rpartition(".")
         if module and name not in given:
             continue
-        if isinstance(value, Member):
-            value = Member(value.enum.rpartition(".")[2], value.name)  # noqa: PLW2901
+        if isinstance(value, EnumLiteral):
+            value = EnumLiteral(value.enum.rpartition(".")[2], value.name)  # noqa: PLW2901
         found.setdefault(module, {})[last] = value
     return found

@@ -8,18 +8,18 @@ from typing import Any, TypeAlias, cast
 _TypeStatement: TypeAlias = Any  # Python 3.11 has no class for it
 
 
-def unquoted(tree: ast.Module) -> ast.Module:
+def normalise_annotations(tree: ast.Module) -> ast.Module:
     """Give `tree`, which is changed, with the texts in its annotations and types parsed.
 
     `type` statements, which Python has since 3.12, are annotated assignments then.
 
     Requires: nobody else has `tree`.
     """
-    _Annotations().visit(tree)
+    _AnnotationNormaliser().visit(tree)
     return tree
 
 
-class _Annotations(ast.NodeTransformer):
+class _AnnotationNormaliser(ast.NodeTransformer):
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
         node.annotation = _type(node.annotation)
         if node.value is not None and "TypeAlias" in ast.unparse(node.annotation):
@@ -47,7 +47,7 @@ class _Annotations(ast.NodeTransformer):
         return self.generic_visit(node)
 
 
-class _Texts(ast.NodeTransformer):
+class _StringParser(ast.NodeTransformer):
     def visit_Constant(self, node: ast.Constant) -> ast.expr:
         if not isinstance(node.value, str):
             return node
@@ -61,4 +61,4 @@ class _Texts(ast.NodeTransformer):
 
 
 def _type(node: ast.expr) -> ast.expr:
-    return cast("ast.expr", _Texts().visit(node))  # an expression for an expression
+    return cast("ast.expr", _StringParser().visit(node))  # an expression for an expression

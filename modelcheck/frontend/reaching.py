@@ -18,10 +18,10 @@ from importlib.util import resolve_name
 from types import FunctionType
 from typing import Final, TypeAlias
 
-from modelcheck.frontend.execution import LocalModule
-from modelcheck.frontend.nodes import inner_nodes
+from modelcheck.frontend.execution import UserModule
+from modelcheck.frontend.nodes import child_nodes
 
-_KEPT: Final = 512
+_CACHE_SIZE: Final = 512
 """Of how many parts of texts the names are kept: the specs of a file have most in common."""
 
 Name: TypeAlias = tuple[str, str]
@@ -34,17 +34,17 @@ def overridden(cls: type) -> frozenset[tuple[str, str, str]]:
     for depth, base in enumerate(cls.__mro__):
         for name in vars(base):
             above = [vars(each)[name] for each in cls.__mro__[:depth] if name in vars(each)]
-            if above and not any(_asks_super(each) for each in above):
+            if above and not any(_calls_super(each) for each in above):
                 found.add((base.__module__, base.__name__, name))
     return frozenset(found)
 
 
-def _asks_super(thing: object) -> bool:
+def _calls_super(thing: object) -> bool:
     return isinstance(thing, FunctionType) and "__class__" in thing.__code__.co_freevars
 
 
 @dataclass(frozen=True)
-class _Text:
+class _ModuleIndex:
     """The statements that define or change each name of a module, and what it imports as which."""
 
     defined: dict[str, list[ast.stmt]]
@@ -55,7 +55,7 @@ class _Text:
     """The modules of which all names are imported."""
 
 
-class Walk:
+class DefinitionGraph:
     """The way from definition to definition, over `modules`, which gives the author's by name.
 
     The methods of classes that are `left_out` are not looked at.
@@ -63,15 +63,15 @@ class Walk:
 
     def __init__(
         self,
-        modules: Callable[[str], LocalModule | None],
+        modules: Callable[[str], UserModule | None],
         left_out: frozenset[tuple[str, str, str]] = frozenset(),
     ) -> None:
         """Begin with no text read."""
         self._modules = modules
         self._left_out = left_out
-        self._texts: dict[str, _Text | None] = {}
+        self._texts: dict[str, _ModuleIndex | None] = {}
 
-    def all(self, start: Iterable[Name]) -> set[Name]:
+    def reachable(self, start: Iterable[Name]) -> set[Name]:
         """Give all names that are reached from `start`, those of what is only imported too."""
         pending, found = [*start], set[Name]()
         while pending:
@@ -88,7 +88,7 @@ class Walk:
             pending += self._imported(here)
         return found
 
-    def home(self, name: Name) -> Name:
+    def defining_module(self, name: Name) -> Name:
         """Follow imports to where a name is defined."""
         seen = set[Name]()
         while name not in seen:
@@ -142,16 +142,16 @@ class Walk:
             if (module, statement.name, name) not in self._left_out:
                 yield each
 
-    def _text(self, module: str) -> _Text | None:
+    def _text(self, module: str) -> _ModuleIndex | None:
         if module not in self._texts:
             found = self._modules(module)
             self._texts[module] = None if found is None else _read(found)
         return self._texts[module]
 
 
-def _read(module: LocalModule) -> _Text:
+def _read(module: UserModule) -> _ModuleIndex:
     """Sort the top level of a module by the names that it defines."""
-    text = _Text({}, {}, {}, [])
+    text = _ModuleIndex({}, {}, {}, [])
     package = str(module.namespace.get("__package__") or "")
     for statement in module.tree.body:
         for name in _bound(statement):
@@ -208,7 +208,7 @@ def _changed(statement: ast.stmt) -> Iterator[str]:
                 pass
 
 
-@lru_cache(maxsize=_KEPT)
+@lru_cache(maxsize=_CACHE_SIZE)
 def _names(part: ast.AST) -> frozenset[tuple[str, ...]]:
     """Give the names that are read, each with the attributes that are asked of it."""
     found: set[tuple[str, ...]] = set()
@@ -229,7 +229,7 @@ def _names(part: ast.AST) -> frozenset[tuple[str, ...]]:
                 pending += _unquoted(quoted)
             case _:
                 pass
-        pending += inner_nodes(node)
+        pending += child_nodes(node)
     return frozenset(found)
 
 

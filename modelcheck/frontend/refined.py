@@ -6,21 +6,21 @@ import ast
 from collections.abc import Iterator
 
 from modelcheck.frontend.parameters import Declarations
-from modelcheck.frontend.scope import classes
-from modelcheck.frontend.words import find_words
+from modelcheck.frontend.scope import module_classes
+from modelcheck.frontend.words import find_api_imports
 
 
-def refined_modules(tree: ast.Module, declarations: Declarations) -> tuple[str, ...]:
+def abstract_spec_modules(tree: ast.Module, declarations: Declarations) -> tuple[str, ...]:
     """Give the names of the modules from which `tree` imports what its `@refines` name."""
-    found = (declarations.imported.get(name) for name in _refined(tree))
+    found = (declarations.imported.get(name) for name in _refines_targets(tree))
     return tuple(dict.fromkeys(each for each in found if each is not None))
 
 
-def _refined(tree: ast.Module) -> Iterator[str]:
-    words = find_words(tree)
+def _refines_targets(tree: ast.Module) -> Iterator[str]:
+    words = find_api_imports(tree)
     methods = (
         method
-        for node in classes(tree)
+        for node in module_classes(tree)
         for method in node.body
         if isinstance(method, ast.FunctionDef)
     )
@@ -28,7 +28,7 @@ def _refined(tree: ast.Module) -> Iterator[str]:
         for decorator in method.decorator_list:
             match decorator:
                 case ast.Call(func=function, args=[ast.Name(id=name)]):
-                    if words.word(function) == "refines":
+                    if words.resolve(function) == "refines":
                         yield name
                 case _:
                     pass

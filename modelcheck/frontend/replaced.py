@@ -8,16 +8,16 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Sequence
 
-from modelcheck.frontend.errors.classes import NameTaken
-from modelcheck.frontend.scope import blocks, classes
-from modelcheck.frontend.words import Words, find_words
+from modelcheck.frontend.errors.classes import DuplicateName
+from modelcheck.frontend.scope import module_classes, scope_blocks
+from modelcheck.frontend.words import ApiImports, find_api_imports
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
 
-_INSTEAD = "Python keeps the last one: delete one of them, or give it another name"
+_HINTS = "Python keeps the last one: delete one of them, or give it another name"
 
 
-def find_replaced(
+def find_redefinitions(
     tree: ast.Module, source: SourceFile, parts: frozenset[str]
 ) -> Iterator[Diagnostic]:
     """Find what is defined again before anything has used it (MC178).
@@ -25,36 +25,38 @@ def find_replaced(
     `parts` names the specs and components, which are always found, also in two branches of an
     `if`.  Their own fields and methods are not looked at: those who read them do so.
     """
-    words = find_words(tree)
+    words = find_api_imports(tree)
     known: dict[str, ast.ClassDef] = {}
-    for each in classes(tree):
+    for each in module_classes(tree):
         if each.name not in parts:
-            yield from _again(each.body, words, source)
+            yield from _redefinitions(each.body, words, source)
         elif known.setdefault(each.name, each) is not each:
-            yield _taken(each, known[each.name], source)
-    for block in blocks(tree.body):
+            yield _duplicate_name_error(each, known[each.name], source)
+    for block in scope_blocks(tree.body):
         others = [each for each in block if getattr(each, "name", None) not in parts]
-        yield from _again(others, words, source)
+        yield from _redefinitions(others, words, source)
 
 
-def _again(body: Sequence[ast.stmt], words: Words, source: SourceFile) -> Iterator[Diagnostic]:
+def _redefinitions(
+    body: Sequence[ast.stmt], words: ApiImports, source: SourceFile
+) -> Iterator[Diagnostic]:
     known: dict[str, ast.stmt] = {}
     for statement in body:
         for name in _used(statement):
             known.pop(name, None)
         name = _defined(statement, words)
         if name is not None and known.setdefault(name, statement) is not statement:
-            yield _taken(statement, known[name], source)
+            yield _duplicate_name_error(statement, known[name], source)
 
 
-def _defined(statement: ast.stmt, words: Words) -> str | None:
+def _defined(statement: ast.stmt, words: ApiImports) -> str | None:
     """Give the name that a statement defines, if nothing else can have got hold of the thing."""
     match statement:
         case ast.ClassDef(name=name):
             return name
         case ast.FunctionDef(name=name, decorator_list=marks):
             # Another's decorator, as `@overload` or `@name.setter`, may have kept it.
-            return name if all(words.word(each) is not None for each in marks) else None
+            return name if all(words.resolve(each) is not None for each in marks) else None
         case ast.AnnAssign(target=ast.Name(id=name)):
             return name
         case _:
@@ -80,7 +82,7 @@ def _used(statement: ast.stmt) -> Iterator[str]:
                 yield each.id
 
 
-def _taken(again: ast.stmt, first: ast.stmt, source: SourceFile) -> NameTaken:
+def _duplicate_name_error(again: ast.stmt, first: ast.stmt, source: SourceFile) -> DuplicateName:
     what = "a class" if isinstance(first, ast.ClassDef) else "a function"
     match again:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name):
@@ -91,4 +93,4 @@ def _taken(again: ast.stmt, first: ast.stmt, source: SourceFile) -> NameTaken:
             name, span = ast.unparse(again), source.span(again)
     if isinstance(first, ast.AnnAssign):
         what = "defined"
-    return NameTaken(name, what, first.lineno, _INSTEAD, span=span)
+    return DuplicateName(name, what, first.lineno, _HINTS, span=span)

@@ -6,25 +6,25 @@ import ast
 from collections.abc import Iterator, Sequence
 
 
-def blocks(body: list[ast.stmt]) -> Iterator[list[ast.stmt]]:
+def scope_blocks(body: list[ast.stmt]) -> Iterator[list[ast.stmt]]:
     """Yield `body` and the blocks in it, but not those of classes and functions."""
     yield body
     for statement in body:
         for block in _blocks(statement):
-            yield from blocks(block)
+            yield from scope_blocks(block)
 
 
-def statements(body: Sequence[ast.stmt]) -> Iterator[ast.stmt]:
+def scope_statements(body: Sequence[ast.stmt]) -> Iterator[ast.stmt]:
     """Yield the statements of `body` and of its blocks, but not of classes and functions."""
     for statement in body:
         yield statement
         for block in _blocks(statement):
-            yield from statements(block)
+            yield from scope_statements(block)
 
 
-def classes(tree: ast.Module) -> Iterator[ast.ClassDef]:
+def module_classes(tree: ast.Module) -> Iterator[ast.ClassDef]:
     """Yield the classes that a module defines, in the order of the source."""
-    return (each for each in statements(tree.body) if isinstance(each, ast.ClassDef))
+    return (each for each in scope_statements(tree.body) if isinstance(each, ast.ClassDef))
 
 
 def _blocks(statement: ast.stmt) -> Iterator[list[ast.stmt]]:

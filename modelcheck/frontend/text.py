@@ -9,7 +9,7 @@ import warnings
 from types import CodeType
 from typing import TYPE_CHECKING
 
-from modelcheck.frontend.errors.loading import BrokenSyntax, UnreadableFile
+from modelcheck.frontend.errors.loading import InvalidSyntax, UnreadableFile
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.span import SourceFile, Span, char_column
 from modelcheck.source.spelling import did_you_mean
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _TOO_DEEP = "it is nested too deeply"
-_FLATTER = "write it in several statements"
+_NESTING_HINT = "write it in several statements"
 
 
 def read_source(path: Path, shown: str) -> SourceFile:
@@ -37,7 +37,7 @@ def read_source(path: Path, shown: str) -> SourceFile:
     except (SyntaxError, LookupError, UnicodeError) as error:
         why = _undecodable(error, data)
         raise SpecError(
-            BrokenSyntax(why, "save the file as UTF-8 text", span=Span(shown, 0, 0, 0, 0))
+            InvalidSyntax(why, "save the file as UTF-8 text", span=Span(shown, 0, 0, 0, 0))
         ) from None
 
 
@@ -50,14 +50,14 @@ def parse(source: SourceFile) -> ast.Module:
     if null:
         line, column = before.count("\n") + 1, len(before) - before.rfind("\n")
         span = Span(source.path, line, column, line, column + 1)
-        raise SpecError(BrokenSyntax("it has a null character", span=span))
+        raise SpecError(InvalidSyntax("it has a null character", span=span))
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", SyntaxWarning)
             warnings.simplefilter("ignore", DeprecationWarning)
             return ast.parse(source.text)
     except SyntaxError as error:
-        raise SpecError(syntax_finding(error, source)) from None
+        raise SpecError(syntax_diagnostic(error, source)) from None
     except (RecursionError, MemoryError):
         raise SpecError(_too_deep(source)) from None
 
@@ -72,7 +72,7 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
             warnings.simplefilter("ignore", SyntaxWarning)
             return compile(tree, filename, "exec", dont_inherit=True, optimize=0)
     except SyntaxError as error:
-        raise SpecError(syntax_finding(error, source, in_bytes=True)) from None
+        raise SpecError(syntax_diagnostic(error, source, in_bytes=True)) from None
     except (RecursionError, MemoryError):
         raise SpecError(_too_deep(source)) from None
 
@@ -81,12 +81,12 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
 # its compiler in UTF-8 bytes; both from 1.  After a continued line (a backslash, a long string)
 # the parser counts in the wrong line: it takes as many characters of `error.text`, which then
 # has both lines, as there are bytes.  The end may be missing, 0, -1 or before the start.
-def syntax_finding(
+def syntax_diagnostic(
     error: SyntaxError, source: SourceFile, *, in_bytes: bool = False
-) -> BrokenSyntax:
+) -> InvalidSyntax:
     """Give the finding for a syntax error in `source`; `in_bytes` if the compiler found it."""
     if error.lineno is None:
-        return BrokenSyntax(error.msg, span=Span(source.path, 0, 0, 0, 0))
+        return InvalidSyntax(error.msg, span=Span(source.path, 0, 0, 0, 0))
     line = source.line(error.lineno)
     indent = len(line) - len(line.lstrip()) + 1
     start, end = error.offset or 0, error.end_offset or 0
@@ -100,8 +100,8 @@ def syntax_finding(
     span = Span(source.path, error.lineno, start, error.lineno, end)
     if error.msg.startswith("name capture"):
         advice = "name the value with its class, as `Phase.IDLE`: a bare name takes every value"
-        return BrokenSyntax(error.msg, advice, span=span)
-    return BrokenSyntax(error.msg, span=span)
+        return InvalidSyntax(error.msg, advice, span=span)
+    return InvalidSyntax(error.msg, span=span)
 
 
 def _column(line: str, offset: int, text: str) -> int:
@@ -131,7 +131,7 @@ def _read_bytes(path: Path, shown: str) -> bytes:
             raise ConfigError(
                 UnreadableFile(shown, problem, "mend the link, or delete it")
             ) from None
-        raise ConfigError(UnreadableFile(shown, "does not exist", _nearby(path))) from None
+        raise ConfigError(UnreadableFile(shown, "does not exist", _suggest_path(path))) from None
     except (OSError, ValueError) as error:
         why = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
         raise ConfigError(
@@ -139,7 +139,7 @@ def _read_bytes(path: Path, shown: str) -> bytes:
         ) from None
 
 
-def _nearby(path: Path) -> str:
+def _suggest_path(path: Path) -> str:
     try:
         names = sorted(each.name for each in path.parent.iterdir() if each.suffix == ".py")
     except OSError:
@@ -158,5 +158,5 @@ def _undecodable(error: Exception, data: bytes) -> str:
             return str(error)
 
 
-def _too_deep(source: SourceFile) -> BrokenSyntax:
-    return BrokenSyntax(_TOO_DEEP, _FLATTER, span=Span(source.path, 0, 0, 0, 0))
+def _too_deep(source: SourceFile) -> InvalidSyntax:
+    return InvalidSyntax(_TOO_DEEP, _NESTING_HINT, span=Span(source.path, 0, 0, 0, 0))

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 
-def texts_below(body: list[ast.stmt]) -> Iterator[tuple[str, str]]:
+def attribute_docstrings(body: list[ast.stmt]) -> Iterator[tuple[str, str]]:
     """Give the names that are annotated, with the text that stands below them."""
     for statement, after in pairwise(body):
         match statement, after:

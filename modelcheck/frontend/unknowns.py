@@ -11,25 +11,25 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import Final
 
-from modelcheck.frontend.counting import annotations_in, bounds_of
-from modelcheck.frontend.dependence import Dependence, find_dependence, listed
+from modelcheck.frontend.counting import field_annotations, field_bounds
+from modelcheck.frontend.dependence import Dependencies, analyse_dependencies, format_names
 from modelcheck.frontend.errors.unknowns import (
+    ConstantNameCollision,
     NoInteger,
-    NoSuchUnknown,
+    NoSuchSymbolicParameter,
     NotCounters,
-    SameName,
-    UnknownChoices,
+    SymbolicDomainSize,
     UnknownSize,
 )
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.frontend.lower import LoadedSpec
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.frontend.parameters import Declarations, ParameterValue, find_parameters
 from modelcheck.ir.expr import Constant
 from modelcheck.ir.module import Module
-from modelcheck.ir.text_stmt import called_functions
+from modelcheck.ir.text_stmt import transitive_callees
 from modelcheck.ir.types import SortType
-from modelcheck.ir.unknowns import Bounds, Unknowns
+from modelcheck.ir.unknowns import Bounds, SymbolicParameters
 from modelcheck.ir.walk import walk
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.span import SourceFile
@@ -38,7 +38,9 @@ from modelcheck.source.spelling import did_you_mean
 _HERE: Final = "prove the spec in the file that declares it, or declare the constant in this one"
 
 
-def unknowns(loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]) -> Unknowns:
+def analyse_symbolic_parameters(
+    loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]
+) -> SymbolicParameters:
     """Give what of `spec`, a class of the file `loaded`, follows from the parameters `names`.
 
     Raises: `ConfigError` with every finding: a name is not an integer parameter (MC340, MC341);
@@ -47,40 +49,42 @@ def unknowns(loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]) -> Un
     (MC345), or a constant of another file has the name of one (MC346).
     """
     names = tuple(dict.fromkeys(names))
-    dependence = dependence_of(loaded, names, {})
+    dependence = dependencies_of(loaded, names, {})
     findings = [*dependence.findings]
     bounds: list[tuple[str, Bounds]] = []
     annotations = _annotations(loaded, spec, dependence)
     for field in spec.module.fields:
         try:
-            bounds.append((field.name, bounds_of(field, annotations.get(field.name), dependence)))
-        except Found as found:
+            bounds.append(
+                (field.name, field_bounds(field, annotations.get(field.name), dependence))
+            )
+        except LoweringError as found:
             findings += [each for each in [found.diagnostic] if each is not None]
     findings += _components(spec, loaded.source, annotations)
     if not any(isinstance(each, UnknownSize) for each in findings):
-        findings += _unknown_choices(loaded, spec, dependence)
+        findings += _symbolic_domains(loaded, spec, dependence)
     constants = {*names, *(name for name, _ in dependence.definitions)}
-    findings += same_names(spec.module, constants)
+    findings += find_name_collisions(spec.module, constants)
     if findings:
         raise ConfigError(*findings)
-    return Unknowns(names, dependence.definitions, tuple(bounds))
+    return SymbolicParameters(names, dependence.definitions, tuple(bounds))
 
 
-def dependence_of(
+def dependencies_of(
     loaded: LoadedFile, names: tuple[str, ...], sorts: Mapping[str, SortType]
-) -> Dependence:
+) -> Dependencies:
     """Give what of a file depends on the parameters `names`, of which some are `sorts`.
 
     Raises: `ConfigError` when one of them cannot be unknown (MC340, MC341).
     """
-    if findings := [*_wrong_names(loaded, names)]:
+    if findings := [*_invalid_names(loaded, names)]:
         raise ConfigError(*findings)
     integers = {name: each for name, each in loaded.namespace.items() if type(each) is int}
     modules = {name: module.namespace for name, module in loaded.imported.items()}
-    return find_dependence(loaded.source, names, integers, modules, sorts)
+    return analyse_dependencies(loaded.source, names, integers, modules, sorts)
 
 
-def _wrong_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnostic]:
+def _invalid_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnostic]:
     parameters = {each.name: each for each in loaded.parameters}
     integers = [name for name, each in parameters.items() if _kind(each) is None]
     present = f"it may name {', '.join(f'`{each}`' for each in integers)}"
@@ -100,7 +104,7 @@ def _wrong_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnos
         elif (module := _module_of(name, loaded, declared)) is not None:
             yield NoInteger(name, f"`{module}` defines it, and this is `{loaded.name}`", _HERE)
         elif name not in parameters:
-            yield NoSuchUnknown(name, did_you_mean(name, integers) or advice)
+            yield NoSuchSymbolicParameter(name, did_you_mean(name, integers) or advice)
         elif (kind := _kind(parameters[name])) is not None:
             yield NoInteger(name, kind, advice, span=parameters[name].span)
 
@@ -125,17 +129,17 @@ def _kind(parameter: ParameterValue) -> str | None:
 
 
 def _annotations(
-    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependence
+    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependencies
 ) -> Mapping[str, ast.expr]:
     """Give the annotations of the spec's fields, as far as they stand in its own file."""
     found: dict[str, ast.expr] = {}
     for node in _own_classes(loaded, spec, dependence):
-        found |= dict(annotations_in(node))
+        found |= dict(field_annotations(node))
     return found
 
 
 def _own_classes(
-    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependence
+    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependencies
 ) -> Iterator[ast.ClassDef]:
     """Give the classes of the file that the spec is made of, bases first."""
     for cls in reversed(spec.spec_class.__mro__):
@@ -153,8 +157,8 @@ def _components(
         yield NotCounters(wiring.path, why, span=span)
 
 
-def _unknown_choices(
-    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependence
+def _symbolic_domains(
+    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependencies
 ) -> Iterator[Diagnostic]:
     actions = {each.name for each in spec.module.actions}
     claims = {each.name for each in spec.module.claims}
@@ -168,17 +172,19 @@ def _unknown_choices(
                     every = "claim it of the state alone: not every value can be tried"
                     advice = chosen if method.name in actions else every
                     span = loaded.source.span(each)
-                    yield UnknownChoices(each.arg, method.name, listed(found), advice, span=span)
+                    yield SymbolicDomainSize(
+                        each.arg, method.name, format_names(found), advice, span=span
+                    )
 
 
-def same_names(module: Module, constants: set[str]) -> Iterator[Diagnostic]:
+def find_name_collisions(module: Module, constants: set[str]) -> Iterator[Diagnostic]:
     """Find constants of other files that the IR does not tell from those that are unknown."""
     bodies = [module.init, *(each.function for each in module.actions)]
     bodies += [each.function for each in module.claims]
-    for body in (*bodies, *called_functions(bodies)):
+    for body in (*bodies, *transitive_callees(bodies)):
         for node in (each for statement in body.body for each in walk(statement)):
             match node:
                 case Constant(name) if name in constants and node.path != module.path:
-                    yield SameName(name, module.path, span=node.span)
+                    yield ConstantNameCollision(name, module.path, span=node.span)
                 case _:
                     pass

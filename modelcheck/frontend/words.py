@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from typing import Final
 
 from modelcheck import FOR_PROGRAMS, lang
-from modelcheck.frontend.errors.loading import UnknownWord
-from modelcheck.frontend.nodes import nodes_of
+from modelcheck.frontend.errors.loading import UnknownApiName
+from modelcheck.frontend.nodes import walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
 
-INSTEAD: Final = {
+REPLACEMENTS: Final = {
     "until": (
         "that P stays until Q is a @step_invariant: where P was true before the step, "
         "and Q was not, P or Q is true after it"
@@ -35,13 +35,13 @@ _PACKAGES: Final = ("modelcheck", "modelcheck.lang")
 
 
 @dataclass(frozen=True)
-class Words:
+class ApiImports:
     """The names under which a file knows the language's words, and the language itself."""
 
     names: Mapping[str, str]
     modules: frozenset[str]
 
-    def word(self, expression: ast.expr) -> str | None:
+    def resolve(self, expression: ast.expr) -> str | None:
         """Give the word of the language that `expression` names, if it does."""
         match expression:
             case ast.Name(id=name):
@@ -52,7 +52,7 @@ class Words:
                 return None
 
 
-def find_words(tree: ast.Module) -> Words:
+def find_api_imports(tree: ast.Module) -> ApiImports:
     """Give the names that the imports of `tree` bind to words of the language."""
     names: dict[str, str] = {}
     modules: set[str] = set()
@@ -72,7 +72,7 @@ def find_words(tree: ast.Module) -> Words:
                         names[alias.asname or alias.name] = alias.name
             case _:
                 pass
-    return Words(names, frozenset(modules))
+    return ApiImports(names, frozenset(modules))
 
 
 def _statements(tree: ast.Module) -> Iterator[ast.AST]:
@@ -88,17 +88,17 @@ def _statements(tree: ast.Module) -> Iterator[ast.AST]:
         ]
 
 
-def check_words(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
+def check_api_names(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
     """Find the words in `tree` that the language does not have (MC108)."""
     return [
-        UnknownWord(word, _advice(word), span=span)
-        for word, span in _uses(tree, source, find_words(tree))
+        UnknownApiName(word, _hint(word), span=span)
+        for word, span in _uses(tree, source, find_api_imports(tree))
         if word not in lang.__all__ and word not in FOR_PROGRAMS
     ]
 
 
-def _uses(tree: ast.Module, source: SourceFile, words: Words) -> Iterator[tuple[str, Span]]:
-    for node in nodes_of(tree):
+def _uses(tree: ast.Module, source: SourceFile, words: ApiImports) -> Iterator[tuple[str, Span]]:
+    for node in walk(tree):
         match node:
             case ast.ImportFrom(module=module, names=aliases, level=0) if module in _PACKAGES:
                 for alias in aliases:
@@ -111,11 +111,11 @@ def _uses(tree: ast.Module, source: SourceFile, words: Words) -> Iterator[tuple[
                 pass
 
 
-def _advice(word: str) -> str:
+def _hint(word: str) -> str:
     if word in _ELSEWHERE:
         return f"write `from {_ELSEWHERE[word]} import {word}`"
     return (
-        INSTEAD.get(word)
+        REPLACEMENTS.get(word)
         or did_you_mean(word, list(lang.__all__))
         or f"its words are {', '.join(lang.__all__)}"
     )

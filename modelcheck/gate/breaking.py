@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.judgement import to_declare
-from modelcheck.manifests.errors import BreaksOtherwise
+from modelcheck.manifests.errors import VariantViolationMismatch
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 
-def breaking_otherwise(
+def breaks_mismatches(
     name: str, violated: Collection[str], declared: Expectation, look: str
 ) -> Iterator[Diagnostic]:
     """Find that a twin breaks other claims than it declares; `declared` has no more than those."""
@@ -22,16 +22,18 @@ def breaking_otherwise(
     found = to_declare(violated, breaks, declared.excused)
     if set(found) != set(breaks):
         place = declared.place("")
-        line = f"breaks={_written(found)}"
-        yield BreaksOtherwise(name, named(found), named(breaks), look, line, span=place)
+        line = f"breaks={_breaks_literal(found)}"
+        yield VariantViolationMismatch(
+            name, format_claim_names(found), format_claim_names(breaks), look, line, span=place
+        )
 
 
-def named(claims: tuple[str, ...]) -> str:
+def format_claim_names(claims: tuple[str, ...]) -> str:
     """Name claims in a sentence."""
     return ", ".join(f"`{each}`" for each in claims) or "nothing"
 
 
-def _written(claims: tuple[str, ...]) -> str:
+def _breaks_literal(claims: tuple[str, ...]) -> str:
     """Give what stands after `breaks=` in the spec."""
     listed = ", ".join(f'"{each}"' for each in claims)
     return listed if len(claims) == 1 else f"({listed})"

@@ -6,21 +6,21 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.judgement import judge
-from modelcheck.gate.breaking import breaking_otherwise
-from modelcheck.ir.claims import IMPLIED, ClaimKind
+from modelcheck.commands.judgement import spec_status
+from modelcheck.gate.breaking import breaks_mismatches
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.manifests.errors import (
-    DoesNotHappen,
     MissingKey,
-    OtherFinding,
-    Undeclared,
+    UnexpectedResult,
     Unfinished,
     UnknownName,
+    UnmetExpectation,
+    ValueMismatch,
 )
-from modelcheck.manifests.manifest import LOOP, Expectation, Length, ResultKind
+from modelcheck.manifests.manifest import LOOP, Expectation, ResultKind, TraceLength
 from modelcheck.report.untested import untested_message
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
@@ -31,15 +31,15 @@ if TYPE_CHECKING:
     from modelcheck.source.span import Span
 
 _KINDS = {
-    Exit.SAFETY: ResultKind.SAFETY,
-    Exit.DEADLOCK: ResultKind.DEADLOCK,
-    Exit.LIVENESS: ResultKind.LIVENESS,
-    Exit.EVALUATION: ResultKind.EVALUATION,
+    ExitCode.SAFETY: ResultKind.SAFETY,
+    ExitCode.DEADLOCK: ResultKind.DEADLOCK,
+    ExitCode.LIVENESS: ResultKind.LIVENESS,
+    ExitCode.EVALUATION: ResultKind.EVALUATION,
 }
 
 
 @dataclass(frozen=True)
-class Explored:
+class ActualResult:
     """A spec or a twin explored: every state, and one per orbit where something is symmetric.
 
     `look` is the call that shows a person what was found.
@@ -69,16 +69,16 @@ class Explored:
         return tuple(each.name for each in self.module.of_kind(ClaimKind.CONSTRAINT))
 
 
-def kind_of(result: Result) -> ResultKind:
+def result_kind(result: Result) -> ResultKind:
     """Give how a complete run ended: by what it breaks, else by what it assumes."""
-    kind = _KINDS.get(judge(result).exit_code)
+    kind = _KINDS.get(spec_status(result).exit_code)
     if kind is not None:
         return kind
     assumed = all(each.holds for each in result.assumptions)
     return ResultKind.SUCCESS if assumed else ResultKind.ASSUMPTION
 
 
-def cut_off(expected: Expectation, explored: Explored) -> Reason | None:
+def incomplete_reason(expected: Expectation, explored: ActualResult) -> Reason | None:
     """Say why a run did not come to its end; what declared constraints leave out is no reason."""
     stopped = explored.stopped
     if stopped is not Reason.CONSTRAINT:
@@ -87,7 +87,7 @@ def cut_off(expected: Expectation, explored: Explored) -> Reason | None:
     return None if is_asked_for or {*explored.constraints} == {*expected.within} else stopped
 
 
-def differences(expected: Expectation, explored: Explored) -> tuple[Diagnostic, ...]:
+def find_mismatches(expected: Expectation, explored: ActualResult) -> tuple[Diagnostic, ...]:
     """Give how what was found differs from what is expected; nothing if it is the same.
 
     Names that the spec does not have come first, and alone; then a run that did not come to its
@@ -96,7 +96,7 @@ def differences(expected: Expectation, explored: Explored) -> tuple[Diagnostic, 
     unknown = tuple(_unknown_names(expected, explored.module))
     if unknown:
         return unknown
-    reason = cut_off(expected, explored)
+    reason = incomplete_reason(expected, explored)
     if reason is not None:
         return (_unfinished(expected, explored, reason),)
     look = explored.look_at_every_state
@@ -104,18 +104,16 @@ def differences(expected: Expectation, explored: Explored) -> tuple[Diagnostic, 
         both = (explored.every_state, explored.orbits or explored.every_state)
         name = explored.module.name
         found = (
-            each
-            for one in both
-            for each in breaking_otherwise(name, _violated(one), expected, look)
+            each for one in both for each in breaks_mismatches(name, _violated(one), expected, look)
         )
         return tuple(dict.fromkeys(found))
-    found = [*_figures(expected, explored), *_named(expected, explored.every_state, look)]
+    found = [*_count_mismatches(expected, explored), *_named(expected, explored.every_state, look)]
     found += _dead(expected, explored)
     if explored.stopped is None:
         for name in expected.within:
             place = expected.place("within", name)
             what = "it leaves no state out"
-            found.append(DoesNotHappen("within", name, what, look, span=place))
+            found.append(UnmetExpectation("within", name, what, look, span=place))
     if explored.orbits is not None:
         known = set(found)
         same = _named(expected, explored.orbits, look)
@@ -126,7 +124,7 @@ def differences(expected: Expectation, explored: Explored) -> tuple[Diagnostic, 
 
 
 def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic]:
-    claims = [each.name for each in module.claims if each.kind.is_broken_by_runs]
+    claims = [each.name for each in module.claims if each.kind.has_counterexamples]
     claims += [each.name for each in module.temporal]
     covers = [each.name for each in module.of_kind(ClaimKind.COVER)]
     finals = [each.name for each in module.of_kind(ClaimKind.FINAL)]
@@ -136,7 +134,7 @@ def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic
     mapped = [f"{each.name}.{a.name}" for each in module.refinements for a in each.abstract.actions]
     named = (
         ("holds", "claim", expected.holds or (), claims),
-        ("violated", "claim", [name for name, _ in expected.violated], [*claims, *IMPLIED]),
+        ("violated", "claim", [name for name, _ in expected.violated], [*claims, *IMPLICIT_CLAIMS]),
         ("covers", "cover", [name for name, _ in expected.covers], covers),
         ("unreachable", "cover", expected.unreachable, [*covers, *mapped]),
         ("dead", "action", expected.dead, [each.name for each in module.actions]),
@@ -159,7 +157,7 @@ def unknown_name(spec: str, kind: str, name: str, known: list[str], place: Span)
     return UnknownName(spec, kind, name, present, advice, span=place)
 
 
-def _unfinished(expected: Expectation, explored: Explored, reason: Reason) -> Diagnostic:
+def _unfinished(expected: Expectation, explored: ActualResult, reason: Reason) -> Diagnostic:
     advice = "raise the limit, or make the model smaller"
     if reason is Reason.CONSTRAINT:
         names = ", ".join(f'"{each}"' for each in explored.constraints)
@@ -168,12 +166,12 @@ def _unfinished(expected: Expectation, explored: Explored, reason: Reason) -> Di
     return Unfinished(explored.spec, f"reason {reason.value}", advice, span=place)
 
 
-def _figures(expected: Expectation, explored: Explored) -> Iterator[Diagnostic]:
+def _count_mismatches(expected: Expectation, explored: ActualResult) -> Iterator[Diagnostic]:
     figures = explored.every_state.figures
-    if expected.is_brief and kind_of(explored.every_state) is not ResultKind.ASSUMPTION:
+    if expected.is_brief and result_kind(explored.every_state) is not ResultKind.ASSUMPTION:
         return
     pairs = [
-        ("result", f'"{expected.result.value}"', f'"{kind_of(explored.every_state).value}"'),
+        ("result", f'"{expected.result.value}"', f'"{result_kind(explored.every_state).value}"'),
         ("distinctStates", str(expected.distinct), str(figures.distinct)),
         ("totalStates", str(expected.generated), str(figures.generated)),
         ("stateDepth", str(expected.depth), str(figures.depth)),
@@ -193,10 +191,10 @@ def _figures(expected: Expectation, explored: Explored) -> Iterator[Diagnostic]:
         if declared != found:
             place, look = expected.place(key), explored.look_at_every_state
             shown = explored.look if key == "orbits" else look
-            yield OtherFinding(key, declared, found, "", shown, span=place)
+            yield ValueMismatch(key, declared, found, "", shown, span=place)
 
 
-def _violated(result: Result) -> dict[str, Length]:
+def _violated(result: Result) -> dict[str, TraceLength]:
     """Give the length of the run that breaks each claim that is violated."""
     return {
         each.name: length_of(each.verdict)
@@ -211,7 +209,7 @@ def _named(expected: Expectation, result: Result, look: str) -> Iterator[Diagnos
     reached = {each.name: each.witness.depth for each in result.covers if each.witness is not None}
     yield from _holding(expected, result, violated, look)
     excused = expected.excused.difference(dict(expected.violated))
-    told: dict[str, Length] = {
+    told: dict[str, TraceLength] = {
         name: length for name, length in violated.items() if name not in excused
     }
     yield from _lengths(expected, "violated", dict(expected.violated), told, look)
@@ -221,11 +219,11 @@ def _named(expected: Expectation, result: Result, look: str) -> Iterator[Diagnos
         name = each.name
         if each.witness is None and name not in (*expected.unreachable, *dict(expected.covers)):
             line, what = f'unreachable = ["{name}"]', f"the cover `{name}` is not reached"
-            yield Undeclared(what, line, look, span=expected.place("unreachable"))
+            yield UnexpectedResult(what, line, look, span=expected.place("unreachable"))
         elif each.witness is not None and name in expected.unreachable:
             place = expected.place("unreachable", name)
             what = f"is reached after {_steps(each.witness.depth)}"
-            yield DoesNotHappen("unreachable", name, what, look, span=place)
+            yield UnmetExpectation("unreachable", name, what, look, span=place)
     yield from _matched(expected, result, look)
     yield from _untested(expected, result, look)
     yield from _vacuous(expected, result, look)
@@ -239,11 +237,11 @@ def _untested(expected: Expectation, result: Result, look: str) -> Iterator[Diag
     for name in found:
         if name not in expected.untested:
             what, line = f"no state puts `{name}` to the test", f'untested = ["{name}"]'
-            yield Undeclared(what, line, look, span=expected.place("untested"))
+            yield UnexpectedResult(what, line, look, span=expected.place("untested"))
     for name in expected.untested:
         if name not in (*found, *vacuous_names(result)):
             place = expected.place("untested", name)
-            yield DoesNotHappen("untested", name, "it is put to the test", look, span=place)
+            yield UnmetExpectation("untested", name, "it is put to the test", look, span=place)
 
 
 def _vacuous(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
@@ -252,11 +250,11 @@ def _vacuous(expected: Expectation, result: Result, look: str) -> Iterator[Diagn
         return
     for name in _undeclared_vacuous(expected, result):
         what, line = f"the claim `{name}` holds vacuously", f'vacuous = ["{name}"]'
-        yield Undeclared(what, line, look, span=expected.place("vacuous"))
+        yield UnexpectedResult(what, line, look, span=expected.place("vacuous"))
     for name in expected.vacuous:
         if name not in vacuous_names(result):
             place = expected.place("vacuous", name)
-            yield DoesNotHappen("vacuous", name, "it is put to the test", look, span=place)
+            yield UnmetExpectation("vacuous", name, "it is put to the test", look, span=place)
 
 
 def untested_names(result: Result) -> tuple[str, ...]:
@@ -307,16 +305,16 @@ def _matched(expected: Expectation, result: Result, look: str) -> Iterator[Diagn
             if name not in expected.unreachable:
                 what = f"the action `{action}` of `{matched.abstract}` is never taken"
                 line, place = f'unreachable = ["{name}"]', expected.place("unreachable")
-                yield Undeclared(what, line, look, span=place)
+                yield UnexpectedResult(what, line, look, span=place)
         for action in matched.taken:
             name = f"{matched.name}.{action}"
             if name in expected.unreachable:
                 place = expected.place("unreachable", name)
-                yield DoesNotHappen("unreachable", name, "is taken", look, span=place)
+                yield UnmetExpectation("unreachable", name, "is taken", look, span=place)
 
 
 def _holding(
-    expected: Expectation, result: Result, violated: Mapping[str, Length], look: str
+    expected: Expectation, result: Result, violated: Mapping[str, TraceLength], look: str
 ) -> Iterator[Diagnostic]:
     if expected.holds is None:
         return
@@ -331,18 +329,18 @@ def _holding(
         if name not in holding:
             what = f"is violated {_after(violated[name])}" if name in violated else "raises"
             place = expected.place("holds", name)
-            yield DoesNotHappen("holds", name, f"it {what}", look, span=place)
+            yield UnmetExpectation("holds", name, f"it {what}", look, span=place)
     for name in holding:
         if name not in expected.holds:
             what, line = f"the claim `{name}` holds", f'holds = ["{name}"]'
-            yield Undeclared(what, line, look, span=expected.place("holds"))
+            yield UnexpectedResult(what, line, look, span=expected.place("holds"))
 
 
 def _lengths(
     expected: Expectation,
     key: str,
-    declared: Mapping[str, Length | None],
-    found: Mapping[str, Length],
+    declared: Mapping[str, TraceLength | None],
+    found: Mapping[str, TraceLength],
     look: str,
 ) -> Iterator[Diagnostic]:
     happens = "is violated" if key == "violated" else "is reached"
@@ -351,9 +349,9 @@ def _lengths(
         place = expected.place(key, name)
         if name not in found:
             problem = "it holds" if key == "violated" else "it is not reached"
-            yield DoesNotHappen(key, name, problem, look, span=place)
+            yield UnmetExpectation(key, name, problem, look, span=place)
         elif steps is not None and found[name] != steps:
-            yield OtherFinding(
+            yield ValueMismatch(
                 f"{key}.{name}", _steps(steps), _steps(found[name]), "", look, span=place
             )
     for name, steps in found.items():
@@ -362,41 +360,41 @@ def _lengths(
 
             said = f"the {what} `{name}` {happens} {_after(steps)}"
             line = f"{key} = {inline_toml({name: steps})}"
-            yield Undeclared(said, line, look, span=expected.place(key))
+            yield UnexpectedResult(said, line, look, span=expected.place(key))
 
 
-def _dead(expected: Expectation, explored: Explored) -> Iterator[Diagnostic]:
+def _dead(expected: Expectation, explored: ActualResult) -> Iterator[Diagnostic]:
     for each in explored.every_state.actions:
         if not each.taken and each.name not in expected.dead:
             what = f"the action `{each.name}` is never taken"
             line, place = f'dead = ["{each.name}"]', expected.place("dead")
-            yield Undeclared(what, line, explored.look, span=place)
+            yield UnexpectedResult(what, line, explored.look, span=place)
         elif each.taken and each.name in expected.dead:
             place = expected.place("dead", each.name)
             times = f"is taken {each.taken:,} times"
-            yield DoesNotHappen("dead", each.name, times, explored.look, span=place)
+            yield UnmetExpectation("dead", each.name, times, explored.look, span=place)
 
 
 def _with_symmetry(found: Diagnostic) -> Diagnostic:
     match found:
-        case OtherFinding():
+        case ValueMismatch():
             return replace(found, how=" with symmetry")
-        case Undeclared() | DoesNotHappen():
+        case UnexpectedResult() | UnmetExpectation():
             return replace(found, what=f"{found.what} with symmetry")
         case _:
             return found
 
 
-def length_of(verdict: Violated) -> Length:
+def length_of(verdict: Violated) -> TraceLength:
     """Give the steps of a run; of one that breaks a claim about whole runs, they say little."""
     return verdict.trace.depth if verdict.loop is None else LOOP
 
 
-def _after(length: Length) -> str:
+def _after(length: TraceLength) -> str:
     return "by a loop" if length == LOOP else f"after {_steps(length)}"
 
 
-def _steps(length: Length) -> str:
+def _steps(length: TraceLength) -> str:
     if length == LOOP:
         return "a loop"
     return "1 step" if length == 1 else f"{length} steps"

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.gate.expected import kind_of, length_of, untested_names, vacuous_names
+from modelcheck.gate.expected import length_of, result_kind, untested_names, vacuous_names
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
-    from modelcheck.gate.expected import Explored
-    from modelcheck.source.toml import Toml
+    from modelcheck.gate.expected import ActualResult
+    from modelcheck.source.toml import TomlValue
 
 
-def entries_of(explored: Explored, *, is_twin: bool) -> dict[str, Toml]:
+def manifest_entries(explored: ActualResult, *, is_twin: bool) -> dict[str, TomlValue]:
     """Give what was found, in the words and the order of a manifest."""
     result, figures = explored.every_state, explored.every_state.figures
-    found: dict[str, Toml] = {
-        "result": kind_of(result).value,
+    found: dict[str, TomlValue] = {
+        "result": result_kind(result).value,
         "distinctStates": figures.distinct,
         "totalStates": figures.generated,
         "stateDepth": figures.depth,
@@ -31,7 +31,7 @@ def entries_of(explored: Explored, *, is_twin: bool) -> dict[str, Toml]:
             if isinstance(each.verdict, Holds) or each.verdict == within
         ]
     missed = (f"{each.name}.{action}" for each in result.matched for action in each.missed)
-    listed: dict[str, Toml] = {
+    listed: dict[str, TomlValue] = {
         "violated": {
             each.name: length_of(each.verdict)
             for each in result.properties
@@ -48,6 +48,6 @@ def entries_of(explored: Explored, *, is_twin: bool) -> dict[str, Toml]:
     found |= {key: value for key, value in listed.items() if value}
     if not is_twin:
         found["untested"] = list(untested_names(result))
-        if explored.module.speaks_of_runs(None):
+        if explored.module.has_temporal_claims(None):
             found["vacuous"] = list(vacuous_names(result))
     return found

@@ -13,48 +13,59 @@ from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.commands.check import check_by
-from modelcheck.commands.engines import default_workers, explored, why_not_compiled
-from modelcheck.commands.judgement import worst
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import Ready
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.check import check_with
+from modelcheck.commands.engines import (
+    default_workers,
+    explore_with_snapshot,
+    native_unavailable_reason,
+)
+from modelcheck.commands.judgement import worst_exit_code
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import PreparedSpec
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.commands.request import CheckRequest
-from modelcheck.commands.workers import Lost, side_by_side
+from modelcheck.commands.workers import WorkerCrash, run_in_parallel
 from modelcheck.explicit.native.memory import Budget
 from modelcheck.explicit.native.symmetry.group import symmetry_group
 from modelcheck.explicit.options import Options
-from modelcheck.gate.expected import Explored, cut_off, differences, kind_of, unsaid, vacuity_notes
-from modelcheck.gate.found import entries_of
-from modelcheck.gate.inductive import not_proved
+from modelcheck.gate.expected import (
+    ActualResult,
+    find_mismatches,
+    incomplete_reason,
+    result_kind,
+    unsaid,
+    vacuity_notes,
+)
+from modelcheck.gate.found import manifest_entries
+from modelcheck.gate.inductive import failed_proofs
 from modelcheck.gate.job import Job
-from modelcheck.gate.pages import other_pages
-from modelcheck.gate.planning import placed, plan, refused
-from modelcheck.gate.remembering import recall, remember
+from modelcheck.gate.pages import stale_pages
+from modelcheck.gate.planning import collect_jobs, error_row, locate_in_manifest
+from modelcheck.gate.remembering import load_cached_row, store_row
 from modelcheck.gate.request import GateRequest
 from modelcheck.ir.module import Module
 from modelcheck.manifests.errors import Unfinished
 from modelcheck.manifests.folder import FolderManifest
 from modelcheck.manifests.reading import read_manifest
-from modelcheck.report.gate import Gated, Row
+from modelcheck.report.gate import GateResult, GateRow
 from modelcheck.report.outcome import Outcome
-from modelcheck.report.sentences import first_sentence, own_sentence
+from modelcheck.report.sentences import claim_docstring, first_paragraph
 from modelcheck.semantics.verdict import Limits, Reason, Result, Violated
-from modelcheck.semantics.within import answered_within
+from modelcheck.semantics.within import relative_to_constraints
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.exits import Exit
-from modelcheck.source.toml import Toml
+from modelcheck.source.exits import ExitCode
+from modelcheck.source.toml import TomlValue
 
 if TYPE_CHECKING:
     from modelcheck.manifests.manifest import Manifest
 
-Observer: TypeAlias = Callable[[Collection[Row], int], None]
+Observer: TypeAlias = Callable[[Collection[GateRow], int], None]
 """Hears of the runs that are done, in any order, and of how many there are."""
 
 _NO_ORBITS: Final = "`orbits` is not compared: only compiled code counts them"
 
 
-def gate(request: GateRequest, observer: Observer) -> Gated:
+def gate(request: GateRequest, observer: Observer) -> GateResult:
     """Run what the request names, and compare everything found with everything declared.
 
     Ctrl-C keeps the rows that are done; the others are red.
@@ -63,37 +74,37 @@ def gate(request: GateRequest, observer: Observer) -> Gated:
     all of it afterwards, alone.
     """
     start = time.perf_counter()
-    planned = plan(request.path, slow=request.slow)
+    planned = collect_jobs(request.path, slow=request.slow)
     jobs = [each for each in planned.steps if isinstance(each, Job)]
     limits = request.limits
     is_limited = limits.states is not None or limits.depth is not None
-    rows: dict[Job, Row] = {} if request.fresh or is_limited else known_rows(jobs)
+    rows: dict[Job, GateRow] = {} if request.fresh or is_limited else cached_rows(jobs)
     rest = [each for each in jobs if each not in rows]
     known = (*rows.values(),)
-    floors = _with_floors(planned.specs) if request.slow else []
+    floors = _manifests_with_min_score(planned.specs) if request.slow else []
     total = len(jobs) + len(floors)
-    made = rows_of(rest, request, lambda done, _: observer((*known, *done), total))
+    made = run_jobs(rest, request, lambda done, _: observer((*known, *done), total))
     rows |= zip(rest, made, strict=True)
     rows = {job: rows[job] for job in jobs}
     found = tuple(rows[each] if isinstance(each, Job) else each for each in planned.steps)
     if floors and not any(row.findings for row in found):
-        from modelcheck.gate.noticing import noticed  # few gates need it
+        from modelcheck.gate.noticing import check_mutation_scores  # few gates need it
 
-        for row in noticed(request, floors):
+        for row in check_mutation_scores(request, floors):
             found += (row,)
             observer(found, total)
     if planned.folder is not None and not any(row.findings for row in found):
         found += tuple(_on_pages(planned.folder, rows))
-    code = worst(row.exit_code for row in found)
+    code = worst_exit_code(row.exit_code for row in found)
     notes = [*planned.notes, *(each for row in found for each in row.notes)]
-    notes += planned.unmissed if code is Exit.HOLDS else ()  # what is red comes first
+    notes += planned.unmissed if code is ExitCode.HOLDS else ()  # what is red comes first
     seconds = time.perf_counter() - start
-    return Gated(
+    return GateResult(
         str(request.path), found, seconds, code, planned.not_run, tuple(dict.fromkeys(notes))
     )
 
 
-def _with_floors(specs: Iterable[Path]) -> list[tuple[str, Manifest]]:
+def _manifests_with_min_score(specs: Iterable[Path]) -> list[tuple[str, Manifest]]:
     """Give the manifests that say how many mutants the claims of their spec must notice."""
     found: list[tuple[str, Manifest]] = []
     for each in specs:
@@ -103,20 +114,20 @@ def _with_floors(specs: Iterable[Path]) -> list[tuple[str, Manifest]]:
     return found
 
 
-def _on_pages(folder: FolderManifest, rows: Mapping[Job, Row]) -> Iterator[Row]:
+def _on_pages(folder: FolderManifest, rows: Mapping[Job, GateRow]) -> Iterator[GateRow]:
     """Say where the pages of a folder are not what was found."""
-    findings = tuple(other_pages(folder, rows.items()))
+    findings = tuple(stale_pages(folder, rows.items()))
     if findings:
-        yield Row(str(folder.path), None, None, None, None, 0.0, findings, Exit.UNREACHED)
+        yield GateRow(str(folder.path), None, None, None, None, 0.0, findings, ExitCode.UNREACHED)
 
 
-def known_rows(jobs: list[Job], *, as_declared: bool = True) -> dict[Job, Row]:
-    """Give the rows that earlier gates have made of these runs: see `recall`."""
-    found = ((job, recall(job, as_declared=as_declared)) for job in jobs)
+def cached_rows(jobs: list[Job], *, as_declared: bool = True) -> dict[Job, GateRow]:
+    """Give the rows that earlier gates have made of these runs: see `load_cached_row`."""
+    found = ((job, load_cached_row(job, as_declared=as_declared)) for job in jobs)
     return {job: row for job, row in found if row is not None}
 
 
-def run_job(job: Job, limits: Limits, workers: int | None) -> Row:
+def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     """Explore what the job names, without symmetry and with it, and compare.
 
     Where the machine compiles nothing there are no orbits to compare, which is a note.
@@ -124,7 +135,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> Row:
     """
     start = time.perf_counter()
     every_state, seen = _explored(job, limits, workers)
-    if isinstance(every_state, Rejected):
+    if isinstance(every_state, RejectedSpec):
         return _rejected(job, every_state)
     ((spec, orbits),) = seen
     expected = job.expected
@@ -133,23 +144,23 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> Row:
     if lacks_orbits:
         expected = replace(expected, orbits=None)
         notes.append(_NO_ORBITS)
-    found = Explored(job.spec, every_state.module, every_state.result, orbits, job.look)
-    findings = (*job.findings, *differences(expected, found))
-    stopped = cut_off(expected, found)
-    findings = findings or tuple(not_proved(job, spec))
+    found = ActualResult(job.spec, every_state.module, every_state.result, orbits, job.look)
+    findings = (*job.findings, *find_mismatches(expected, found))
+    stopped = incomplete_reason(expected, found)
+    findings = findings or tuple(failed_proofs(job, spec))
     if found.stopped is not None and stopped is None:
         within = ", ".join(f"`{each}`" for each in found.constraints)
         notes.append(f"of `{job.spec}`, only the states within {within} were explored")
-    code = Exit.UNREACHED if findings else Exit.HOLDS
-    row = Row(
+    code = ExitCode.UNREACHED if findings else ExitCode.HOLDS
+    row = GateRow(
         spec=job.spec,
         model=job.model,
-        result=kind_of(every_state.result).value if stopped is None else None,
+        result=result_kind(every_state.result).value if stopped is None else None,
         figures=every_state.result.figures,
         orbits=None if orbits is None else orbits.figures.distinct,
         seconds=time.perf_counter() - start,
         findings=findings,
-        exit_code=Exit.INCONCLUSIVE if stopped is not None else code,
+        exit_code=ExitCode.INCONCLUSIVE if stopped is not None else code,
         stopped=stopped,
         notes=(
             *notes,
@@ -157,82 +168,84 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> Row:
             *vacuity_notes(expected, every_state),
         ),
         found=_entries(job, found),
-        says=tuple(_said(every_state)),
+        says=tuple(_descriptions(every_state)),
         lemmas=tuple(each.name for each in every_state.module.claims if each.lemma),
     )
     if not lacks_orbits:
-        remember(job, row, every_state.spec_hash)
+        store_row(job, row, every_state.spec_hash)
     return row
 
 
-def _said(found: Outcome) -> Iterator[tuple[str, str]]:
+def _descriptions(found: Outcome) -> Iterator[tuple[str, str]]:
     """Give what a class does, and what the claims say that hold of it."""
-    yield "", first_sentence(found.module.doc)
+    yield "", first_paragraph(found.module.doc)
     for each in found.result.properties:
         if not isinstance(each.verdict, Violated):
-            yield each.name, own_sentence(found.module, each.name)
+            yield each.name, claim_docstring(found.module, each.name)
 
 
-def _entries(job: Job, found: Explored) -> dict[str, Toml] | None:
+def _entries(job: Job, found: ActualResult) -> dict[str, TomlValue] | None:
     """Give what a manifest must say for the run to be as declared, if all was seen."""
     is_whole = found.stopped in {None, Reason.CONSTRAINT}
-    return entries_of(found, is_twin=job.expected.holds is None) if is_whole else None
+    return manifest_entries(found, is_twin=job.expected.holds is None) if is_whole else None
 
 
 def _explored(
     job: Job, limits: Limits, workers: int | None
-) -> tuple[Outcome | Rejected, list[tuple[Ready, Result | None]]]:
+) -> tuple[Outcome | RejectedSpec, list[tuple[PreparedSpec, Result | None]]]:
     """Look at every state, and where the machine can, at one per orbit, if there are such.
 
     Gives the spec that was explored with what was found of its orbits.
     """
-    seen: list[tuple[Ready, Result | None]] = []
+    seen: list[tuple[PreparedSpec, Result | None]] = []
 
-    def search(spec: Ready, options: Options) -> Result:
+    def search(spec: PreparedSpec, options: Options) -> Result:
         orbits: Result | None = None
         options = replace(options, is_read=False)
-        means = Means(Engine.AUTO, is_symmetric=False, workers=workers)
-        every_state, known = explored(spec, options, means)
+        means = EngineOptions(Engine.AUTO, is_symmetric=False, workers=workers)
+        every_state, known = explore_with_snapshot(spec, options, means)
         module = spec.loaded.module
-        if _has_orbits(job, module) and why_not_compiled() is None:
-            found, _ = explored(spec, options, Means(workers=workers, every_state=known))
-            orbits = answered_within(found, module, ())
+        if _has_orbits(job, module) and native_unavailable_reason() is None:
+            found, _ = explore_with_snapshot(
+                spec, options, EngineOptions(workers=workers, every_state=known)
+            )
+            orbits = relative_to_constraints(found, module, ())
         seen.append((spec, orbits))
         return every_state
 
     request = CheckRequest(job.spec, job.parameters, limits, keep_going=True, regardless=True)
-    return next(check_by(request, search)), seen
+    return next(check_with(request, search)), seen
 
 
 def _has_orbits(job: Job, module: Module) -> bool:
     return job.expected.orbits is not None or symmetry_group(module).order > 1
 
 
-def _rejected(job: Job, found: Rejected) -> Row:
+def _rejected(job: Job, found: RejectedSpec) -> GateRow:
     error = found.error
     if isinstance(error, ConfigError):
-        error = placed(error, job.expected, job.parameters)
-    return replace(refused(job.spec, job.model, error), exit_code=found.exit_code)
+        error = locate_in_manifest(error, job.expected, job.parameters)
+    return replace(error_row(job.spec, job.model, error), exit_code=found.exit_code)
 
 
-def rows_of(jobs: list[Job], request: GateRequest, observer: Observer) -> list[Row]:
+def run_jobs(jobs: list[Job], request: GateRequest, observer: Observer) -> list[GateRow]:
     """Give the row of each job, in order."""
     processes = min(request.processes or default_workers(), len(jobs))
-    found: dict[int, Row] = {}
+    found: dict[int, GateRow] = {}
     if processes > 1:
         share = Budget.of(None).bytes // processes
         most = min(share, request.limits.memory_bytes or share)
         limits = replace(request.limits, memory_bytes=most)
-        first = _side_by_side(jobs, limits, processes, observer)
+        first = _run_parallel(jobs, limits, processes, observer)
         # What needs more memory than its part is run again below, with all of it.
         found = {number: row for number, row in first.items() if row.stopped is not Reason.MEMORY}
-    found = _one_by_one(jobs, found, request.limits, observer)
+    found = _run_serially(jobs, found, request.limits, observer)
     return [found[number] for number in range(len(jobs))]
 
 
-def _one_by_one(
-    jobs: list[Job], done: dict[int, Row], limits: Limits, observer: Observer
-) -> dict[int, Row]:
+def _run_serially(
+    jobs: list[Job], done: dict[int, GateRow], limits: Limits, observer: Observer
+) -> dict[int, GateRow]:
     """Add the rows of the jobs that are not `done`, each with all that the machine has."""
     found = dict(done)
     try:
@@ -247,21 +260,21 @@ def _one_by_one(
     return found | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in found}
 
 
-def _side_by_side(
+def _run_parallel(
     jobs: list[Job], limits: Limits, processes: int, observer: Observer
-) -> dict[int, Row]:
+) -> dict[int, GateRow]:
     """Give the rows of the jobs, in processes that each do one after the other.
 
     A job whose process ended is done again, alone: something else may have needed the memory.
     Where the system has no more processes or files for them, the rest is left out.
     """
-    found: dict[int, Row] = {}
-    lost: dict[int, Lost] = {}
+    found: dict[int, GateRow] = {}
+    lost: dict[int, WorkerCrash] = {}
     try:
         for again in (False, True):
             rest = {n: (jobs[n], limits, 1) for n in _longest_first(jobs) if n in lost or not again}
-            for number, row in side_by_side(run_job, rest, 1 if again else processes):
-                if isinstance(row, Lost):
+            for number, row in run_in_parallel(run_job, rest, 1 if again else processes):
+                if isinstance(row, WorkerCrash):
                     lost[number] = row
                 else:
                     found[number] = row
@@ -286,15 +299,15 @@ def _longest_first(jobs: list[Job]) -> list[int]:
     return sorted(range(len(jobs)), key=states, reverse=True)
 
 
-def _interrupted(job: Job) -> Row:
+def _interrupted(job: Job) -> GateRow:
     return _unfinished(job, Reason.INTERRUPTED.value, "let it come to its end", Reason.INTERRUPTED)
 
 
-def _lost(job: Job, how: Lost) -> Row:
+def _lost(job: Job, how: WorkerCrash) -> GateRow:
     return _unfinished(job, str(how), f"look at what ends it: `{job.look}`")
 
 
-def _unfinished(job: Job, why: str, advice: str, stopped: Reason | None = None) -> Row:
+def _unfinished(job: Job, why: str, advice: str, stopped: Reason | None = None) -> GateRow:
     finding = Unfinished(job.spec, why, advice, span=job.expected.place(""))
-    code = Exit.INCONCLUSIVE
-    return Row(job.spec, job.model, None, None, None, 0.0, (finding,), code, stopped=stopped)
+    code = ExitCode.INCONCLUSIVE
+    return GateRow(job.spec, job.model, None, None, None, 0.0, (finding,), code, stopped=stopped)

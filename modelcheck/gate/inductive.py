@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from modelcheck.commands.opening import Ready
+from modelcheck.commands.opening import PreparedSpec
 from modelcheck.gate.job import Job
-from modelcheck.manifests.errors import DoesNotHappen
+from modelcheck.manifests.errors import UnmetExpectation
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
-from modelcheck.source.shell import typed
+from modelcheck.source.shell import shell_quote
 
-_MOST_SECONDS: Final = 60.0
+_PROOF_TIMEOUT_S: Final = 60.0
 """How long a proof with its lemmas may take on a machine that does much else."""
 
 
-def not_proved(job: Job, spec: Ready) -> Iterator[Diagnostic]:
+def failed_proofs(job: Job, spec: PreparedSpec) -> Iterator[Diagnostic]:
     """Give a finding for each claim that is not inductive with the lemmas of the spec of a job."""
     names = job.expected.proved
     if not names:
@@ -24,9 +24,9 @@ def not_proved(job: Job, spec: Ready) -> Iterator[Diagnostic]:
     every = f" for every {', '.join(for_all)}" if for_all else ""
     what, found = f"no induction over one step proves it{every}", frozenset[str]()
     try:
-        from modelcheck.commands.proofs.declared import proved  # z3 is slow to load
+        from modelcheck.commands.proofs.declared import reprove_claims  # z3 is slow to load
 
-        found = proved(spec, names, _MOST_SECONDS, for_all)
+        found = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all)
     except ImportError:
         what = "z3, which would prove it, cannot be used here"
     except ConfigError as error:
@@ -37,5 +37,5 @@ def not_proved(job: Job, spec: Ready) -> Iterator[Diagnostic]:
     for name in names:
         if name not in found:
             place = job.expected.place("proved", name)
-            look = f"mc prove {typed(job.spec)}{model} --k 1 --property {name}"
-            yield DoesNotHappen("proved", name, what, look, span=place)
+            look = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
+            yield UnmetExpectation("proved", name, what, look, span=place)

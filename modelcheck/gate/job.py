@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.manifests.given import Given
+from modelcheck.manifests.given import RawParameters
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.shell import typed
+from modelcheck.source.shell import shell_quote
 
 if TYPE_CHECKING:
     from modelcheck.manifests.manifest import Expectation
@@ -26,7 +26,7 @@ class Job:
     path: Path
     class_name: str
     model: str
-    parameters: Given
+    parameters: RawParameters
     expected: Expectation
     claims: str | None = None
     findings: tuple[Diagnostic, ...] = ()
@@ -47,4 +47,4 @@ class Job:
     def look(self) -> str:
         """The call that shows a person what this job finds."""
         model = f" --model {self.model}" if self.parameters else ""  # there may be no manifest
-        return f"mc check {typed(self.spec)}{model} --keep-going"
+        return f"mc check {shell_quote(self.spec)}{model} --keep-going"

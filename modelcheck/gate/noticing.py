@@ -5,44 +5,52 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.mutate import MutateRequest, mutate
-from modelcheck.commands.rejected import Rejected
-from modelcheck.gate.planning import refused
-from modelcheck.manifests.errors import OtherFinding, Unfinished
-from modelcheck.report.gate import Row
-from modelcheck.source.exits import Exit
-from modelcheck.source.shell import typed
+from modelcheck.commands.rejected import RejectedSpec
+from modelcheck.gate.planning import error_row
+from modelcheck.manifests.errors import Unfinished, ValueMismatch
+from modelcheck.report.gate import GateRow
+from modelcheck.source.exits import ExitCode
+from modelcheck.source.shell import shell_quote
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from modelcheck.gate.request import GateRequest
     from modelcheck.manifests.manifest import Manifest
-    from modelcheck.report.mutants import Mutated
+    from modelcheck.report.mutants import MutationResult
 
 _MODEL = "mutants"
 """What stands in the place of a model."""
 
 
-def noticed(request: GateRequest, manifests: Iterable[tuple[str, Manifest]]) -> Iterator[Row]:
+def check_mutation_scores(
+    request: GateRequest, manifests: Iterable[tuple[str, Manifest]]
+) -> Iterator[GateRow]:
     """Try the mutants of each spec whose manifest has a floor; give a row for each."""
     for path, manifest in manifests:
         asked = MutateRequest(path, limits=request.limits, processes=request.processes)
         for found in mutate(asked, lambda _, __: None):
-            if isinstance(found, Rejected):
-                yield refused(found.spec, _MODEL, found.error)
+            if isinstance(found, RejectedSpec):
+                yield error_row(found.spec, _MODEL, found.error)
             else:
                 yield _row(found, manifest)
 
 
-def _row(found: Mutated, manifest: Manifest) -> Row:
-    look, place, code = f"mc mutate {typed(found.spec)}", manifest.floor_place, found.exit_code
+def _row(found: MutationResult, manifest: Manifest) -> GateRow:
+    look, place, code = (
+        f"mc mutate {shell_quote(found.spec)}",
+        manifest.floor_place,
+        found.exit_code,
+    )
     findings = {
-        Exit.UNREACHED: OtherFinding(
+        ExitCode.UNREACHED: ValueMismatch(
             "floor", str(manifest.floor), str(found.score), "", look, span=place
         ),
-        Exit.INCONCLUSIVE: Unfinished(found.spec, "limits came first", "raise them", span=place),
+        ExitCode.INCONCLUSIVE: Unfinished(
+            found.spec, "limits came first", "raise them", span=place
+        ),
     }
-    return Row(
+    return GateRow(
         spec=found.spec,
         model=_MODEL,
         result=f"{found.score} % noticed",

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.manifests.errors import OtherPage
-from modelcheck.manifests.reading import DEFAULT
-from modelcheck.report.verified import Broken, Claimed, Looked, Verified
+from modelcheck.manifests.reading import DEFAULT_MODEL
+from modelcheck.report.verified import ClaimSummary, ModelSummary, SpecSummary, VariantSummary
 from modelcheck.source.decoding import read_text
 
 if TYPE_CHECKING:
@@ -16,34 +16,36 @@ if TYPE_CHECKING:
 
     from modelcheck.gate.job import Job
     from modelcheck.manifests.folder import FolderManifest
-    from modelcheck.report.gate import Row
+    from modelcheck.report.gate import GateRow
     from modelcheck.source.diagnostic import Diagnostic
 
 
-def other_pages(declared: FolderManifest, runs: Iterable[tuple[Job, Row]]) -> Iterator[Diagnostic]:
+def stale_pages(
+    declared: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
+) -> Iterator[Diagnostic]:
     """Find the pages that say something else than the runs, or are not there."""
-    for path, text in pages(declared, runs):
+    for path, text in render_summary_pages(declared, runs):
         if text_at(path) != text:
             place = declared.places["pages"]
             yield OtherPage(str(path), str(declared.folder), span=place)
 
 
-def pages(
-    declared: FolderManifest, runs: Iterable[tuple[Job, Row]]
+def render_summary_pages(
+    declared: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
 ) -> tuple[tuple[Path, str], ...]:
     """Give the pages that a folder declares, each with the text that is right."""
     if declared.pages is None:
         return ()
-    from modelcheck.report.html.page import verified_document  # slow to load
-    from modelcheck.report.verified_text import verified_page
+    from modelcheck.report.html.page import summary_document  # slow to load
+    from modelcheck.report.verified_text import summary_page
 
-    specs = tuple(_verified(declared.folder, runs))
+    specs = tuple(_spec_summary(declared.folder, runs))
     stem = declared.folder / declared.pages
     if not stem.name:  # `.` takes no suffix
         stem = stem.absolute()
     return (
-        (stem.with_suffix(".md"), verified_page(specs)),
-        (stem.with_suffix(".html"), f"{verified_document(specs)}\n"),
+        (stem.with_suffix(".md"), summary_page(specs)),
+        (stem.with_suffix(".html"), f"{summary_document(specs)}\n"),
     )
 
 
@@ -55,32 +57,36 @@ def text_at(path: Path) -> str | None:
         return None
 
 
-def _verified(folder: Path, runs: Iterable[tuple[Job, Row]]) -> Iterator[Verified]:
+def _spec_summary(folder: Path, runs: Iterable[tuple[Job, GateRow]]) -> Iterator[SpecSummary]:
     fast = (run for run in runs if not run[0].is_slow)
     for path, group in groupby(fast, lambda run: run[0].path):
         own = list(group)
         main = [(job, row) for job, row in own if not job.is_twin]
         first, row = main[0]
         says = dict(row.says)
-        yield Verified(
+        yield SpecSummary(
             (Path(folder.resolve().name) / path.relative_to(folder)).as_posix(),
             first.class_name,
             says.get("", ""),
             tuple(_claims(main, says)),
-            tuple(_looked(job, row) for job, row in main),
-            tuple(_broken(job, row) for job, row in own if job.is_twin and job.model == DEFAULT),
+            tuple(_model_summary(job, row) for job, row in main),
+            tuple(
+                _variant_summary(job, row)
+                for job, row in own
+                if job.is_twin and job.model == DEFAULT_MODEL
+            ),
         )
 
 
-def _claims(main: Sequence[tuple[Job, Row]], says: Mapping[str, str]) -> Iterator[Claimed]:
+def _claims(main: Sequence[tuple[Job, GateRow]], says: Mapping[str, str]) -> Iterator[ClaimSummary]:
     """Give the claims that hold in some model."""
     holding = {job.model: _names(row, "holds") for job, row in main}
     for name in dict.fromkeys(name for each in holding.values() for name in each):
         missing = tuple(model for model, names in holding.items() if name not in names)
-        yield Claimed(name, says.get(name, ""), missing, _proof(main, name))
+        yield ClaimSummary(name, says.get(name, ""), missing, _proof(main, name))
 
 
-def _proof(main: Sequence[tuple[Job, Row]], name: str) -> str:
+def _proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
     """Say for which sizes a claim is proved, or that it is there to prove others."""
     proving = [job.expected for job, _ in main if job.expected.proved]
     proved = [each for each in proving if name in each.proved]
@@ -92,16 +98,16 @@ def _proof(main: Sequence[tuple[Job, Row]], name: str) -> str:
     return "lemma" if proving and any(name in row.lemmas for _, row in main) else ""
 
 
-def _looked(job: Job, row: Row) -> Looked:
+def _model_summary(job: Job, row: GateRow) -> ModelSummary:
     given = ", ".join(f"{name}={text}" for name, text in job.parameters)
-    return Looked(job.model, given, 0 if row.figures is None else row.figures.distinct)
+    return ModelSummary(job.model, given, 0 if row.figures is None else row.figures.distinct)
 
 
-def _broken(job: Job, row: Row) -> Broken:
-    return Broken(job.class_name, dict(row.says).get("", ""), _names(row, "violated"))
+def _variant_summary(job: Job, row: GateRow) -> VariantSummary:
+    return VariantSummary(job.class_name, dict(row.says).get("", ""), _names(row, "violated"))
 
 
-def _names(row: Row, key: str) -> tuple[str, ...]:
+def _names(row: GateRow, key: str) -> tuple[str, ...]:
     """Give the names that were found under a key of the manifest."""
     found = (row.found or {}).get(key)
     return tuple(map(str, found)) if isinstance(found, (list, dict)) else ()

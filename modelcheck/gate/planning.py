@@ -8,37 +8,37 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.judgement import exit_of, to_declare
-from modelcheck.commands.opening import Target, fitting, opened, twins
-from modelcheck.frontend.asked import asked_of, authored
-from modelcheck.frontend.errors.loading import ImpossibleSize, SeveralSpecs, WrongLength
-from modelcheck.frontend.lemmas import excused_of
+from modelcheck.commands.opening import Target, applicable_parameters, load_target, twins
+from modelcheck.frontend.asked import claim_digest, user_modules
+from modelcheck.frontend.errors.loading import InvalidSortSize, SeveralSpecs, WrongLength
+from modelcheck.frontend.lemmas import exempt_claims
 from modelcheck.frontend.text import parse, read_source
-from modelcheck.gate.breaking import named
+from modelcheck.gate.breaking import format_claim_names
 from modelcheck.gate.expected import unknown_name
 from modelcheck.gate.job import Job
-from modelcheck.gate.remembering import text_of
-from modelcheck.gate.unmissed import unmissed
+from modelcheck.gate.remembering import source_digest
+from modelcheck.gate.unmissed import manifest_warnings
 from modelcheck.manifests.errors import (
+    ClaimsChanged,
     FewerThanDeclared,
     NoSpecBeside,
     NothingRuns,
     OtherBreaks,
-    OtherClaims,
-    UnlistedTwin,
+    UnlistedVariant,
 )
 from modelcheck.manifests.folder import FolderManifest
-from modelcheck.manifests.manifest import Time, broken_only
-from modelcheck.manifests.reading import DEFAULT, manifest_path, read_manifest
-from modelcheck.manifests.search import Folder, listed, search
-from modelcheck.manifests.toml_places import whole
-from modelcheck.report.gate import NotRun, Row
+from modelcheck.manifests.manifest import TimeClass, expect_violations
+from modelcheck.manifests.reading import DEFAULT_MODEL, manifest_path, read_manifest
+from modelcheck.manifests.search import DiscoveryResult, discover, format_paths
+from modelcheck.manifests.toml_places import file_span
+from modelcheck.report.gate import GateRow, SkippedModel
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.exits import Exit
-from modelcheck.source.span import NOWHERE
+from modelcheck.source.exits import ExitCode
+from modelcheck.source.span import NO_SPAN
 
 if TYPE_CHECKING:
     from modelcheck.frontend.loading import LoadedFile, SpecClass
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
     from modelcheck.manifests.manifest import Expectation, Manifest, Model
 
 
@@ -46,8 +46,8 @@ if TYPE_CHECKING:
 class Plan:
     """What a gate has to run, in a fixed order; what cannot be run is a row with the reason."""
 
-    steps: tuple[Job | Row, ...]
-    not_run: tuple[NotRun, ...]
+    steps: tuple[Job | GateRow, ...]
+    not_run: tuple[SkippedModel, ...]
     notes: tuple[str, ...]
     """What of a folder was passed over."""
     unmissed: tuple[str, ...] = ()
@@ -58,7 +58,7 @@ class Plan:
     """The manifest of the folder itself, if it has one."""
 
 
-def plan(path: Path, *, slow: bool) -> Plan:
+def collect_jobs(path: Path, *, slow: bool) -> Plan:
     """Give what is to be run under `path`, a folder or one spec.  `slow` takes slow models too.
 
     Raises: `ConfigError` when there is no such folder (MC101), no spec in it (MC102), or the
@@ -67,61 +67,61 @@ def plan(path: Path, *, slow: bool) -> Plan:
     if path.is_file():
         steps = tuple(_of_spec(path, slow=slow))
         return Plan(_to_run(steps), _slow(steps), (), specs=(path,))
-    folder = search(path)
+    folder = discover(path)
     found = {each: tuple(_of_spec(each, slow=slow)) for each in folder.specs}
     steps = tuple(step for each in found.values() for step in each)
     too_few = [row for each in folder.declared for row in _too_few(each, found)]
-    run = (*_to_run(steps), *_strays(folder), *too_few)
+    run = (*_to_run(steps), *_orphan_manifests(folder), *too_few)
     jobs = {spec: [each for each in of if isinstance(each, Job)] for spec, of in found.items()}
-    notes = tuple(unmissed(path, folder.declared, jobs, slow=slow))
+    notes = tuple(manifest_warnings(path, folder.declared, jobs, slow=slow))
     own = next((each for each in folder.declared if each.folder == path), None)
     return Plan(run, _slow(steps), folder.notes, notes, folder.specs, own)
 
 
-def _to_run(steps: tuple[Job | Row | NotRun, ...]) -> tuple[Job | Row, ...]:
-    return tuple(each for each in steps if not isinstance(each, NotRun))
+def _to_run(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[Job | GateRow, ...]:
+    return tuple(each for each in steps if not isinstance(each, SkippedModel))
 
 
-def _slow(steps: tuple[Job | Row | NotRun, ...]) -> tuple[NotRun, ...]:
-    return tuple(each for each in steps if isinstance(each, NotRun))
+def _slow(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[SkippedModel, ...]:
+    return tuple(each for each in steps if isinstance(each, SkippedModel))
 
 
-def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | Row | NotRun]:
+def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
     try:
         source = read_source(path, str(path))
         if not manifest_path(path).exists():
             parse(source)  # what is not Python needs a cure before a manifest
         yield from _jobs(path, slow=slow)
     except (SpecError, ConfigError) as error:
-        yield refused(str(path), None, error)
+        yield error_row(str(path), None, error)
 
 
-def refused(spec: str, model: str | None, error: SpecError | ConfigError) -> Row:
+def error_row(spec: str, model: str | None, error: SpecError | ConfigError) -> GateRow:
     """Give the row of what cannot be run."""
-    return Row(spec, model, None, None, None, 0.0, error.diagnostics, exit_of(error))
+    return GateRow(spec, model, None, None, None, 0.0, error.diagnostics, exit_of(error))
 
 
-def _jobs(path: Path, *, slow: bool) -> Iterator[Job | Row | NotRun]:
+def _jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
     manifest = read_manifest(path)
-    default = next(each for each in manifest.models if each.name == DEFAULT)
+    default = next(each for each in manifest.models if each.name == DEFAULT_MODEL)
     file, main, known = classes_of(path, default)
-    if findings := tuple(_misfits(path, manifest, main, known)):
-        yield Row(str(path), None, None, None, None, 0.0, findings, Exit.UNREACHED)
+    if findings := tuple(_variant_mismatches(path, manifest, main, known)):
+        yield GateRow(str(path), None, None, None, None, 0.0, findings, ExitCode.UNREACHED)
         return
-    if not slow and all(each.time is Time.SLOW for each in manifest.models):
-        raise ConfigError(NothingRuns(manifest.path, span=whole(manifest.path)))
-    changed, text = tuple(_other_claims(manifest, file, main)), text_of(file)
+    if not slow and all(each.time is TimeClass.SLOW for each in manifest.models):
+        raise ConfigError(NothingRuns(manifest.path, span=file_span(manifest.path)))
+    changed, text = tuple(_other_claims(manifest, file, main)), source_digest(file)
     for model in manifest.models:
-        if model.time is Time.SLOW and not slow:
-            yield NotRun(f"{path}::{main.name}", model.name)
+        if model.time is TimeClass.SLOW and not slow:
+            yield SkippedModel(f"{path}::{main.name}", model.name)
             continue
-        given, claims, is_slow = model.parameters, manifest.claims, model.time is Time.SLOW
+        given, claims, is_slow = model.parameters, manifest.claims, model.time is TimeClass.SLOW
         yield Job(
             path, main.name, model.name, given, model.expected, claims, changed, text, is_slow
         )
         changed = ()  # it is said once
         for name, expected in _twins(model, known):
-            given = fitting(model.parameters, known[name])
+            given = applicable_parameters(model.parameters, known[name])
             yield Job(path, name, model.name, given, expected, claims, text=text, is_slow=is_slow)
 
 
@@ -131,35 +131,35 @@ def _twins(model: Model, known: dict[str, SpecClass]) -> Iterator[tuple[str, Exp
     if _speaks_of_twins(model):
         return
     for name, twin in known.items():
-        yield name, as_it_declares(twin)
+        yield name, default_variant_expectation(twin)
 
 
-def as_it_declares(twin: SpecClass) -> Expectation:
+def default_variant_expectation(twin: SpecClass) -> Expectation:
     """Give what a twin must give of which no manifest speaks: it breaks what it declares."""
-    return broken_only(twin.breaks, excused_of(twin.cls), twin.span)
+    return expect_violations(twin.breaks, exempt_claims(twin.cls), twin.span)
 
 
 def _speaks_of_twins(model: Model) -> bool:
     """Tell whether a model says what twins must give; a brief `default` need not."""
-    return bool(model.twins) or model.name != DEFAULT or not model.expected.is_brief
+    return bool(model.twins) or model.name != DEFAULT_MODEL or not model.expected.is_brief
 
 
 def _other_claims(manifest: Manifest, file: LoadedFile, main: SpecClass) -> Iterator[Diagnostic]:
     """Find that a spec does not ask what it asked when its manifest was written."""
-    asked = asked_of(file, main.cls)
+    asked = claim_digest(file, main.cls)
     if manifest.claims not in {None, asked}:
-        files = listed([Path(each.source.path) for each in authored(file).values()])
+        files = format_paths([Path(each.source.path) for each in user_modules(file).values()])
         look = f"look at what has changed in {files}; if that is as it should be, "
         advice = f'{look if manifest.claims else ""}write `claims = "{asked}"`'
-        yield OtherClaims(main.name, advice, span=manifest.place)
+        yield ClaimsChanged(main.name, advice, span=manifest.place)
 
 
 def classes_of(path: Path, model: Model) -> tuple[LoadedFile, SpecClass, dict[str, SpecClass]]:
     """Give a file, its one spec, and the twins of that."""
     try:
-        file, (main,) = opened(Target(path, None), model.parameters)
+        file, (main,) = load_target(Target(path, None), model.parameters)
     except ConfigError as error:
-        raise placed(error, model.expected, model.parameters) from None
+        raise locate_in_manifest(error, model.expected, model.parameters) from None
     except SpecError as error:
         raise SpecError(*map(_one_each, error.diagnostics)) from None
     return file, main, {each.name: each for each in twins(file, main)}
@@ -172,22 +172,24 @@ def _one_each(finding: Diagnostic) -> Diagnostic:
     return finding
 
 
-def placed(error: ConfigError, expected: Expectation, given: Given) -> ConfigError:
+def locate_in_manifest(
+    error: ConfigError, expected: Expectation, given: RawParameters
+) -> ConfigError:
     """Give the error at the parameters in the manifest, if it is about those or has no place."""
     place, names = expected.place("parameters"), dict(given)
 
     def is_about_given(found: Diagnostic) -> bool:
-        return isinstance(found, ImpossibleSize | WrongLength) and found.name in names
+        return isinstance(found, InvalidSortSize | WrongLength) and found.name in names
 
     return ConfigError(
         *(
-            replace(each, span=place) if each.span == NOWHERE or is_about_given(each) else each
+            replace(each, span=place) if each.span == NO_SPAN or is_about_given(each) else each
             for each in error.diagnostics
         )
     )
 
 
-def _misfits(
+def _variant_mismatches(
     path: Path, manifest: Manifest, main: SpecClass, known: dict[str, SpecClass]
 ) -> Iterator[Diagnostic]:
     """Find where the twins of the manifest are not those of the spec."""
@@ -200,24 +202,28 @@ def _misfits(
                 continue
             breaks = known[name].breaks
             violated = tuple(claim for claim, _ in expected.violated)
-            if set(breaks) != set(to_declare(violated, breaks, excused_of(known[name].cls))):
+            if set(breaks) != set(to_declare(violated, breaks, exempt_claims(known[name].cls))):
                 place = expected.place("violated")
-                yield OtherBreaks(name, named(violated), named(breaks), span=place)
-        if model.name == DEFAULT and _speaks_of_twins(model):
+                yield OtherBreaks(
+                    name, format_claim_names(violated), format_claim_names(breaks), span=place
+                )
+        if model.name == DEFAULT_MODEL and _speaks_of_twins(model):
             place = model.expected.place("")
             yield from (
-                UnlistedTwin(main.name, n, str(path), span=place) for n in known if n not in listed
+                UnlistedVariant(main.name, n, str(path), span=place)
+                for n in known
+                if n not in listed
             )
 
 
-def _strays(folder: Folder) -> Iterator[Row]:
+def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:
     """Give the manifests that stand beside no spec, be it one that is left out."""
     known = {manifest_path(each) for each in (*folder.specs, *folder.left_out)}
     for each in folder.tables:
         if each not in known and _speaks_of_models(each):
             spec = each.with_suffix(".py")
-            finding = NoSpecBeside(str(each), str(spec), span=whole(str(each)))
-            yield refused(str(each), None, ConfigError(finding))
+            finding = NoSpecBeside(str(each), str(spec), span=file_span(str(each)))
+            yield error_row(str(each), None, ConfigError(finding))
 
 
 def _speaks_of_models(path: Path) -> bool:
@@ -226,8 +232,8 @@ def _speaks_of_models(path: Path) -> bool:
 
 
 def _too_few(
-    declared: FolderManifest, found: Mapping[Path, tuple[Job | Row | NotRun, ...]]
-) -> Iterator[Row]:
+    declared: FolderManifest, found: Mapping[Path, tuple[Job | GateRow | SkippedModel, ...]]
+) -> Iterator[GateRow]:
     """Say where there are fewer specs or runs than a folder declares.
 
     A spec that is refused has no runs: that is said of the spec.
@@ -235,7 +241,7 @@ def _too_few(
     below = {path: steps for path, steps in found.items() if path.is_relative_to(declared.folder)}
     steps = [each for one in below.values() for each in one]
     runs = sum(isinstance(each, Job) for each in steps)
-    is_whole = not any(isinstance(each, Row) for each in steps)
+    is_whole = not any(isinstance(each, GateRow) for each in steps)
     counts = [("leastSpecs", declared.least_specs, len(below))]
     counts += [("leastRuns", declared.least_runs, runs)] if is_whole else []
     findings = tuple(
@@ -244,4 +250,4 @@ def _too_few(
         if number < least
     )
     if findings:
-        yield Row(str(declared.path), None, None, None, None, 0.0, findings, Exit.UNREACHED)
+        yield GateRow(str(declared.path), None, None, None, None, 0.0, findings, ExitCode.UNREACHED)

@@ -17,25 +17,25 @@ from functools import cache
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.native.cache import default_cache, key_of
-from modelcheck.frontend.closed import PACKAGES, follows_from_texts
-from modelcheck.host.build import build, is_changed
-from modelcheck.source.exits import Exit
+from modelcheck.explicit.native.cache import cache_key, default_cache
+from modelcheck.frontend.closed import ALLOWED_PACKAGES, is_hermetic
+from modelcheck.host.build import build_id, package_changed
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from modelcheck.frontend.loading import LoadedFile
     from modelcheck.gate.job import Job
-    from modelcheck.report.gate import Row
+    from modelcheck.report.gate import GateRow
 
-_USED: Final = (*sorted(PACKAGES), "llvmlite")
+_KEY_PACKAGES: Final = (*sorted(ALLOWED_PACKAGES), "llvmlite")
 
 
-def text_of(file: LoadedFile) -> str | None:
+def source_digest(file: LoadedFile) -> str | None:
     """Give the hash of all texts that decide what a file defines; `None` where more decides it."""
-    return file.hash if follows_from_texts(file.modules()) else None
+    return file.hash if is_hermetic(file.modules()) else None
 
 
-def recall(job: Job, *, as_declared: bool = True) -> Row | None:
+def load_cached_row(job: Job, *, as_declared: bool = True) -> GateRow | None:
     """Give the row that an earlier gate has kept of the same run.
 
     Unless it is to be `as_declared`, the manifest may have said something else then.
@@ -44,19 +44,19 @@ def recall(job: Job, *, as_declared: bool = True) -> Row | None:
     entry = None if key is None else default_cache().load(key)
     if entry is None:
         return None
-    found: Row = pickle.loads(entry)  # noqa: S301  # nobody else can have written it: see `Cache`
+    found: GateRow = pickle.loads(entry)  # noqa: S301  # nobody else can have written it: see `Cache`
     return replace(found, is_remembered=True)
 
 
-def remember(job: Job, row: Row, text: str) -> None:
+def store_row(job: Job, row: GateRow, text: str) -> None:
     """Keep the row of a run that came to its end, if nothing decides it but the texts of `job`.
 
     `text` is the hash of what was run: the files may have changed since it was planned.
     """
-    if row.found is None or job.text != text or is_changed():
+    if row.found is None or job.text != text or package_changed():
         return
     kept = pickle.dumps(row)
-    for as_declared in [False, *([True] if row.exit_code == Exit.HOLDS else [])]:
+    for as_declared in [False, *([True] if row.exit_code == ExitCode.HOLDS else [])]:
         key = _key(job, as_declared=as_declared)
         if key is not None:
             default_cache().store(key, kept)
@@ -70,13 +70,13 @@ def _key(job: Job, *, as_declared: bool) -> str | None:
         expected = job.expected
         parts.append(repr(replace(expected, places={}, excused=frozenset())))
         parts.append(repr(sorted(expected.excused)))
-    return key_of(("verdict", *_surroundings(), job.text, *parts))
+    return cache_key(("verdict", *_environment_key(), job.text, *parts))
 
 
 @cache
-def _surroundings() -> tuple[str, ...]:
+def _environment_key() -> tuple[str, ...]:
     """Name the checker, Python, and the packages that were found."""
-    return build(), str(sys.flags.optimize), *map(_package, _USED)
+    return build_id(), str(sys.flags.optimize), *map(_package, _KEY_PACKAGES)
 
 
 def _package(name: str) -> str:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.manifests.folder import FOLDER_MANIFEST, FolderManifest
 from modelcheck.manifests.reading import manifest_path
-from modelcheck.manifests.search import listed
+from modelcheck.manifests.search import format_paths
 
 if TYPE_CHECKING:
     from modelcheck.gate.job import Job
@@ -16,19 +16,19 @@ if TYPE_CHECKING:
     Jobs = Mapping[Path, Sequence[Job]]
 
 
-def unmissed(
+def manifest_warnings(
     path: Path, declared: Sequence[FolderManifest], jobs: Jobs, *, slow: bool
 ) -> Iterator[str]:
     """Yield what nobody would miss of the specs under `path`, and what to write against that.
 
     `jobs` has the runs of each spec, those of slow models too if `slow`.
     """
-    yield from _uncounted(path, declared, jobs)
+    yield from _missing_minimums(path, declared, jobs)
     for each in declared:
-        yield from _more_than_declared(each, jobs, slow=slow)
+        yield from _stale_minimums(each, jobs, slow=slow)
     unclaimed = [spec for spec, runs in jobs.items() if any(each.claims is None for each in runs)]
     if unclaimed:
-        where = listed([manifest_path(each) for each in unclaimed])
+        where = format_paths([manifest_path(each) for each in unclaimed])
         yield (
             "a claim that says less than before is seen only where a twin breaks it: write "
             f'`claims = ""` at the top of {where}, and the gate says what belongs there'
@@ -39,15 +39,15 @@ def unmissed(
         if any(each.expected.holds is not None and each.expected.untested is None for each in runs)
     ]
     if unasked:
-        where = listed([manifest_path(each) for each in unasked])
+        where = format_paths([manifest_path(each) for each in unasked])
         yield (
             "that a claim is no longer put to the test is only a note: write `untested = []` "
             f"in the models of {where}"
         )
-    yield from _twice(jobs)
+    yield from _duplicates(jobs)
 
 
-def _uncounted(path: Path, declared: Sequence[FolderManifest], jobs: Jobs) -> Iterator[str]:
+def _missing_minimums(path: Path, declared: Sequence[FolderManifest], jobs: Jobs) -> Iterator[str]:
     counted = [each.folder for each in declared if each.least_specs and each.least_runs]
     if not all(any(spec.is_relative_to(below) for below in counted) for spec in jobs):
         runs = sum(map(len, jobs.values()))
@@ -56,7 +56,7 @@ def _uncounted(path: Path, declared: Sequence[FolderManifest], jobs: Jobs) -> It
         yield f"nobody would miss a spec that is deleted with its manifest: write {least} {where}"
 
 
-def _more_than_declared(declared: FolderManifest, jobs: Jobs, *, slow: bool) -> Iterator[str]:
+def _stale_minimums(declared: FolderManifest, jobs: Jobs, *, slow: bool) -> Iterator[str]:
     below = [runs for spec, runs in jobs.items() if spec.is_relative_to(declared.folder)]
     counts = [("leastSpecs", declared.least_specs, len(below))]
     counts += [] if slow else [("leastRuns", declared.least_runs, sum(map(len, below)))]
@@ -66,7 +66,7 @@ def _more_than_declared(declared: FolderManifest, jobs: Jobs, *, slow: bool) -> 
         yield f"{what}, and nobody would miss it: write {' and '.join(more)}"
 
 
-def _twice(jobs: Jobs) -> Iterator[str]:
+def _duplicates(jobs: Jobs) -> Iterator[str]:
     """Yield the specs and models that look at what others look at: one of the two was lost."""
     texts: dict[bytes, list[Path]] = {}
     for spec, runs in jobs.items():
@@ -82,4 +82,4 @@ def _twice(jobs: Jobs) -> Iterator[str]:
                 yield f"the model {where} has the parameters of `{first}`, and finds nothing else"
     for same in texts.values():
         if len(same) > 1:
-            yield f"{listed(same)} have the same text: one of them checks nothing"
+            yield f"{format_paths(same)} have the same text: one of them checks nothing"

@@ -7,31 +7,31 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.commands.opening import fitting
-from modelcheck.frontend.asked import asked_of
-from modelcheck.gate.breaking import breaking_otherwise
-from modelcheck.gate.gating import Observer, known_rows, rows_of
+from modelcheck.commands.opening import applicable_parameters
+from modelcheck.frontend.asked import claim_digest
+from modelcheck.gate.breaking import breaks_mismatches
+from modelcheck.gate.gating import Observer, cached_rows, run_jobs
 from modelcheck.gate.job import Job
-from modelcheck.gate.pages import pages, text_at
-from modelcheck.gate.planning import as_it_declares, classes_of, refused
-from modelcheck.gate.remembering import text_of
+from modelcheck.gate.pages import render_summary_pages, text_at
+from modelcheck.gate.planning import classes_of, default_variant_expectation, error_row
+from modelcheck.gate.remembering import source_digest
 from modelcheck.gate.request import GateRequest
 from modelcheck.manifests.editing import KeyPath, updated_toml
 from modelcheck.manifests.errors import BrokenManifest
-from modelcheck.manifests.manifest import Mode, Model, Time, broken_only
+from modelcheck.manifests.manifest import Mode, Model, TimeClass, expect_violations
 from modelcheck.manifests.reading import (
-    DEFAULT,
-    EXPECTED,
+    DEFAULT_MODEL,
+    EXPECTATION_KEYS,
     manifest_path,
     manifest_source,
     read_manifest,
     read_tables,
 )
-from modelcheck.manifests.search import search
-from modelcheck.manifests.toml_places import whole
-from modelcheck.report.gate import Row
+from modelcheck.manifests.search import discover
+from modelcheck.manifests.toml_places import file_span
+from modelcheck.report.gate import GateRow
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -39,14 +39,14 @@ if TYPE_CHECKING:
 
     from modelcheck.manifests.folder import FolderManifest
     from modelcheck.manifests.manifest import Expectation, Manifest
-    from modelcheck.source.toml import Toml
+    from modelcheck.source.toml import TomlValue
 
 _HOLDS: Final = "holds"
 _RECORDED: Final = "the manifest records this as the expected result, so the gate will pass"
 
 
 @dataclass(frozen=True)
-class Proposal:
+class ManifestUpdate:
     """A manifest as it is, and as it would be right; `before` is empty where there is none."""
 
     path: Path
@@ -57,11 +57,11 @@ class Proposal:
 
 
 @dataclass(frozen=True)
-class Proposed:
+class UpdatePlan:
     """What is to be written, and the runs of which nothing is known that could be."""
 
-    manifests: tuple[Proposal, ...]
-    failed: tuple[Row, ...]
+    manifests: tuple[ManifestUpdate, ...]
+    failed: tuple[GateRow, ...]
 
 
 @dataclass(frozen=True)
@@ -79,43 +79,43 @@ class _Plan:
     """The twins in the manifest that the spec does not have, by model."""
 
 
-def proposed(request: GateRequest, observer: Observer) -> Proposed:
+def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
     """Run what the request names, and give the manifests that would be right.
 
     A manifest says as much as it did; a new one says all.  It stays as it is where a run did not
     come to its end, or a twin does not break what it declares.
     Raises: `ConfigError` when there is no such folder (MC101), or no spec in it (MC102).
     """
-    folder = None if request.path.is_file() else search(request.path)
+    folder = None if request.path.is_file() else discover(request.path)
     paths = [request.path] if folder is None else list(folder.specs)
-    plans, failed = list[_Plan](), list[Row]()
+    plans, failed = list[_Plan](), list[GateRow]()
     for path in paths:
         try:
             plans.append(_plan(path, slow=request.slow))
         except (SpecError, ConfigError) as error:
-            failed.append(refused(str(path), None, error))
+            failed.append(error_row(str(path), None, error))
     jobs = [job for plan in plans for job in plan.jobs.values()]
-    rows = {} if request.fresh else known_rows(jobs, as_declared=False)
+    rows = {} if request.fresh else cached_rows(jobs, as_declared=False)
     rest = [job for job in jobs if job not in rows]
-    rows |= zip(rest, rows_of(rest, request, observer), strict=True)
-    manifests: list[Proposal] = []
+    rows |= zip(rest, run_jobs(rest, request, observer), strict=True)
+    manifests: list[ManifestUpdate] = []
     for plan in plans:
         own = {key: rows[job] for key, job in plan.jobs.items()}
-        wrong = [*filter(None, (_wrong(job, rows[job]) for job in plan.jobs.values()))]
+        wrong = [*filter(None, (_failed_row(job, rows[job]) for job in plan.jobs.values()))]
         failed += wrong
         if not wrong:
             try:
                 manifests += _of_spec(plan, own)
             except ConfigError as error:
-                failed.append(refused(str(plan.path), None, error))
+                failed.append(error_row(str(plan.path), None, error))
     declared = () if folder is None or failed else folder.declared
     for each in declared:
         if each.folder == request.path:
-            manifests += _of_folder(each, {job: rows[job] for job in jobs})
-    return Proposed(tuple(manifests), tuple(failed))
+            manifests += _folder_manifest_update(each, {job: rows[job] for job in jobs})
+    return UpdatePlan(tuple(manifests), tuple(failed))
 
 
-def _wrong(job: Job, row: Row) -> Row | None:
+def _failed_row(job: Job, row: GateRow) -> GateRow | None:
     """Give the row if no manifest can be made from it, with the reason."""
     if row.found is None:
         return row
@@ -123,11 +123,13 @@ def _wrong(job: Job, row: Row) -> Row | None:
         return None
     violated = row.found.get("violated")
     names = violated if isinstance(violated, dict) else {}  # without the key, none
-    findings = tuple(breaking_otherwise(job.class_name, names, job.expected, job.look))
-    return replace(row, findings=findings, exit_code=Exit.UNREACHED) if findings else None
+    findings = tuple(breaks_mismatches(job.class_name, names, job.expected, job.look))
+    return replace(row, findings=findings, exit_code=ExitCode.UNREACHED) if findings else None
 
 
-def _of_folder(declared: FolderManifest, rows: dict[Job, Row]) -> Iterator[Proposal]:
+def _folder_manifest_update(
+    declared: FolderManifest, rows: dict[Job, GateRow]
+) -> Iterator[ManifestUpdate]:
     """Give the manifest of a folder with the numbers of its specs and runs, and its pages."""
     source = manifest_source(declared.path)
     if source is None:
@@ -139,51 +141,51 @@ def _of_folder(declared: FolderManifest, rows: dict[Job, Row]) -> Iterator[Propo
     _merge(_table_at(data, ("folder",)), said)
     after = _updated(declared.path, source.text, data)
     if after != source.text:
-        yield Proposal(declared.path, source.text, after)
-    for path, page in pages(declared, rows.items()):
+        yield ManifestUpdate(declared.path, source.text, after)
+    for path, page in render_summary_pages(declared, rows.items()):
         before = text_at(path) or ""
         if page != before:
-            yield Proposal(path, before, page, is_page=True)
+            yield ManifestUpdate(path, before, page, is_page=True)
 
 
 def _plan(path: Path, *, slow: bool) -> _Plan:
     source = manifest_source(manifest_path(path))
     before, manifest = ("", None) if source is None else (source.text, read_manifest(path))
-    place = whole(str(manifest_path(path)))
-    nothing = replace(broken_only((), frozenset(), place), holds=())
+    place = file_span(str(manifest_path(path)))
+    nothing = replace(expect_violations((), frozenset(), place), holds=())
     models = (
-        (Model(DEFAULT, Time.FAST, Mode.EXHAUSTIVE, (), nothing, ()),)
+        (Model(DEFAULT_MODEL, TimeClass.FAST, Mode.EXHAUSTIVE, (), nothing, ()),)
         if manifest is None
         else manifest.models
     )
     file, main, known = classes_of(path, models[0])
-    text = text_of(file)
+    text = source_digest(file)
     jobs: dict[tuple[str, str | None], Job] = {}
     gone: list[tuple[str, str]] = []
     for model in models:
         listed = [name for name, _ in model.twins]
         gone += [(model.name, name) for name in listed if name not in known]
-        if model.time is Time.SLOW and not slow:
+        if model.time is TimeClass.SLOW and not slow:
             continue
-        is_slow = model.time is Time.SLOW
+        is_slow = model.time is TimeClass.SLOW
         make = partial(Job, path, text=text, is_slow=is_slow)
         given, expected = model.parameters, model.expected
         jobs[model.name, None] = make(main.name, model.name, given, expected)
         names = [name for name in listed if name in known]
-        if model.name == DEFAULT:
+        if model.name == DEFAULT_MODEL:
             names += [name for name in known if name not in listed]
         orbits = {name: each.orbits for name, each in model.twins}
         for name in names:
-            own = fitting(given, known[name])
-            expected = replace(as_it_declares(known[name]), orbits=orbits.get(name))
+            own = applicable_parameters(given, known[name])
+            expected = replace(default_variant_expectation(known[name]), orbits=orbits.get(name))
             jobs[model.name, name] = make(name, model.name, own, expected)
-    return _Plan(path, before, manifest, asked_of(file, main.cls), jobs, tuple(gone))
+    return _Plan(path, before, manifest, claim_digest(file, main.cls), jobs, tuple(gone))
 
 
-def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], Row]) -> Iterator[Proposal]:
+def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], GateRow]) -> Iterator[ManifestUpdate]:
     """Yield the manifest that records `rows`, unless it does already."""
     manifest = plan.manifest
-    data: dict[str, Toml] = tomllib.loads(plan.before)
+    data: dict[str, TomlValue] = tomllib.loads(plan.before)
     if manifest is None or manifest.claims is not None:
         data["claims"] = plan.claims
     models = {} if manifest is None else {each.name: each.expected for each in manifest.models}
@@ -197,12 +199,12 @@ def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], Row]) -> Iterator[P
             if manifest is None or expected is None:
                 _merge(_table_at(data, path), {"time": "fast", **found})
             else:
-                said = {key: value for key, value in found.items() if _says(expected, key)}
+                said = {key: value for key, value in found.items() if _keeps_key(expected, key)}
                 table = _table_at(data, () if manifest.is_short else path)
-                _merge(table, said, (*EXPECTED, _HOLDS))
+                _merge(table, said, (*EXPECTATION_KEYS, _HOLDS))
         elif expected is None or not expected.is_brief:
             headers.add((*path, "twins", twin))
-            _merge(_table_at(data, (*path, "twins", twin)), found, EXPECTED)
+            _merge(_table_at(data, (*path, "twins", twin)), found, EXPECTATION_KEYS)
     for model, twin in plan.gone:
         twins = _table_at(data, ("models", model, "twins"))
         del twins[twin]
@@ -210,10 +212,10 @@ def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], Row]) -> Iterator[P
             del _table_at(data, ("models", model))["twins"]
     after = _updated(manifest_path(plan.path), plan.before, data, headers)
     if after != plan.before:
-        yield Proposal(manifest_path(plan.path), plan.before, after, warnings=tuple(warnings))
+        yield ManifestUpdate(manifest_path(plan.path), plan.before, after, warnings=tuple(warnings))
 
 
-def _violation_warnings(row: Row, expected: Expectation | None) -> Iterator[str]:
+def _violation_warnings(row: GateRow, expected: Expectation | None) -> Iterator[str]:
     """Warn if the spec itself violates claims that its manifest does not list as violated yet."""
     violated = (row.found or {}).get("violated")
     declared = {} if expected is None else dict(expected.violated)
@@ -225,7 +227,7 @@ def _violation_warnings(row: Row, expected: Expectation | None) -> Iterator[str]
         yield f"{row.title} violates {new}, and it is not a variant: {effect}"
 
 
-def _table_at(data: dict[str, Toml], path: KeyPath) -> dict[str, Toml]:
+def _table_at(data: dict[str, TomlValue], path: KeyPath) -> dict[str, TomlValue]:
     """Return the table at `path`, creating it if it is missing."""
     for key in path:
         inner = data.get(key)
@@ -235,7 +237,7 @@ def _table_at(data: dict[str, Toml], path: KeyPath) -> dict[str, Toml]:
 
 
 def _merge(
-    table: dict[str, Toml], entries: Mapping[str, Toml], owned: Collection[str] = ()
+    table: dict[str, TomlValue], entries: Mapping[str, TomlValue], owned: Collection[str] = ()
 ) -> None:
     """Set `entries` and delete the other `owned` keys; existing names keep their order."""
     for key in {*owned} - {*entries}:
@@ -252,16 +254,18 @@ def _merge(
 
 
 def _updated(
-    path: Path, text: str, data: Mapping[str, Toml], headers: Collection[KeyPath] = ()
+    path: Path, text: str, data: Mapping[str, TomlValue], headers: Collection[KeyPath] = ()
 ) -> str:
     """Return `updated_toml`.  Raises: `ConfigError` (MC314) if that fails."""
     try:
         return updated_toml(text, data, headers)
     except ValueError as error:
         why, advice = f"cannot be updated: {error}", "give each table a `[header]` of its own"
-        raise ConfigError(BrokenManifest(str(path), why, advice, span=whole(str(path)))) from error
+        raise ConfigError(
+            BrokenManifest(str(path), why, advice, span=file_span(str(path)))
+        ) from error
 
 
-def _says(expected: Expectation, key: str) -> bool:
+def _keeps_key(expected: Expectation, key: str) -> bool:
     """Tell whether a manifest that said this much has the key."""
     return key in expected.places or not (expected.is_brief or key in {"untested", "vacuous"})

@@ -16,18 +16,18 @@ from collections.abc import Callable, Generator
 from types import FrameType
 from typing import Final, TypeAlias, TypeVar
 
-from modelcheck.host.aside import aside
+from modelcheck.host.aside import start_daemon_thread
 
 _T = TypeVar("_T")
 
-Look: TypeAlias = Callable[[], type[BaseException] | None]
+LimitCheck: TypeAlias = Callable[[], type[BaseException] | None]
 """Gives the exception that is to end the work, once it is to end."""
 GiveUp: TypeAlias = Callable[[FrameType | None], None]
 """Is called where the work cannot be ended, with what it is doing."""
 
-LOOK_S: Final = 0.1
+POLL_INTERVAL_S: Final = 0.1
 """How long it is between two looks; and until an exception that was caught is raised again."""
-_DEAF: Final = 20
+_MAX_IGNORED_RAISES: Final = 20
 """After so many exceptions that had no effect the work cannot be ended."""
 _OTHERWISE: Final = 4
 """One in so many is raised without a signal, which the work may have turned off."""
@@ -40,11 +40,13 @@ _interrupt: Final = getattr(signal, "pthread_kill", None) if hasattr(signal, "SI
 """How a call that waits is interrupted, where the system has signals."""
 
 
-class Halt(BaseException):
+class LimitExceeded(BaseException):
     """A limit of the whole run ends the work; no code of a spec's may take it for its own."""
 
 
-def watched(work: Callable[[], _T], look: Look, give_up: GiveUp | None = None) -> _T:
+def run_with_watchdog(
+    work: Callable[[], _T], look: LimitCheck, give_up: GiveUp | None = None
+) -> _T:
     """Give what `work` gives, unless `look` gives an exception first, which is then raised.
 
     It is raised again and again until the work ends, and never after that.  In the main thread
@@ -52,7 +54,7 @@ def watched(work: Callable[[], _T], look: Look, give_up: GiveUp | None = None) -
     Otherwise, and while compiled code runs that asks for no signals, nothing can be raised:
     `give_up` is called after two seconds.
     """
-    watcher = _Watcher(look, give_up)
+    watcher = _Watchdog(look, give_up)
     try:
         watcher.begin()
         try:
@@ -68,14 +70,14 @@ def raise_in(thread: int, error: type[BaseException]) -> None:
     _raise(ctypes.c_ulong(thread), ctypes.py_object(error))
 
 
-class _Watcher:
+class _Watchdog:
     """The thread that looks, and how it reaches the one that works.
 
     The exception may come anywhere in here as well, so locks are only taken in ways that it
     cannot interrupt half-way: those of `threading.Event` can be.
     """
 
-    def __init__(self, look: Look, give_up: GiveUp | None) -> None:
+    def __init__(self, look: LimitCheck, give_up: GiveUp | None) -> None:
         self._look = look
         self._give_up = give_up
         self._worker = threading.get_ident()
@@ -95,7 +97,7 @@ class _Watcher:
         if self._interrupt is not None:
             _handle(signal.SIGALRM, self._woken)
         try:
-            aside(self._watch())
+            start_daemon_thread(self._watch())
         except RuntimeError as error:
             raise MemoryError from error
 
@@ -125,7 +127,7 @@ class _Watcher:
 
     def _woken(self, number: int, frame: FrameType | None) -> None:
         """Raise the exception in the main thread, which this signal interrupts."""
-        is_ending = frame is not None and frame.f_code is _Watcher.end.__code__
+        is_ending = frame is not None and frame.f_code is _Watchdog.end.__code__
         if self._error is not None and not self._is_over and not is_ending:
             raise self._error
         if callable(self._before):  # of a watcher around this one
@@ -134,7 +136,7 @@ class _Watcher:
     def _watch(self) -> Generator[None]:
         """Look, in the second thread."""
         raised = 0
-        while not self._bell.acquire(timeout=LOOK_S):
+        while not self._bell.acquire(timeout=POLL_INTERVAL_S):
             try:
                 self._error = self._error or self._look()
                 if self._error is None:
@@ -148,7 +150,7 @@ class _Watcher:
                     else:
                         raise_in(self._worker, self._error)
                 raised += 1
-                if raised == _DEAF and self._give_up is not None:
+                if raised == _MAX_IGNORED_RAISES and self._give_up is not None:
                     self._give_up(sys._current_frames().get(self._worker))  # noqa: SLF001  # no other way
             except MemoryError:
                 pass  # there may be some at the next look

@@ -6,7 +6,7 @@ from _thread import start_new_thread
 from collections.abc import Generator
 
 
-def aside(work: Generator[None]) -> None:
+def start_daemon_thread(work: Generator[None]) -> None:
     """Run a generator, which yields at its end, in a thread that ends with the process.
 
     A thread makes the frame of a function that it runs.  Where there is no memory for that, no
@@ -14,12 +14,12 @@ def aside(work: Generator[None]) -> None:
     for ever.  A generator brings its frame along, and can catch the `MemoryError` of what it calls.
     Raises: `RuntimeError` if there can be no more threads.
     """
-    thread = _heedless(work)
+    thread = _ignore_stray_exception(work)
     next(thread)
     start_new_thread(next, (thread, None))
 
 
-def _heedless(work: Generator[None]) -> Generator[None]:
+def _ignore_stray_exception(work: Generator[None]) -> Generator[None]:
     """Run `work` from the second `next` on, without an exception meant for the thread before.
 
     Until a thread runs, Python 3.11 takes it for the one that began it, and may raise in it what

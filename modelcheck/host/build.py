@@ -13,28 +13,28 @@ _PACKAGE: Final = str(Path(__file__).parents[1])
 
 
 @cache
-def build() -> str:
+def build_id() -> str:
     """Name the package as this process has found it, under this Python.
 
     A change of any file makes another name, but only for processes that begin after it.
     """
-    return _now()
+    return _compute_build_id()
 
 
-def is_changed() -> bool:
-    """Tell whether a file of the package is another one since `build` was asked."""
-    return _now() != build()
+def package_changed() -> bool:
+    """Tell whether a file of the package is another one since `build_id` was asked."""
+    return _compute_build_id() != build_id()
 
 
-def _now() -> str:
+def _compute_build_id() -> str:
     """Name this very state of the package.
 
     Images are built with one time for all files; that of the change of an inode is never set.
     """
-    return "\n".join([sys.version, _PACKAGE, *sorted(_stamps(_PACKAGE))])
+    return "\n".join([sys.version, _PACKAGE, *sorted(_file_stamps(_PACKAGE))])
 
 
-def _stamps(folder: str) -> Iterator[str]:
+def _file_stamps(folder: str) -> Iterator[str]:
     """Give a line for each file of code; `pathlib` would take ten times as long."""
     with os.scandir(folder) as entries:
         for each in entries:
@@ -42,4 +42,4 @@ def _stamps(folder: str) -> Iterator[str]:
                 stat = each.stat()
                 yield f"{each.path} {stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}"
             elif "." not in each.name and each.name != "__pycache__" and each.is_dir():
-                yield from _stamps(each.path)
+                yield from _file_stamps(each.path)

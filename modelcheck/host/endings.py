@@ -65,7 +65,7 @@ def _refusing(function: Callable[..., Any], *, is_aimed: bool) -> Callable[..., 
     return instead
 
 
-def leave(code: int) -> NoReturn:
+def flush_and_exit(code: int) -> NoReturn:
     """End the process with `code`, once what was printed is written.
 
     Handlers, threads and objects that a spec has left behind have no say in it.

@@ -14,7 +14,7 @@ from threading import current_thread, main_thread
 from types import FrameType
 
 
-class Interrupts:
+class InterruptLatch:
     """Answers Ctrl-C: notes it, and then raises `KeyboardInterrupt`, as Python does."""
 
     def __init__(self) -> None:
@@ -48,16 +48,16 @@ class Interrupts:
 
 
 @contextmanager
-def noting_interrupts() -> Generator[Interrupts]:
+def latch_interrupts() -> Generator[InterruptLatch]:
     """Note Ctrl-C, if nobody does so already.
 
     Where it means something else than in Python, or in another thread, nothing is noted.
     """
     before = signal.getsignal(signal.SIGINT)
     if before is not signal.default_int_handler or current_thread() is not main_thread():
-        yield interrupts()
+        yield current_latch()
         return
-    noting = Interrupts()
+    noting = InterruptLatch()
     signal.signal(signal.SIGINT, noting)
     try:
         yield noting
@@ -66,26 +66,26 @@ def noting_interrupts() -> Generator[Interrupts]:
 
 
 @contextmanager
-def ending_as_interrupted() -> Generator[None]:
+def sigterm_as_interrupt() -> Generator[None]:
     """Answer a call to end the process as Ctrl-C is answered: what was found is told first."""
     before = signal.getsignal(signal.SIGTERM)
     if before is not signal.SIG_DFL or current_thread() is not main_thread():
         yield
         return
-    signal.signal(signal.SIGTERM, _answer_as_interrupt)
+    signal.signal(signal.SIGTERM, _handle_as_interrupt)
     try:
         yield
     finally:
         signal.signal(signal.SIGTERM, before)
 
 
-def _answer_as_interrupt(number: int, frame: FrameType | None) -> None:
+def _handle_as_interrupt(number: int, frame: FrameType | None) -> None:
     """Do what Ctrl-C does; where that is ignored, as in the background of a shell, end as well."""
     answer = signal.getsignal(signal.SIGINT)
     (answer if callable(answer) else signal.default_int_handler)(number, frame)
 
 
-def interrupts() -> Interrupts:
+def current_latch() -> InterruptLatch:
     """Give what notes Ctrl-C at present; where nothing does, one that stays empty."""
     found = signal.getsignal(signal.SIGINT)
-    return found if isinstance(found, Interrupts) else Interrupts()
+    return found if isinstance(found, InterruptLatch) else InterruptLatch()

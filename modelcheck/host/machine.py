@@ -39,16 +39,16 @@ _Group: TypeAlias = tuple[str, bool]
 
 def total_bytes(root: Path | str = _ROOT) -> int:
     """Give the memory of the machine, or the least limit of a group."""
-    return min([_machine(root, "MemTotal"), *(most for most, _ in _memory_limits(root))])
+    return min([_meminfo(root, "MemTotal"), *(most for most, _ in _memory_limits(root))])
 
 
 def available_bytes(root: Path | str = _ROOT) -> int:
     """Give how many bytes can be had."""
     left = [most - used for most, used in _memory_limits(root)]
-    return max(0, min([_machine(root, "MemAvailable"), *left]))
+    return max(0, min([_meminfo(root, "MemAvailable"), *left]))
 
 
-def own_bytes(root: Path | str = _ROOT) -> int:
+def resident_bytes(root: Path | str = _ROOT) -> int:
     """Give how many bytes of memory this process has."""
     pages = _read(f"{root}/proc/self/statm").split()
     if len(pages) > 1:
@@ -62,19 +62,19 @@ def own_bytes(root: Path | str = _ROOT) -> int:
         return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB
 
 
-def processors(root: Path | str = _ROOT) -> int:
+def usable_cpus(root: Path | str = _ROOT) -> int:
     """Give how many processors this process can keep busy; part of one counts as one."""
     if hasattr(os, "sched_getaffinity"):
         allowed = len(os.sched_getaffinity(0))
     else:
         allowed = os.cpu_count() or 1
-    shares = [-(-quota // period) for quota, period in _shares(root)]
+    shares = [-(-quota // period) for quota, period in _cpu_quotas(root)]
     return max(1, min([allowed, *shares]))
 
 
-def _machine(root: Path | str, name: str) -> int:
+def _meminfo(root: Path | str, name: str) -> int:
     """Give a figure of the machine's memory, by its name in `/proc/meminfo`."""
-    said = _figures(_read(f"{root}/proc/meminfo"))
+    said = _read_counters(_read(f"{root}/proc/meminfo"))
     if name in said:
         return said[name] * _KIB
     try:
@@ -87,19 +87,19 @@ def _machine(root: Path | str, name: str) -> int:
 
 def _memory_limits(root: Path | str) -> Iterator[tuple[int, int]]:
     """Give the limits on memory, and what is used of each, without the page cache."""
-    for group, is_new in _groups(root, "memory"):
+    for group, is_new in _cgroups(root, "memory"):
         most = _number(f"{group}/memory.{'max' if is_new else 'limit_in_bytes'}")
         used = _number(f"{group}/memory.{'current' if is_new else 'usage_in_bytes'}")
         if most is not None and used is not None:
-            said = _figures(_read(f"{group}/memory.stat"))
+            said = _read_counters(_read(f"{group}/memory.stat"))
             # Those of version 1 count the groups inside in lines of their own.
             cached = sum(said.get(f"total_{each}", said.get(each, 0)) for each in _CACHED)
             yield most, max(0, used - cached)
 
 
-def _shares(root: Path | str) -> Iterator[tuple[int, int]]:
+def _cpu_quotas(root: Path | str) -> Iterator[tuple[int, int]]:
     """Give the limits on processor time: so much of it in each period."""
-    for group, is_new in _groups(root, "cpu"):
+    for group, is_new in _cgroups(root, "cpu"):
         if is_new:
             said = _read(f"{group}/cpu.max").split()
         else:
@@ -108,7 +108,7 @@ def _shares(root: Path | str) -> Iterator[tuple[int, int]]:
             yield int(said[0]), int(said[1])
 
 
-def _groups(root: Path | str, controller: str) -> Iterator[_Group]:
+def _cgroups(root: Path | str, controller: str) -> Iterator[_Group]:
     """Give the groups of this process that limit what `controller` counts, the inner ones first."""
     paths = _paths(_read(f"{root}/proc/self/cgroup").splitlines())
     for line in _read(f"{root}/proc/self/mountinfo").splitlines():
@@ -139,7 +139,7 @@ def _unescaped(path: str) -> str:
     return path.replace("\\040", " ").replace("\\134", "\\")
 
 
-def _figures(text: str) -> dict[str, int]:
+def _read_counters(text: str) -> dict[str, int]:
     """Read lines of a name and a number."""
     rows = (line.replace(":", " ").split() for line in text.splitlines())
     return {row[0]: int(row[1]) for row in rows if len(row) > 1 and row[1].isdecimal()}

@@ -16,7 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from typing import Any, Final, TextIO, TypeAlias
 
-from modelcheck.host.alarm import Halt, raise_in
+from modelcheck.host.alarm import LimitExceeded, raise_in
 from modelcheck.host.names import ModuleNames
 
 _PRINTING: Final = ("stdout", "stderr", "__stdout__", "__stderr__")
@@ -73,7 +73,7 @@ def surely(undo: Callable[[], None]) -> None:
     while True:
         try:
             undo()
-        except (KeyboardInterrupt, Halt) as error:
+        except (KeyboardInterrupt, LimitExceeded) as error:
             interrupted = error
         else:
             break

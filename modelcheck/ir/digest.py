@@ -14,7 +14,7 @@ from operator import attrgetter
 from typing import cast
 
 from modelcheck.ir.module import Module
-from modelcheck.ir.values import Value, order_key
+from modelcheck.ir.values import Value, canonical_key
 
 
 def digest_of(module: Module) -> str:
@@ -22,12 +22,12 @@ def digest_of(module: Module) -> str:
 
     Cost: each node once, however many calls lead to it.
     """
-    writer = _Writer()
-    writer.number(module)
+    writer = _StructuralHasher()
+    writer.intern(module)
     return hashlib.sha256("\n".join(writer.numbers).encode()).hexdigest()
 
 
-class _Writer:
+class _StructuralHasher:
     """Numbers different things as it meets them, each written with the numbers of its parts."""
 
     def __init__(self) -> None:
@@ -36,17 +36,17 @@ class _Writer:
         """The numbers of nodes by their identity: the module keeps them alive."""
         self._parts: dict[type, Callable[[object], tuple[object, ...]] | None] = {}
 
-    def number(self, thing: object) -> str:
+    def intern(self, thing: object) -> str:
         """Give the number of a thing, which is that of all that are equal to it."""
         known = self._known.get(id(thing))
         if known is not None:
             return known
         kind = type(thing)
         if kind is tuple:
-            text = " ".join(["tuple", *map(self.number, cast("tuple[object, ...]", thing))])
+            text = " ".join(["tuple", *map(self.intern, cast("tuple[object, ...]", thing))])
         elif kind is frozenset:
-            members = sorted(cast("frozenset[Value]", thing), key=order_key)
-            text = " ".join(["set", *map(self.number, members)])
+            members = sorted(cast("frozenset[Value]", thing), key=canonical_key)
+            text = " ".join(["set", *map(self.intern, members)])
         elif type(thing) is int:
             text = f"{thing:x}"  # decimal digits are given up to a limit
         elif isinstance(thing, Enum):
@@ -56,7 +56,7 @@ class _Writer:
             if parts is None:
                 text = repr(thing)
             else:
-                text = " ".join([kind.__name__, *map(self.number, parts(thing))])
+                text = " ".join([kind.__name__, *map(self.intern, parts(thing))])
         found = self.numbers.setdefault(text, str(len(self.numbers)))
         self._known[id(thing)] = found
         return found

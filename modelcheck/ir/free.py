@@ -16,7 +16,9 @@ if TYPE_CHECKING:
     from modelcheck.ir.walk import Node
 
 
-def scoped(node: Node, bound: frozenset[str]) -> Iterator[tuple[Node, frozenset[str]]]:
+def children_with_binders(
+    node: Node, bound: frozenset[str]
+) -> Iterator[tuple[Node, frozenset[str]]]:
     """Give the nodes that stand directly in `node`, each with the names that are bound there.
 
     `bound` has those that are bound around `node`.  Of a comprehension, what stands in its
@@ -42,17 +44,17 @@ def scoped(node: Node, bound: frozenset[str]) -> Iterator[tuple[Node, frozenset[
             yield from inside
 
 
-def walk_scoped(node: Node) -> Iterator[tuple[Node, frozenset[str]]]:
+def walk_with_binders(node: Node) -> Iterator[tuple[Node, frozenset[str]]]:
     """Give `node` and what stands below it, but generators, each with the names bound there."""
     waiting = [(node, frozenset[str]())]
     while waiting:
         each, bound = waiting.pop()
         yield each, bound
-        waiting += [*scoped(each, bound)][::-1]
+        waiting += [*children_with_binders(each, bound)][::-1]
 
 
-def free_locals(node: Node) -> Iterator[Local]:
+def free_variables(node: Node) -> Iterator[Local]:
     """Give where a node reads names that it does not bind itself."""
-    for each, bound in walk_scoped(node):
+    for each, bound in walk_with_binders(node):
         if isinstance(each, Local) and each.name not in bound:
             yield each

@@ -34,11 +34,11 @@ class Group:
 
 Doc: TypeAlias = str | Line | Nest | Group | tuple["Doc", ...]
 
-SPACE = Line()
-CUT = Line("")
+LINE = Line()
+SOFTLINE = Line("")
 
 
-def joined(parts: list[Doc], separator: Doc) -> Doc:
+def join(parts: list[Doc], separator: Doc) -> Doc:
     """Give the parts with `separator` between them."""
     docs: list[Doc] = []
     for index, part in enumerate(parts):
@@ -46,12 +46,12 @@ def joined(parts: list[Doc], separator: Doc) -> Doc:
     return tuple(docs)
 
 
-def enclosed(left: str, inner: Doc, right: str) -> Doc:
+def bracket(left: str, inner: Doc, right: str) -> Doc:
     """Give `inner` in brackets, on lines of its own and further in where it does not fit."""
-    return Group((left, Nest(4, (CUT, inner)), CUT, right))
+    return Group((left, Nest(4, (SOFTLINE, inner)), SOFTLINE, right))
 
 
-def lay_out(doc: Doc, width: int, column: int = 0) -> list[str]:
+def render(doc: Doc, width: int, column: int = 0) -> list[str]:
     """Give the lines of `doc`, none wider than `width` where that is possible.
 
     `column` is where the first line begins; the others are indented relative to it.
@@ -82,7 +82,7 @@ def lay_out(doc: Doc, width: int, column: int = 0) -> list[str]:
     return [line.rstrip() for line in lines]
 
 
-def flat_text(doc: Doc) -> str:
+def render_flat(doc: Doc) -> str:
     """Give `doc` on one line."""
     match doc:
         case str():
@@ -90,13 +90,13 @@ def flat_text(doc: Doc) -> str:
         case Line(flat):
             return flat
         case Nest(_, inner) | Group(inner):
-            return flat_text(inner)
+            return render_flat(inner)
         case tuple():
-            return "".join(map(flat_text, doc))
+            return "".join(map(render_flat, doc))
 
 
 def _flat_width(doc: Doc) -> int:
-    return len(flat_text(doc))
+    return len(render_flat(doc))
 
 
 def _tail(pending: list[tuple[int, bool, Doc]]) -> int:

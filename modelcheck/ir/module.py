@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal, NewType
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import Record
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.stmt import Function, Parameter
-    from modelcheck.ir.temporal import FairKind, FairSet, Temporal
-    from modelcheck.ir.types import Named, Type
+    from modelcheck.ir.temporal import FairKind, FairnessConstraint, Temporal
+    from modelcheck.ir.types import Type, TypeDeclaration
     from modelcheck.ir.values import Value
 
 
@@ -27,7 +27,7 @@ class Field:
     name: str
     type: Type
     ghost: bool = False
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +112,7 @@ class NamedConstant:
     name: str
     value: Value
     parameter: bool
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +122,7 @@ class Module:
     name: str
     path: str = field(compare=False)
     doc: str = field(compare=False)
-    named: tuple[Named, ...]
+    named: tuple[TypeDeclaration, ...]
     constants: tuple[NamedConstant, ...]
     parameters: tuple[tuple[str, Value], ...]
     """The parameters and their values, sizes of sorts under the sorts' names."""
@@ -132,19 +132,19 @@ class Module:
     claims: tuple[Claim, ...]
     refinements: tuple[Refinement, ...] = ()
     temporal: tuple[Temporal, ...] = ()
-    fair: tuple[FairSet, ...] = ()
+    fair: tuple[FairnessConstraint, ...] = ()
     """The sets of `@fair`; those of `@action(fair=...)` are the actions' own."""
     idle: tuple[str, ...] = field(default=(), compare=False)
     """The parameters on which nothing of the spec depends."""
     fixed: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
     """The sizes and constants that cannot be set, and do not follow from the parameters."""
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
     def of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
         """Give the claims of `kind`, in the order of the source."""
         return tuple(claim for claim in self.claims if claim.kind is kind)
 
-    def judged(self) -> dict[str, Function]:
+    def evaluated_claims(self) -> dict[str, Function]:
         """Give the bodies that a run is judged by: of the claims, and of the mappings, by name.
 
         Those of claims about whole runs are empty here: they have several.
@@ -155,7 +155,7 @@ class Module:
         found |= {each.name: each.function for each in self.refinements}
         return found
 
-    def speaks_of_runs(self, names: AbstractSet[str] | None) -> bool:
+    def has_temporal_claims(self, names: AbstractSet[str] | None) -> bool:
         """Tell whether one of these claims is about whole runs; `None` stands for all."""
         compared = (each for each in self.refinements if each.compares_fairness)
         return any(names is None or each.name in names for each in (*self.temporal, *compared))
@@ -188,7 +188,7 @@ class Bind:
 
     name: str
     value: Expr
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,23 +196,23 @@ class Guard:
     """Where `test` is false, the step does not exist."""
 
     test: Expr
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Forbid:
+class FailIf:
     """Where `test` is true, the step is an evaluation error, for the reason `why`."""
 
     test: Expr
     why: str
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
-Clause = Bind | Guard | Forbid
+Clause = Bind | Guard | FailIf
 
 
 @dataclass(frozen=True, slots=True)
-class NormalStep:
+class GuardedCommand:
     """A step in normal form: clauses, evaluated in order, then all updates at once.
 
     Clauses and updates read the state before the step only.  Every choice stands in a
@@ -223,7 +223,7 @@ class NormalStep:
     parameters: tuple[Parameter, ...]
     clauses: tuple[Clause, ...]
     updates: tuple[tuple[str, Expr], ...]
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,14 +235,14 @@ class NormalClaim:
     parameters: tuple[Parameter, ...]
     condition: Expr
     lemma: bool = False
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Normal:
+class NormalModule:
     """A spec whose bodies are guarded parallel assignments; `module` is what it was made from."""
 
     module: Typed
-    init: NormalStep
-    actions: tuple[NormalStep, ...]
+    init: GuardedCommand
+    actions: tuple[GuardedCommand, ...]
     claims: tuple[NormalClaim, ...]

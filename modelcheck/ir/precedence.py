@@ -12,14 +12,13 @@ from modelcheck.ir.expr import (
     BagBinary,
     BagOp,
     Compare,
-    Component,
     Concat,
     Conditional,
+    CoverageProbe,
     Expr,
     Fold,
     Let,
     Literal,
-    Marked,
     Membership,
     Merge,
     Narrow,
@@ -28,10 +27,11 @@ from modelcheck.ir.expr import (
     Or,
     SetBinary,
     SetOp,
+    TupleItem,
 )
 
 
-class Level(IntEnum):
+class Precedence(IntEnum):
     """Python's table of precedence, the loosest first."""
 
     LET = 0
@@ -50,50 +50,50 @@ class Level(IntEnum):
 
 
 _SET_LEVELS: Final = {
-    SetOp.UNION: Level.UNION,
-    SetOp.INTERSECTION: Level.INTERSECTION,
-    SetOp.DIFFERENCE: Level.SUM,
-    SetOp.SYMMETRIC: Level.SYMMETRIC,
+    SetOp.UNION: Precedence.UNION,
+    SetOp.INTERSECTION: Precedence.INTERSECTION,
+    SetOp.DIFFERENCE: Precedence.SUM,
+    SetOp.SYMMETRIC: Precedence.SYMMETRIC,
 }
 _BAG_LEVELS: Final = {
-    BagOp.SUM: Level.SUM,
-    BagOp.UPDATE: Level.SUM,
-    BagOp.DIFFERENCE: Level.SUM,
-    BagOp.MAXIMUM: Level.UNION,
-    BagOp.MINIMUM: Level.INTERSECTION,
+    BagOp.SUM: Precedence.SUM,
+    BagOp.UPDATE: Precedence.SUM,
+    BagOp.DIFFERENCE: Precedence.SUM,
+    BagOp.MAXIMUM: Precedence.UNION,
+    BagOp.MINIMUM: Precedence.INTERSECTION,
 }
 
 
-def level_of(expr: Expr) -> Level:
+def precedence_of(expr: Expr) -> Precedence:
     """Give how tightly `expr` holds together: what is not an operator needs no parentheses."""
     match expr:
-        case Narrow(operand) | Marked(operand):
-            return level_of(operand)
-        case Let() | Fold() | Component(Fold(names=(_,))):
-            return Level.LET
+        case Narrow(operand) | CoverageProbe(operand):
+            return precedence_of(operand)
+        case Let() | Fold() | TupleItem(Fold(names=(_,))):
+            return Precedence.LET
         case Conditional():
-            return Level.CONDITIONAL
+            return Precedence.CONDITIONAL
         case Or():
-            return Level.OR
+            return Precedence.OR
         case And():
-            return Level.AND
+            return Precedence.AND
         case Compare() | Membership() | Not(Membership()):
-            return Level.COMPARE
+            return Precedence.COMPARE
         case Not():
-            return Level.NOT
+            return Precedence.NOT
         case SetBinary(op):
             return _SET_LEVELS[op]
         case BagBinary(op):
             return _BAG_LEVELS[op]
         case Merge():
-            return Level.UNION
+            return Precedence.UNION
         case Concat() | Arith(ArithOp.ADD | ArithOp.SUB):
-            return Level.SUM
+            return Precedence.SUM
         case Arith():
-            return Level.PRODUCT
+            return Precedence.PRODUCT
         case Negate():
-            return Level.NEGATE
+            return Precedence.NEGATE
         case Literal(value=int(value)) if value < 0:
-            return Level.NEGATE
+            return Precedence.NEGATE
         case _:
-            return Level.ATOM
+            return Precedence.ATOM

@@ -10,6 +10,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -17,30 +18,29 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
 )
 
-CEILING: Final = 1 << 62
+SATURATION_LIMIT: Final = 1 << 62
 """Sizes and cardinalities are exact up to here, and no larger than this."""
 
 
 def cardinality(type_: Type) -> int:
-    """Give how many values the type has, at most `CEILING`.
+    """Give how many values the type has, at most `SATURATION_LIMIT`.
 
     A type without bounds has as many as fit.
     """
-    return min(_count(type_), CEILING)
+    return min(_count(type_), SATURATION_LIMIT)
 
 
 def _count(type_: Type) -> int:
     match type_:
         case NeverType():
             return 0
-        case TupleType() | StreamType():
-            return CEILING
+        case TupleType() | IterableType():
+            return SATURATION_LIMIT
         case NoneType():
             return 1
         case BoolType():
@@ -48,7 +48,7 @@ def _count(type_: Type) -> int:
         case IntType(low=int() as low, high=int() as high):
             return high - low + 1
         case IntType():
-            return CEILING
+            return SATURATION_LIMIT
         case EnumType(members=members):
             return len(members)
         case SortType(size=size):
@@ -60,21 +60,29 @@ def _count(type_: Type) -> int:
         case MapType(key=key, value=value):
             return _power(cardinality(value) + 1, cardinality(key))
         case _:
-            return CEILING if bits(type_) >= CEILING.bit_length() else 1 << bits(type_)
+            return (
+                SATURATION_LIMIT
+                if bit_width(type_) >= SATURATION_LIMIT.bit_length()
+                else 1 << bit_width(type_)
+            )
 
 
 def _product(left: int, right: int) -> int:
-    return min(left * right, CEILING)
+    return min(left * right, SATURATION_LIMIT)
 
 
 def _power(base: int, exponent: int) -> int:
     if base == 1:
         return 1
-    return CEILING if exponent >= CEILING.bit_length() else min(base**exponent, CEILING)
+    return (
+        SATURATION_LIMIT
+        if exponent >= SATURATION_LIMIT.bit_length()
+        else min(base**exponent, SATURATION_LIMIT)
+    )
 
 
-def bits(type_: Type) -> int:
-    """Give the bits that a value of the type takes, at most `CEILING`.
+def bit_width(type_: Type) -> int:
+    """Give the bits that a value of the type takes, at most `SATURATION_LIMIT`.
 
     A set takes a bit for each value that it could hold, a map a value and a bit for each key,
     a list its largest length times an element and the length itself.
@@ -84,18 +92,20 @@ def bits(type_: Type) -> int:
         case SetType(element=element):
             return cardinality(element)
         case MapType(key=key, value=value):
-            return _product(cardinality(key), bits(value) + 1)
+            return _product(cardinality(key), bit_width(value) + 1)
         case BagType(element=element, max_count=most):
-            return _product(cardinality(element), CEILING if most is None else most.bit_length())
+            return _product(
+                cardinality(element), SATURATION_LIMIT if most is None else most.bit_length()
+            )
         case ListType(element=element, max_length=most):
             if most is None:
-                return CEILING
-            return min(_product(bits(element), most) + most.bit_length(), CEILING)
+                return SATURATION_LIMIT
+            return min(_product(bit_width(element), most) + most.bit_length(), SATURATION_LIMIT)
         case RecordType(fields=fields):
-            return min(sum(bits(part) for _, part in fields), CEILING)
+            return min(sum(bit_width(part) for _, part in fields), SATURATION_LIMIT)
         case UnionType(options=options):
             tag = (len(options) - 1).bit_length()
-            return tag + max(bits(option) for option in options)
+            return tag + max(bit_width(option) for option in options)
         case IntType(low=int() as low, high=int() as high):
             return (high - low).bit_length()
         case _:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import Type
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Call, Expr
@@ -21,7 +21,7 @@ class FieldPlace:
 
     name: str
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +30,7 @@ class LocalPlace:
 
     name: str
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class KeyPlace:
     base: Place
     key: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 Place: TypeAlias = FieldPlace | LocalPlace | KeyPlace
@@ -57,7 +57,7 @@ class Assign:
     place: Place
     value: Expr
     in_place: bool = field(default=False, kw_only=True)
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +65,7 @@ class Require:
     """A guard: where `test` is false, the step does not exist."""
 
     test: Expr
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class Fail:
 
     why: str
     asserted: bool = field(default=False, kw_only=True)
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ class If:
     test: Expr
     then: tuple[Stmt, ...]
     otherwise: tuple[Stmt, ...]
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,21 +98,21 @@ class For:
     unpack: bool
     iterable: Expr
     body: tuple[Stmt, ...]
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Break:
     """`break`: leaves the innermost loop."""
 
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Continue:
     """`continue`: goes on with the next round of the innermost loop."""
 
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,19 +120,19 @@ class Return:
     """`return value`: ends the helper or claim."""
 
     value: Expr | None
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Perform:
+class CallStmt:
     """Run a helper that may change the state; what it returns goes to `result`."""
 
     call: Call
     result: Place | None
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
-Stmt: TypeAlias = Assign | Require | Fail | If | For | Break | Continue | Return | Perform
+Stmt: TypeAlias = Assign | Require | Fail | If | For | Break | Continue | Return | CallStmt
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +146,7 @@ class Parameter:
     name: str
     type: Type
     domain: Expr | None = None
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,4 +161,4 @@ class Function:
     body: tuple[Stmt, ...]
     result: Type | None
     doc: str = field(default="", kw_only=True, compare=False)
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)

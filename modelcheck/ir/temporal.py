@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from modelcheck.ir.stmt import Function
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr, Generator, Quantifier
@@ -24,14 +24,14 @@ FairKind: TypeAlias = Literal["weak", "strong"]
 
 
 @dataclass(frozen=True, slots=True)
-class Now:
+class StatePredicate:
     """The condition is true at this moment."""
 
     condition: Expr
 
 
 @dataclass(frozen=True, slots=True)
-class Over:
+class TemporalOp:
     """At all moments from this one on (`always`), or at any of them (`eventually`)."""
 
     quantifier: Quantifier
@@ -47,7 +47,7 @@ class Implies:
 
 
 @dataclass(frozen=True, slots=True)
-class Joined:
+class Junction:
     """All of the parts are true now (`all_of`), or any of them (`any_of`)."""
 
     quantifier: Quantifier
@@ -55,7 +55,7 @@ class Joined:
 
 
 @dataclass(frozen=True, slots=True)
-class Each:
+class QuantifiedFormula:
     """The same of a formula for every round of a comprehension, which reads no state."""
 
     quantifier: Quantifier
@@ -64,7 +64,7 @@ class Each:
 
 
 @dataclass(frozen=True, slots=True)
-class Applied:
+class FormulaCall:
     """What a helper returns for these arguments, which read no state."""
 
     name: str
@@ -73,7 +73,9 @@ class Applied:
     of: Formula
 
 
-Formula: TypeAlias = Now | Over | Implies | Joined | Each | Applied
+Formula: TypeAlias = (
+    StatePredicate | TemporalOp | Implies | Junction | QuantifiedFormula | FormulaCall
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +91,7 @@ class Temporal:
     formula: Formula
     bodies: tuple[Function, ...]
     doc: str = field(default="", kw_only=True, compare=False)
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
     @property
     def head(self) -> Function:
@@ -98,7 +100,7 @@ class Temporal:
 
 
 @dataclass(frozen=True, slots=True)
-class FairSet:
+class FairnessConstraint:
     """Steps to which runs are fair: a set for each value of the parameters of `function`.
 
     It says of a step whether it is in the set.

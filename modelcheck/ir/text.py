@@ -2,7 +2,7 @@
 
 Fields print bare (`holdback[r][m].agreed`), the state before a step as `old(self).view`.
 What only passes make reads so: `let n = len(a) in n + 1` is a `Let`; `{**f, k: v}` and
-`updated(f, i, v)` are an `Updated`, `removed(f, k)` a `Removed`; and
+`updated(f, i, v)` are an `Store`, `removed(f, k)` a `Removed`; and
 
     fold n = 0 over p in Process until n == 2 with n + 1
 
@@ -18,85 +18,85 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.ir.expr import (
     And,
     Arith,
-    At,
     Attribute,
     BagBinary,
     BagOp,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
+    FieldRead,
     Fold,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Range,
-    Read,
     Relation,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
-from modelcheck.ir.layout import SPACE, Doc, Group, Nest, enclosed, flat_text, joined
-from modelcheck.ir.precedence import Level, level_of
-from modelcheck.ir.types import BagType, ListType, MapType, SetType, StreamType, show_type
-from modelcheck.ir.values import is_tuple, part_text, show
+from modelcheck.ir.layout import LINE, Doc, Group, Nest, bracket, join, render_flat
+from modelcheck.ir.precedence import Precedence, precedence_of
+from modelcheck.ir.types import BagType, IterableType, ListType, MapType, SetType, show_type
+from modelcheck.ir.values import format_selector, format_value, is_tuple
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Generator
 
 
 @dataclass(frozen=True, slots=True)
-class Naming:
+class NameContext:
     """What the printer knows of the names around: which loop a local holds the results of."""
 
     loops: Mapping[str, tuple[str, ...]]
 
-    def within(self, name: str, value: Expr) -> Naming:
+    def within(self, name: str, value: Expr) -> NameContext:
         """Give what is known where `name` stands for `value`."""
-        names = loop_names(value)
-        return self if names is None else Naming({**self.loops, name: names})
+        names = fold_result_names(value)
+        return self if names is None else NameContext({**self.loops, name: names})
 
     def item(self, operand: Expr, index: int) -> str:
         """Give the author's name of the item, or its index."""
@@ -106,10 +106,10 @@ class Naming:
         return f".{names[index]}" if names else f"[{index}]"
 
 
-PLAIN = Naming({})
+EMPTY_CONTEXT = NameContext({})
 
 
-def loop_names(value: Expr) -> tuple[str, ...] | None:
+def fold_result_names(value: Expr) -> tuple[str, ...] | None:
     """Give the names of a loop's results, if `value` is one, perhaps under a condition."""
     while isinstance(value, Conditional):
         value = value.then
@@ -118,57 +118,57 @@ def loop_names(value: Expr) -> tuple[str, ...] | None:
 
 def show_expr(expr: Expr) -> str:
     """Give `expr` on one line."""
-    return flat_text(expr_doc(expr))
+    return render_flat(expr_doc(expr))
 
 
-def expr_doc(expr: Expr, naming: Naming = PLAIN) -> Doc:
+def expr_doc(expr: Expr, naming: NameContext = EMPTY_CONTEXT) -> Doc:
     """Give `expr` as a document that a printer may break."""
-    return _Printer(naming).at(expr, Level.LET)
+    return _Printer(naming).at(expr, Precedence.LET)
 
 
-def rounds_doc(element: Doc, generators: tuple[Generator, ...]) -> Doc:
+def comprehension_doc(element: Doc, generators: tuple[Generator, ...]) -> Doc:
     """Give `element for ... in ... if ...`, of an element that is printed already."""
-    return _Printer(PLAIN).clauses(element, generators)
+    return _Printer(EMPTY_CONTEXT).clauses(element, generators)
 
 
 @dataclass(frozen=True, slots=True)
 class _Printer:
-    naming: Naming
+    naming: NameContext
 
-    def at(self, expr: Expr, level: Level) -> Doc:
+    def at(self, expr: Expr, level: Precedence) -> Doc:
         """Give `expr`, in parentheses where it is looser than `level`."""
         doc = self.text(expr)
-        return enclosed("(", doc, ")") if level_of(expr) < level else doc
+        return bracket("(", doc, ")") if precedence_of(expr) < level else doc
 
     def text(self, expr: Expr) -> Doc:  # noqa: PLR0915  # a case per node
         """Give `expr` without parentheses around it."""
         match expr:
-            case Narrow(operand) | Marked(operand):
+            case Narrow(operand) | CoverageProbe(operand):
                 return self.text(operand)
             case Let(name, value, body):
-                head = (f"let {name} = ", Nest(4, self.at(value, Level.CONDITIONAL)))
+                head = (f"let {name} = ", Nest(4, self.at(value, Precedence.CONDITIONAL)))
                 inside = _Printer(self.naming.within(name, value))
-                return Group((head, SPACE, "in ", inside.at(body, Level.LET)))
+                return Group((head, LINE, "in ", inside.at(body, Precedence.LET)))
             case Fold():
                 return self.fold(expr)
-            case Component(Fold(names=(_,)) as loop):
+            case TupleItem(Fold(names=(_,)) as loop):
                 return self.fold(loop)
             # Operators
             case Conditional(test, then, otherwise):
                 parts = (
-                    self.at(then, Level.OR),
-                    Nest(4, (SPACE, "if ", self.at(test, Level.OR))),
-                    Nest(4, (SPACE, "else ", self.at(otherwise, Level.CONDITIONAL))),
+                    self.at(then, Precedence.OR),
+                    Nest(4, (LINE, "if ", self.at(test, Precedence.OR))),
+                    Nest(4, (LINE, "else ", self.at(otherwise, Precedence.CONDITIONAL))),
                 )
                 return Group(parts)
             case Or(operands):
-                return self.chain(operands, "or", Level.AND)
+                return self.chain(operands, "or", Precedence.AND)
             case And(operands):
-                return self.chain(operands, "and", Level.NOT)
+                return self.chain(operands, "and", Precedence.NOT)
             case Not(Membership(element, container)):
                 return self.infix(expr, element, "not in", container)
             case Not(operand):
-                return ("not ", self.at(operand, Level.NOT))
+                return ("not ", self.at(operand, Precedence.NOT))
             case Compare(op, left, right):
                 return self.infix(expr, left, _relation(expr, op), right)
             case Membership(element, container):
@@ -182,89 +182,94 @@ class _Printer:
             case Concat(left, right):
                 return self.infix(expr, left, "+", right)
             case Negate(operand):
-                return ("-", self.at(operand, Level.NEGATE))
+                return ("-", self.at(operand, Precedence.NEGATE))
             # Names and parts
             case Literal():
                 return _literal(expr)
             case Constant(name) | Local(name):
                 return name
-            case Read(name, old):
+            case FieldRead(name, old):
                 return f"old(self).{name}" if old else name
             case Domain(of):
                 return of.name
-            case Construct(values, type_) if is_tuple(type_.name):
+            case MakeRecord(values, type_) if is_tuple(type_.name):
                 comma = "," if len(values) == 1 else ""
-                return enclosed("(", (self.listed(values), comma), ")")
-            case Construct(values, type_):
+                return bracket("(", (self.listed(values), comma), ")")
+            case MakeRecord(values, type_):
                 return self.call(type_.name, values)
             case Attribute(operand, name):
-                return (self.at(operand, Level.ATOM), part_text(name))
-            case Component(operand, index):
-                return (self.at(operand, Level.ATOM), self.naming.item(operand, index))
+                return (self.at(operand, Precedence.ATOM), format_selector(name))
+            case TupleItem(operand, index):
+                return (self.at(operand, Precedence.ATOM), self.naming.item(operand, index))
             case IsInstance(operand, options):
                 names = ", ".join(map(show_type, options))
                 classes = names if len(options) == 1 else f"({names})"
-                return ("isinstance(", self.at(operand, Level.CONDITIONAL), f", {classes})")
+                return ("isinstance(", self.at(operand, Precedence.CONDITIONAL), f", {classes})")
             case Total(operand):
-                return (self.at(operand, Level.ATOM), ".total()")
-            case Lookup(operand, key) | At(operand, key):
-                return (self.at(operand, Level.ATOM), "[", self.at(key, Level.CONDITIONAL), "]")
+                return (self.at(operand, Precedence.ATOM), ".total()")
+            case Lookup(operand, key) | Index(operand, key):
+                return (
+                    self.at(operand, Precedence.ATOM),
+                    "[",
+                    self.at(key, Precedence.CONDITIONAL),
+                    "]",
+                )
             case GetOr(operand, key, Literal(None)):
                 return self.method(operand, "get", key)
             case GetOr(operand, key, default):
                 return self.method(operand, "get", key, default)
             case CountOf(operand, element):
                 if isinstance(operand.type, BagType):
-                    inner = self.at(element, Level.CONDITIONAL)
-                    return (self.at(operand, Level.ATOM), "[", inner, "]")
+                    inner = self.at(element, Precedence.CONDITIONAL)
+                    return (self.at(operand, Precedence.ATOM), "[", inner, "]")
                 return self.method(operand, "count", element)
-            case PositionOf(operand, element):
+            case IndexOf(operand, element):
                 return self.method(operand, "index", element)
             case Slice(operand, start, stop):
-                low = "" if start is None else self.at(start, Level.CONDITIONAL)
-                high = "" if stop is None else (" ", self.at(stop, Level.CONDITIONAL))
-                return (self.at(operand, Level.ATOM), "[", low, ":", high, "]")
+                low = "" if start is None else self.at(start, Precedence.CONDITIONAL)
+                high = "" if stop is None else (" ", self.at(stop, Precedence.CONDITIONAL))
+                return (self.at(operand, Precedence.ATOM), "[", low, ":", high, "]")
             case Keys(operand):
-                return self.at(operand, Level.ATOM)
+                return self.at(operand, Precedence.ATOM)
             case MapValues(operand):
                 return self.method(operand, "values")
             case Items(operand):
                 return self.method(operand, "items")
             # Collections
-            case SetDisplay(elements, type_):
+            case SetLiteral(elements, type_):
                 return _set_text(self.listed(elements), type_, empty=not elements)
-            case ListDisplay(elements):
-                return enclosed("[", self.listed(elements), "]")
-            case TupleOf(items):
+            case ListLiteral(elements):
+                return bracket("[", self.listed(elements), "]")
+            case MakeTuple(items):
                 comma = "," if len(items) == 1 else ""
-                return enclosed("(", (self.listed(items), comma), ")")
-            case MapDisplay(items, type_):
-                pairs = joined([self.pair(key, value) for key, value in items], (",", SPACE))
-                return _map_text("{}" if not items else enclosed("{", pairs, "}"), type_)
-            case SetOf(element, generators, type_):
+                return bracket("(", (self.listed(items), comma), ")")
+            case MapLiteral(items, type_):
+                pairs = join([self.pair(key, value) for key, value in items], (",", LINE))
+                return _map_text("{}" if not items else bracket("{", pairs, "}"), type_)
+            case SetComprehension(element, generators, type_):
                 return _set_text(self.comprehension(element, generators), type_, empty=False)
-            case ListOf(element, generators, type_):
+            case ListComprehension(element, generators, type_):
                 inner = self.comprehension(element, generators)
-                stream = isinstance(type_, StreamType)
-                return enclosed("(", inner, ")") if stream else enclosed("[", inner, "]")
-            case MapOf(key, value, generators, type_):
+                stream = isinstance(type_, IterableType)
+                return bracket("(", inner, ")") if stream else bracket("[", inner, "]")
+            case MapComprehension(key, value, generators, type_):
                 inner = self.clauses(self.pair(key, value), generators)
-                return _map_text(enclosed("{", inner, "}"), type_)
+                return _map_text(bracket("{", inner, "}"), type_)
             case Quantified(quantifier, body, generators):
-                return enclosed(f"{quantifier.value}(", self.comprehension(body, generators), ")")
-            case Updated(operand, key, value, type_):
+                return bracket(f"{quantifier.value}(", self.comprehension(body, generators), ")")
+            case Store(operand, key, value, type_):
                 if not isinstance(type_, MapType):
                     return self.call("updated", (operand, key, value))
-                inner = ("**", self.at(operand, Level.UNION), ",", SPACE, self.pair(key, value))
-                return _map_text(enclosed("{", inner, "}"), type_)
+                inner = ("**", self.at(operand, Precedence.UNION), ",", LINE, self.pair(key, value))
+                return _map_text(bracket("{", inner, "}"), type_)
             # Calls of functions
             case Size(operand):
                 return self.call("len", (operand,))
             case Sum(operand):
                 return self.over("sum", operand)
-            case Extreme(extremum, operand, default):
+            case MinMax(extremum, operand, default):
                 return self.over(extremum.value, operand, default=default)
-            case The(operand, default):
+            case UniqueElement(operand, default):
                 return self.over("the", operand, default=default)
             case OneOf(options):
                 return self.over("oneof", options)
@@ -287,8 +292,8 @@ class _Printer:
                 word = "happened" if isinstance(expr, Happened) else "possible"
                 is_old = isinstance(expr, Possible) and expr.old
                 first = [] if action is None else [f"old(self).{action}" if is_old else action]
-                given = [self.at(each, Level.CONDITIONAL) for each in arguments]
-                return enclosed(f"{word}(", joined([*first, *given], (",", SPACE)), ")")
+                given = [self.at(each, Precedence.CONDITIONAL) for each in arguments]
+                return bracket(f"{word}(", join([*first, *given], (",", LINE)), ")")
             case Subsets(operand, minimum, maximum):
                 if minimum == maximum:
                     return self.over("subsets", operand, size=minimum)
@@ -300,19 +305,19 @@ class _Printer:
     def fold(self, expr: Fold) -> Doc:
         """Give a loop as a value."""
         pairs = zip(expr.names, expr.initial, strict=True)
-        start = [(f"{name} = ", self.at(value, Level.CONDITIONAL)) for name, value in pairs]
+        start = [(f"{name} = ", self.at(value, Precedence.CONDITIONAL)) for name, value in pairs]
         until = expr.until
-        end: Doc = () if until is None else (SPACE, "until ", self.at(until, Level.OR))
+        end: Doc = () if until is None else (LINE, "until ", self.at(until, Precedence.OR))
         return Group(
             (
-                ("fold ", Nest(5, joined(list(start), (",", SPACE)))),
+                ("fold ", Nest(5, join(list(start), (",", LINE)))),
                 Nest(
                     4,
                     (
-                        (SPACE, "over ", targets_text(expr.targets, unpack=expr.unpack), " in "),
-                        self.at(expr.iterable, Level.OR),
+                        (LINE, "over ", format_targets(expr.targets, unpack=expr.unpack), " in "),
+                        self.at(expr.iterable, Precedence.OR),
                         end,
-                        (SPACE, "with ", self.step(expr.step)),
+                        (LINE, "with ", self.step(expr.step)),
                     ),
                 ),
             )
@@ -320,66 +325,66 @@ class _Printer:
 
     def step(self, step: Expr) -> Doc:
         """Give what the carried names become, without the brackets of the tuple."""
-        if isinstance(step, TupleOf):
+        if isinstance(step, MakeTuple):
             return Nest(5, self.listed(step.items))
-        return Nest(5, self.at(step, Level.LET))
+        return Nest(5, self.at(step, Precedence.LET))
 
-    def chain(self, operands: tuple[Expr, ...], word: str, level: Level) -> Doc:
+    def chain(self, operands: tuple[Expr, ...], word: str, level: Precedence) -> Doc:
         """Give operands with a word between them, at the start of a line where it breaks."""
         parts = [self.at(operand, level) for operand in operands]
-        return Group(joined(parts, (SPACE, f"{word} ")))
+        return Group(join(parts, (LINE, f"{word} ")))
 
     def infix(self, expr: Expr, left: Expr, word: str, right: Expr) -> Doc:
         """Give a binary operation that associates to the left; comparisons do not at all."""
-        level = level_of(expr)
-        first = Level(level + 1) if level is Level.COMPARE else level
-        parts = (self.at(left, first), SPACE, f"{word} ", self.at(right, Level(level + 1)))
+        level = precedence_of(expr)
+        first = Precedence(level + 1) if level is Precedence.COMPARE else level
+        parts = (self.at(left, first), LINE, f"{word} ", self.at(right, Precedence(level + 1)))
         return Group(parts)
 
     def call(self, name: str, arguments: Iterable[Expr]) -> Doc:
         """Give a call with positional arguments."""
         listed = list(arguments)
-        return enclosed(f"{name}(", self.listed(listed), ")") if listed else f"{name}()"
+        return bracket(f"{name}(", self.listed(listed), ")") if listed else f"{name}()"
 
     def method(self, operand: Expr, name: str, *arguments: Expr) -> Doc:
         """Give the call of a method."""
-        return (self.at(operand, Level.ATOM), f".{name}(", self.listed(arguments), ")")
+        return (self.at(operand, Precedence.ATOM), f".{name}(", self.listed(arguments), ")")
 
     def over(self, name: str, operand: Expr, **named: Expr | None) -> Doc:
         """Give a call over something iterated; a generator alone needs no brackets of its own."""
         given = [(key, value) for key, value in named.items() if value is not None]
-        words = [(f"{key}=", self.at(value, Level.CONDITIONAL)) for key, value in given]
+        words = [(f"{key}=", self.at(value, Precedence.CONDITIONAL)) for key, value in given]
         first = self.argument(operand, alone=not words)
-        return enclosed(f"{name}(", joined([first, *words], (",", SPACE)), ")")
+        return bracket(f"{name}(", join([first, *words], (",", LINE)), ")")
 
     def argument(self, operand: Expr, *, alone: bool) -> Doc:
         """Give an argument, a generator without its brackets if it is the only one."""
         match operand:
-            case ListOf(element, generators, StreamType()) if alone:
+            case ListComprehension(element, generators, IterableType()) if alone:
                 return self.comprehension(element, generators)
             case _:
-                return self.at(operand, Level.CONDITIONAL)
+                return self.at(operand, Precedence.CONDITIONAL)
 
     def listed(self, exprs: Iterable[Expr]) -> Doc:
         """Give expressions with commas between them."""
-        return joined([self.at(expr, Level.CONDITIONAL) for expr in exprs], (",", SPACE))
+        return join([self.at(expr, Precedence.CONDITIONAL) for expr in exprs], (",", LINE))
 
     def pair(self, key: Expr, value: Expr) -> Doc:
         """Give `key: value`."""
-        return (self.at(key, Level.CONDITIONAL), ": ", self.at(value, Level.CONDITIONAL))
+        return (self.at(key, Precedence.CONDITIONAL), ": ", self.at(value, Precedence.CONDITIONAL))
 
     def comprehension(self, element: Expr, generators: tuple[Generator, ...]) -> Doc:
         """Give `element for ... if ...`."""
-        return self.clauses(self.at(element, Level.CONDITIONAL), generators)
+        return self.clauses(self.at(element, Precedence.CONDITIONAL), generators)
 
     def clauses(self, element: Doc, generators: tuple[Generator, ...]) -> Doc:
         """Give `element for ... if ...` of a printed element."""
         parts: list[Doc] = [element]
         for each in generators:
-            names = f"for {targets_text(each.targets, unpack=each.unpack)} in "
-            parts += [SPACE, (names, self.at(each.iterable, Level.OR))]
+            names = f"for {format_targets(each.targets, unpack=each.unpack)} in "
+            parts += [LINE, (names, self.at(each.iterable, Precedence.OR))]
             for condition in each.conditions:
-                parts += [SPACE, ("if ", self.at(condition, Level.OR))]
+                parts += [LINE, ("if ", self.at(condition, Precedence.OR))]
         return Group(tuple(parts))
 
 
@@ -394,7 +399,7 @@ def _relation(expr: Compare, op: Relation) -> str:
     return op.value
 
 
-def targets_text(targets: tuple[str, ...], *, unpack: bool) -> str:
+def format_targets(targets: tuple[str, ...], *, unpack: bool) -> str:
     """Give the variables of a loop; one that takes a value apart has a comma: `for x, in`."""
     return f"{targets[0]}," if unpack and len(targets) == 1 else ", ".join(targets)
 
@@ -402,14 +407,14 @@ def targets_text(targets: tuple[str, ...], *, unpack: bool) -> str:
 def _literal(expr: Literal) -> str:
     if expr.value == frozenset() and isinstance(expr.type, SetType):
         return "set()"
-    return show(expr.value)
+    return format_value(expr.value)
 
 
 def _set_text(inner: Doc, type_: SetType, *, empty: bool) -> Doc:
     name = "frozenset" if type_.frozen else "set"
     if empty:
         return f"{name}()"
-    braces = enclosed("{", inner, "}")
+    braces = bracket("{", inner, "}")
     return ("frozenset(", braces, ")") if type_.frozen else braces
 
 

@@ -15,14 +15,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import Let
-from modelcheck.ir.layout import Doc, flat_text, lay_out
-from modelcheck.ir.module import Bind, Forbid, Guard
-from modelcheck.ir.text import PLAIN, expr_doc
+from modelcheck.ir.layout import Doc, render, render_flat
+from modelcheck.ir.module import Bind, FailIf, Guard
+from modelcheck.ir.text import EMPTY_CONTEXT, expr_doc
 from modelcheck.ir.text_formula import formula_lines, temporal_lines
-from modelcheck.ir.text_stmt import called_functions, function_lines, parameters_doc
+from modelcheck.ir.text_stmt import function_lines, parameters_doc, transitive_callees
 from modelcheck.ir.text_update import update_docs
 from modelcheck.ir.types import EnumType, RecordType, SortType, show_type
-from modelcheck.ir.values import show
+from modelcheck.ir.values import format_value
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -30,19 +30,19 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import (
         Action,
         Claim,
+        GuardedCommand,
         Module,
-        Normal,
         NormalClaim,
-        NormalStep,
+        NormalModule,
         Refinement,
         Typed,
     )
     from modelcheck.ir.stmt import Function, Parameter
-    from modelcheck.ir.temporal import FairSet, Temporal
-    from modelcheck.ir.types import Named
+    from modelcheck.ir.temporal import FairnessConstraint, Temporal
+    from modelcheck.ir.types import TypeDeclaration
 
 WIDTH = 100
-_KEYWORD = 6
+_KEYWORD_WIDTH = 6
 """The width of the column of `when`, `let`, `fail`, `then` and `holds`."""
 
 
@@ -61,11 +61,11 @@ def show_typed(module: Typed) -> str:
     for each in module.refinements:
         blocks.append(_mapping(each, each.function))
         bodies.append(each.function)
-    blocks += [function_lines("helper", each) for each in called_functions(bodies)]
+    blocks += [function_lines("helper", each) for each in transitive_callees(bodies)]
     return _text(blocks)
 
 
-def show_normal(normal: Normal) -> str:
+def show_normal(normal: NormalModule) -> str:
     """Give the spec with its steps as guarded parallel assignments, its claims as expressions."""
     module = normal.module
     blocks = [_header(module), _step(normal.init, "init", module.init)]
@@ -76,12 +76,12 @@ def show_normal(normal: Normal) -> str:
     return _text(blocks)
 
 
-def show_step(step: NormalStep) -> str:
+def show_step(step: GuardedCommand) -> str:
     """Give one step in normal form, without a title."""
     return "\n".join(_step_lines(step))
 
 
-def show_condition(claim: NormalClaim) -> str:
+def show_normal_claim(claim: NormalClaim) -> str:
     """Give one claim in normal form, without a title."""
     return "\n".join(_condition_lines(claim))
 
@@ -96,14 +96,14 @@ def show_temporal(claim: Temporal) -> str:
     return _with_helpers(formula_lines(claim), claim.bodies)
 
 
-def show_fair(steps: FairSet) -> str:
+def show_fairness(steps: FairnessConstraint) -> str:
     """Give a set of steps as it is written, without its docstring, and the helpers that it asks."""
     function = replace(steps.function, doc="")
     return _with_helpers(function_lines(f"{steps.kind}ly fair", function), (function,))
 
 
 def _with_helpers(lines: list[str], bodies: Iterable[Function]) -> str:
-    helpers = [function_lines("helper", each) for each in called_functions(bodies)]
+    helpers = [function_lines("helper", each) for each in transitive_callees(bodies)]
     return _text([lines, *helpers]).rstrip("\n")
 
 
@@ -111,9 +111,9 @@ def _mapping(refinement: Refinement, function: Function) -> list[str]:
     return function_lines(f"refines {refinement.abstract.name} by", function)
 
 
-def show_head(name: str, parameters: tuple[Parameter, ...]) -> str:
+def show_signature(name: str, parameters: tuple[Parameter, ...]) -> str:
     """Give a name with its parameters and their types, on one line."""
-    return flat_text((name, "(", parameters_doc(parameters), ")"))
+    return render_flat((name, "(", parameters_doc(parameters), ")"))
 
 
 def _text(blocks: list[list[str]]) -> str:
@@ -123,12 +123,12 @@ def _text(blocks: list[list[str]]) -> str:
 def _header(module: Module) -> list[str]:
     lines = [f"spec {module.name}", *_indented(_first_line(module.doc))]
     if module.parameters:
-        given = ", ".join(f"{name} = {show(value)}" for name, value in module.parameters)
-        lines += lay_out(f"  parameters  {given}", WIDTH)
+        given = ", ".join(f"{name} = {format_value(value)}" for name, value in module.parameters)
+        lines += render(f"  parameters  {given}", WIDTH)
     rows = [_named_row(each) for each in module.named]
     sizes = {each.type.name for each in module.named if isinstance(each.type, SortType)}
     rows += [
-        ("constant", each.name, f"= {show(each.value)}")
+        ("constant", each.name, f"= {format_value(each.value)}")
         for each in module.constants
         if each.name not in sizes
     ]
@@ -141,7 +141,7 @@ def _header(module: Module) -> list[str]:
     return [*lines, "", *table] if table else lines
 
 
-def _named_row(named: Named) -> tuple[str, str, str]:
+def _named_row(named: TypeDeclaration) -> tuple[str, str, str]:
     match named.type:
         case SortType(name, size, symmetric):
             elements = "1 element" if size == 1 else f"{size} elements"
@@ -167,20 +167,20 @@ def _claim_title(claim: Claim | NormalClaim) -> str:
     return "lemma" if claim.lemma else claim.kind.value.replace("_", " ")
 
 
-def _step(step: NormalStep, title: str, function: Function) -> list[str]:
+def _step(step: GuardedCommand, title: str, function: Function) -> list[str]:
     head = (f"{title} {step.name}(", parameters_doc(step.parameters), ")")
-    return [*lay_out(head, WIDTH), *_indented(_first_line(function.doc)), *_step_lines(step)]
+    return [*render(head, WIDTH), *_indented(_first_line(function.doc)), *_step_lines(step)]
 
 
 def _claim(claim: NormalClaim, function: Function) -> list[str]:
     head = (f"{_claim_title(claim)} {claim.name}(", parameters_doc(claim.parameters), ")")
     doc = _indented(_first_line(function.doc))
-    return [*lay_out(head, WIDTH), *doc, *_condition_lines(claim)]
+    return [*render(head, WIDTH), *doc, *_condition_lines(claim)]
 
 
 def _condition_lines(claim: NormalClaim) -> list[str]:
     rows: list[tuple[str, Doc]] = []
-    naming, body = PLAIN, claim.condition
+    naming, body = EMPTY_CONTEXT, claim.condition
     while isinstance(body, Let):
         rows.append(("let", (f"{body.name} = ", expr_doc(body.value, naming))))
         naming, body = naming.within(body.name, body.value), body.body
@@ -188,8 +188,8 @@ def _condition_lines(claim: NormalClaim) -> list[str]:
     return _table(rows)
 
 
-def _step_lines(step: NormalStep) -> list[str]:
-    naming = PLAIN
+def _step_lines(step: GuardedCommand) -> list[str]:
+    naming = EMPTY_CONTEXT
     rows: list[tuple[str, Doc]] = []
     for clause in step.clauses:
         match clause:
@@ -198,7 +198,7 @@ def _step_lines(step: NormalStep) -> list[str]:
                 naming = naming.within(name, value)
             case Guard(test):
                 rows.append(("when", expr_doc(test, naming)))
-            case Forbid(test, why):
+            case FailIf(test, why):
                 rows.append(("fail", (f'"{why}" if ', expr_doc(test, naming))))
             case _:
                 assert_never(clause)
@@ -215,9 +215,9 @@ def _table(rows: list[tuple[str, Doc]]) -> list[str]:
     before = ""
     for word, doc in rows:
         shown = "" if word == before else word
-        first, *others = lay_out(doc, WIDTH, column=2 + _KEYWORD)
-        lines.append(f"  {shown:<{_KEYWORD}}{first}")
-        lines += [" " * (2 + _KEYWORD) + line for line in others]
+        first, *others = render(doc, WIDTH, column=2 + _KEYWORD_WIDTH)
+        lines.append(f"  {shown:<{_KEYWORD_WIDTH}}{first}")
+        lines += [" " * (2 + _KEYWORD_WIDTH) + line for line in others]
         before = word
     return lines
 

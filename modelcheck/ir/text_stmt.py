@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import Call
-from modelcheck.ir.layout import Doc, Nest, enclosed, joined, lay_out
+from modelcheck.ir.layout import Doc, Nest, bracket, join, render
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     FieldPlace,
@@ -16,13 +17,12 @@ from modelcheck.ir.stmt import (
     If,
     KeyPlace,
     LocalPlace,
-    Perform,
     Place,
     Require,
     Return,
     Stmt,
 )
-from modelcheck.ir.text import expr_doc, targets_text
+from modelcheck.ir.text import expr_doc, format_targets
 from modelcheck.ir.types import show_type
 from modelcheck.ir.walk import walk
 
@@ -41,7 +41,7 @@ def parameters_doc(parameters: Iterable[Parameter]) -> Doc:
     for each in parameters:
         within: Doc = () if each.domain is None else (" in ", expr_doc(each.domain))
         parts.append((f"{each.name}: {show_type(each.type)}", within))
-    return joined(parts, ", ")
+    return join(parts, ", ")
 
 
 def function_lines(title: str, function: Function) -> list[str]:
@@ -50,17 +50,17 @@ def function_lines(title: str, function: Function) -> list[str]:
     head = (f"{title} {function.name}(", parameters_doc(function.parameters), f"){result}")
     doc = [f"  {line}" for line in function.doc.strip().splitlines()[:1]]
     known = {each.name for each in function.parameters}
-    return [*lay_out(head, WIDTH), *doc, *_Body(known).block(function.body, 2)]
+    return [*render(head, WIDTH), *doc, *_StatementPrinter(known).block(function.body, 2)]
 
 
-def called_functions(bodies: Iterable[Function]) -> list[Function]:
+def transitive_callees(bodies: Iterable[Function]) -> list[Function]:
     """Give the helpers that `bodies` run, also through others, in the order of first use."""
     found: list[Function] = []
     for body in bodies:
         for helper in _calls(body):
             if helper not in found:
                 found.append(helper)
-                found += [each for each in called_functions([helper]) if each not in found]
+                found += [each for each in transitive_callees([helper]) if each not in found]
     return found
 
 
@@ -71,7 +71,7 @@ def _calls(function: Function) -> Iterator[Function]:
                 yield node.function
 
 
-class _Body:
+class _StatementPrinter:
     """Prints statements; knows which locals have been written, to type the first of each."""
 
     def __init__(self, known: set[str]) -> None:
@@ -88,7 +88,7 @@ class _Body:
             case Assign(place, value):
                 return self.line((self.place(place), " = ", expr_doc(value)), indent)
             case Require(test):
-                return self.line(enclosed("require(", expr_doc(test), ")"), indent)
+                return self.line(bracket("require(", expr_doc(test), ")"), indent)
             case Fail(why):
                 return self.line(f'fail("{why}")', indent)
             case If(test, then, otherwise):
@@ -99,7 +99,7 @@ class _Body:
                 return lines
             case For(targets, unpack, iterable, body):
                 self._known |= set(targets)
-                names = targets_text(targets, unpack=unpack)
+                names = format_targets(targets, unpack=unpack)
                 head = self.line((f"for {names} in ", expr_doc(iterable), ":"), indent)
                 return head + self.block(body, indent + _INDENT)
             case Break():
@@ -109,7 +109,7 @@ class _Body:
             case Return(value):
                 given: Doc = () if value is None else (" ", Nest(_INDENT, expr_doc(value)))
                 return self.line(("return", given), indent)
-            case Perform(call, result):
+            case CallStmt(call, result):
                 place_doc: Doc = () if result is None else (self.place(result), " = ")
                 return self.line((place_doc, expr_doc(call)), indent)
             case _:
@@ -117,7 +117,7 @@ class _Body:
 
     def line(self, doc: Doc, indent: int) -> list[str]:
         """Give `doc`, laid out and indented."""
-        return [" " * indent + line for line in lay_out(doc, WIDTH, column=indent)]
+        return [" " * indent + line for line in render(doc, WIDTH, column=indent)]
 
     def place(self, place: Place) -> Doc:
         """Give what is assigned to; a local's type where it is first written."""

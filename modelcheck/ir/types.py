@@ -121,7 +121,7 @@ class TupleType:
 
 
 @dataclass(frozen=True, slots=True)
-class StreamType:
+class IterableType:
     """What can only be iterated: a range, a sort, the values of a dict, a generator.
 
     `ordered` says whether the order means anything; where it does not, only order-blind
@@ -150,7 +150,7 @@ Type: TypeAlias = (
     | ListType
     | BagType
     | TupleType
-    | StreamType
+    | IterableType
     | NeverType
 )
 
@@ -199,14 +199,14 @@ def show_type(type_: Type) -> str:
             return f"Counter[{show_type(element)}]"
         case TupleType(items):
             return f"({', '.join(show_type(item) for item in items)})"
-        case StreamType(element, _):
+        case IterableType(element, _):
             return f"iterable of {show_type(element)}"
         case NeverType():
             return "nothing"
 
 
 @dataclass(frozen=True, slots=True)
-class Named:
+class TypeDeclaration:
     """A sort, enum or record of a module, with the first line of its docstring."""
 
     type: SortType | EnumType | RecordType

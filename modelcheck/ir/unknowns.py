@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Between:
+class IntBounds:
     """An integer, at least `low` and at most `high`; `None` is no bound."""
 
     low: Expr | None
@@ -30,30 +30,30 @@ class Between:
 
 
 @dataclass(frozen=True, slots=True)
-class OfValues:
+class MapBounds:
     """A dict, each of whose values is bounded as `of` says."""
 
     of: Bounds
 
 
 @dataclass(frozen=True, slots=True)
-class OfFields:
+class RecordBounds:
     """A record, and how each of its fields is bounded, in their order."""
 
     fields: tuple[tuple[str, Bounds], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Unbounded:
+class NoSymbolicBounds:
     """Something in which no integer has a bound that follows from an unknown: its type says all."""
 
 
-Bounds: TypeAlias = Between | OfValues | OfFields | Unbounded
+Bounds: TypeAlias = IntBounds | MapBounds | RecordBounds | NoSymbolicBounds
 """What the annotation of a field says of the integers in it."""
 
 
 @dataclass(frozen=True, slots=True)
-class Unknowns:
+class SymbolicParameters:
     """The constants `names`, each any integer, and all that follows from them.
 
     `definitions` are the constants that are computed from them, each after those it reads;

@@ -45,7 +45,7 @@ def is_tuple(type_name: str) -> bool:
     return type_name.startswith("(")
 
 
-def part_text(name: str) -> str:
+def format_selector(name: str) -> str:
     """Give what stands after a record or tuple for the part `name`: `.voter`, or `[0]`."""
     return f"[{name}]" if name.isdecimal() else f".{name}"
 
@@ -66,7 +66,7 @@ class MapValue:
         """Take `items`; of several with one key the last counts."""
         index = dict(items)
         object.__setattr__(self, "_index", index)
-        ordered = tuple(sorted(index.items(), key=lambda item: order_key(item[0])))
+        ordered = tuple(sorted(index.items(), key=lambda item: canonical_key(item[0])))
         object.__setattr__(self, "items", ordered)
 
     def __contains__(self, key: Value) -> bool:
@@ -107,7 +107,7 @@ class BagValue:
     def __init__(self, counts: Iterable[tuple[Value, int]]) -> None:
         """Take `counts`, without those that are 0; of several for one element the last counts."""
         kept = ((element, count) for element, count in dict(counts).items() if count)
-        ordered = tuple(sorted(kept, key=lambda item: order_key(item[0])))
+        ordered = tuple(sorted(kept, key=lambda item: canonical_key(item[0])))
         object.__setattr__(self, "counts", ordered)
 
     def count(self, element: Value) -> int:
@@ -130,7 +130,7 @@ Value: TypeAlias = (
 Key: TypeAlias = tuple[object, ...]
 
 
-def order_key(value: Value) -> Key:
+def canonical_key(value: Value) -> Key:
     """Give the place of `value` in the canonical order of all values.
 
     Values of one ordered type come in the language's order; for the others the order is
@@ -146,23 +146,27 @@ def order_key(value: Value) -> Key:
         case Atom(type_name, _, index):
             return (3, type_name, index)
         case Record(type_name, _, values):
-            return (4, type_name, *map(order_key, values))
+            return (4, type_name, *map(canonical_key, values))
         case tuple():
-            return (5, *map(order_key, value))
+            return (5, *map(canonical_key, value))
         case frozenset():
-            return (6, len(value), *sorted(map(order_key, value)))
+            return (6, len(value), *sorted(map(canonical_key, value)))
         case MapValue(items):
-            return (7, len(items), *((order_key(key), order_key(item)) for key, item in items))
+            return (
+                7,
+                len(items),
+                *((canonical_key(key), canonical_key(item)) for key, item in items),
+            )
         case BagValue(counts):
-            return (8, len(counts), *((order_key(element), n) for element, n in counts))
+            return (8, len(counts), *((canonical_key(element), n) for element, n in counts))
 
 
-def ordered(values: Iterable[Value]) -> list[Value]:
+def sorted_canonically(values: Iterable[Value]) -> list[Value]:
     """Give the values in canonical order."""
-    return sorted(values, key=order_key)
+    return sorted(values, key=canonical_key)
 
 
-def show(value: Value) -> str:
+def format_value(value: Value) -> str:
     """Give the value as a person reads it: `{Message1: Entry(Priority(1, Receiver1), True)}`."""
     match value:
         case None | bool() | int():
@@ -171,17 +175,19 @@ def show(value: Value) -> str:
             return name
         case Record(type_name, _, values):
             name = "" if is_tuple(type_name) else type_name
-            return f"{name}({', '.join(map(show, values))})"
+            return f"{name}({', '.join(map(format_value, values))})"
         case tuple():
-            return f"[{', '.join(map(show, value))}]"
+            return f"[{', '.join(map(format_value, value))}]"
         case frozenset():
-            return f"{{{', '.join(map(show, ordered(value)))}}}" if value else "{}"
+            return (
+                f"{{{', '.join(map(format_value, sorted_canonically(value)))}}}" if value else "{}"
+            )
         case MapValue(items):
-            inner = ", ".join(f"{show(key)}: {show(item)}" for key, item in items)
+            inner = ", ".join(f"{format_value(key)}: {format_value(item)}" for key, item in items)
             return f"{{{inner}}}"
         case BagValue(counts):
             inner = ", ".join(
-                f"{show(element)} x{n}" if n > 0 else f"{show(element)}: {n}"
+                f"{format_value(element)} x{n}" if n > 0 else f"{format_value(element)}: {n}"
                 for element, n in counts
             )
             return f"{{{inner}}}"

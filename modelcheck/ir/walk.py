@@ -20,14 +20,14 @@ Node: TypeAlias = Expr | Generator | Place | Stmt | Clause
 _N = TypeVar("_N", bound=Node)
 _EXPRS: frozenset[type] = frozenset(get_args(Expr))
 _NODES: frozenset[type] = frozenset(get_args(Node))
-_LEAVES = frozenset(
+_LEAF_FIELDS = frozenset(
     {"type", "span", "name", "names", "targets", "function", "of", "op", "old", "unpack", "why"}
     | {"action", "asserted", "descending", "extremum", "given_in", "in_place", "quantifier"}
 )
 """Fields that hold no nodes, in whatever kind they are."""
 
-_INNER: dict[type, tuple[str, ...]] = {
-    kind: tuple(field.name for field in fields(kind) if field.name not in _LEAVES)
+_CHILD_FIELDS: dict[type, tuple[str, ...]] = {
+    kind: tuple(field.name for field in fields(kind) if field.name not in _LEAF_FIELDS)
     for kind in get_args(Node)
 }
 
@@ -40,7 +40,7 @@ def is_expr(node: Node) -> TypeGuard[Expr]:
 def children(node: Node) -> list[Node]:
     """Give the nodes that stand directly in `node`."""
     found: list[Node] = []
-    for name in _INNER[type(node)]:
+    for name in _CHILD_FIELDS[type(node)]:
         value: object = getattr(node, name)
         kind = type(value)
         if kind in _NODES:
@@ -56,7 +56,7 @@ def walk(node: Node) -> Iterator[Node]:
     while pending:
         current = pending.pop()
         yield current
-        if _INNER[type(current)]:
+        if _CHILD_FIELDS[type(current)]:
             pending += children(current)[::-1]
 
 
@@ -66,7 +66,7 @@ def replace_children(node: _N, change: Callable[[Node], Node]) -> _N:
     Requires: `change` gives an expression for an expression, a generator for a generator.
     """
     changed: dict[str, Any] = {}  # Any: what a field holds depends on the node
-    for name in _INNER[type(node)]:
+    for name in _CHILD_FIELDS[type(node)]:
         before = getattr(node, name)
         after = _changed(before, change)
         if after is not before:

@@ -12,14 +12,16 @@ from tomlkit.container import Container
 from tomlkit.exceptions import TOMLKitError
 from tomlkit.items import Array, Comment, InlineTable, Item, Null, Table, Whitespace
 
-from modelcheck.source.toml import Toml
+from modelcheck.source.toml import TomlValue
 
 KeyPath: TypeAlias = tuple[str, ...]
 
 _MAX_LINE_WIDTH: Final = 100
 
 
-def updated_toml(text: str, data: Mapping[str, Toml], headers: Collection[KeyPath] = ()) -> str:
+def updated_toml(
+    text: str, data: Mapping[str, TomlValue], headers: Collection[KeyPath] = ()
+) -> str:
     """Return `text`, edited as little as possible so that it parses to `data`.
 
     A new table gets a `[header]` if its path is in `headers`; otherwise it is inline.
@@ -37,7 +39,7 @@ def updated_toml(text: str, data: Mapping[str, Toml], headers: Collection[KeyPat
     raise ValueError(message)
 
 
-def inline_toml(value: Toml) -> str:
+def inline_toml(value: TomlValue) -> str:
     """Return `value` in TOML, on one line."""
     if not isinstance(value, dict):
         return tomlkit.item(value).as_string()
@@ -45,7 +47,7 @@ def inline_toml(value: Toml) -> str:
     return f"{{ {', '.join(pairs)} }}" if value else "{}"
 
 
-def _edited(text: str, data: Mapping[str, Toml], headers: Collection[KeyPath]) -> str:
+def _edited(text: str, data: Mapping[str, TomlValue], headers: Collection[KeyPath]) -> str:
     document = tomlkit.parse(f"{text.rstrip()}\n".lstrip("\n"))
     # tomlkit counts the comments above a header to the table before it, so they would be
     # deleted with that table, or separated from their header by its new keys.
@@ -86,7 +88,7 @@ def _detach_comments(container: Container) -> str:
 
 def _update_table(
     table: MutableMapping[str, Any],  # tomlkit has several kinds of table, with untyped values
-    data: Mapping[str, Toml],
+    data: Mapping[str, TomlValue],
     path: KeyPath,
     headers: Collection[KeyPath],
 ) -> None:
@@ -105,7 +107,7 @@ def _update_table(
                 item.trivia.indent = ""  # tomlkit adds a blank line for each level of nesting
 
 
-def _delete_other_keys(container: Container, data: Mapping[str, Toml]) -> None:
+def _delete_other_keys(container: Container, data: Mapping[str, TomlValue]) -> None:
     """Delete keys fragment by fragment: tomlkit's merged view of dotted keys fails at this."""
     for name in {key.key for key, _ in container.body if key is not None} - data.keys():
         container.remove(name)
@@ -115,7 +117,7 @@ def _delete_other_keys(container: Container, data: Mapping[str, Toml]) -> None:
             _delete_other_keys(item.value, value)
 
 
-def _update_array(array: Array, values: list[Toml], key: str) -> None:
+def _update_array(array: Array, values: list[TomlValue], key: str) -> None:
     """Append the missing values and delete the others; the rest keep their lines and comments."""
     if array == values:
         return
@@ -128,7 +130,7 @@ def _update_array(array: Array, values: list[Toml], key: str) -> None:
         array.multiline(True)
 
 
-def _new_item(value: Toml, path: KeyPath, headers: Collection[KeyPath]) -> Item:
+def _new_item(value: TomlValue, path: KeyPath, headers: Collection[KeyPath]) -> Item:
     if isinstance(value, list):
         array = tomlkit.array()
         _update_array(array, value, path[-1])

@@ -97,7 +97,7 @@ class UnknownName(Diagnostic):
     advice: str
 
 
-class UnlistedTwin(Diagnostic):
+class UnlistedVariant(Diagnostic):
     """The default model does not say what a twin of the spec must give."""
 
     code: ClassVar[str] = "MC319"
@@ -123,7 +123,7 @@ class OtherBreaks(Diagnostic):
     breaks: str
 
 
-class BreaksOtherwise(Diagnostic):
+class VariantViolationMismatch(Diagnostic):
     """A twin breaks other claims than its `breaks` names."""
 
     code: ClassVar[str] = "MC388"
@@ -148,7 +148,7 @@ class NoSpecBeside(Diagnostic):
     spec: str
 
 
-class OtherFinding(Diagnostic):
+class ValueMismatch(Diagnostic):
     """What is found is not what is declared."""
 
     code: ClassVar[str] = "MC322"
@@ -162,7 +162,7 @@ class OtherFinding(Diagnostic):
     look: str
 
 
-class Undeclared(Diagnostic):
+class UnexpectedResult(Diagnostic):
     """Something happens that the manifest does not speak of."""
 
     code: ClassVar[str] = "MC323"
@@ -174,7 +174,7 @@ class Undeclared(Diagnostic):
     look: str
 
 
-class DoesNotHappen(Diagnostic):
+class UnmetExpectation(Diagnostic):
     """Something that the manifest declares does not happen."""
 
     code: ClassVar[str] = "MC324"
@@ -222,7 +222,7 @@ class FewerThanDeclared(Diagnostic):
     found: int
 
 
-class OtherClaims(Diagnostic):
+class ClaimsChanged(Diagnostic):
     """What a spec claims is not what it claimed when its manifest was written."""
 
     code: ClassVar[str] = "MC371"
@@ -252,16 +252,16 @@ MANIFEST: tuple[type[Diagnostic], ...] = (
     WrongEntry,
     MissingKey,
     UnknownName,
-    UnlistedTwin,
+    UnlistedVariant,
     OtherBreaks,
-    BreaksOtherwise,
+    VariantViolationMismatch,
     NoSpecBeside,
-    OtherFinding,
-    Undeclared,
-    DoesNotHappen,
+    ValueMismatch,
+    UnexpectedResult,
+    UnmetExpectation,
     Unfinished,
     NothingRuns,
     FewerThanDeclared,
-    OtherClaims,
+    ClaimsChanged,
     OtherPage,
 )

@@ -45,10 +45,10 @@ class FolderManifest:
     def leaves_out(self, path: Path) -> bool:
         """Tell whether a file or folder below is left out: `*` stands for a part of a name."""
         parts = path.relative_to(self.folder).parts
-        return any(_is_like(parts, tuple(each.split("/"))) for each in self.left_out)
+        return any(_matches_pattern(parts, tuple(each.split("/"))) for each in self.left_out)
 
 
-def _is_like(parts: tuple[str, ...], wanted: tuple[str, ...]) -> bool:
+def _matches_pattern(parts: tuple[str, ...], wanted: tuple[str, ...]) -> bool:
     return len(parts) == len(wanted) and all(map(fnmatchcase, parts, wanted))
 
 
@@ -66,7 +66,7 @@ def read_folder_manifest(folder: Path) -> FolderManifest | None:
     table = top.table(_TABLE, f"[{_TABLE}]")
     if table is not None:
         table.refuse_others((_SPECS, _RUNS, _LEFT, _PAGES))
-        specs, runs = _least(table, _SPECS), _least(table, _RUNS)
+        specs, runs = _read_minimum(table, _SPECS), _read_minimum(table, _RUNS)
         left_out = _paths(table)
         pages = table.text(_PAGES) if _PAGES in table.entries else None
         if pages == "":
@@ -77,7 +77,7 @@ def read_folder_manifest(folder: Path) -> FolderManifest | None:
     raise ConfigError(*top.findings)
 
 
-def _least(table: Table, key: str) -> int:
+def _read_minimum(table: Table, key: str) -> int:
     return (table.count(key, least=1) or 0) if key in table.entries else 0
 
 

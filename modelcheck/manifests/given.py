@@ -4,5 +4,5 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
-Given: TypeAlias = tuple[tuple[str, str], ...]
+RawParameters: TypeAlias = tuple[tuple[str, str], ...]
 """A name and a text each, as it was typed."""

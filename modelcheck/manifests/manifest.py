@@ -10,13 +10,13 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
 
 
-class Time(Enum):
+class TimeClass(Enum):
     """How long a model takes: `fast` ones are run by every gate, `slow` ones by `--all`."""
 
     FAST = "fast"
@@ -40,15 +40,15 @@ class Mode(Enum):
     EXHAUSTIVE = "exhaustive search"
 
 
-Steps: TypeAlias = tuple[tuple[str, int], ...]
+CoverDepths: TypeAlias = tuple[tuple[str, int], ...]
 """Names of covers, and the steps of the shortest run to each."""
 
 LOOP: Final = "loop"
 
-Length: TypeAlias = int | Literal["loop"]
+TraceLength: TypeAlias = int | Literal["loop"]
 """The steps of a shortest run; of one that goes on for ever, or stops for good, `LOOP`."""
 
-Lengths: TypeAlias = tuple[tuple[str, Length | None], ...]
+ViolationLengths: TypeAlias = tuple[tuple[str, TraceLength | None], ...]
 """Names of claims, and the length of a run that breaks each; `None` of any length."""
 
 
@@ -70,8 +70,8 @@ class Expectation:
     depth: int | None
     orbits: int | None
     holds: tuple[str, ...] | None
-    violated: Lengths
-    covers: Steps
+    violated: ViolationLengths
+    covers: CoverDepths
     unreachable: tuple[str, ...]
     dead: tuple[str, ...]
     untested: tuple[str, ...] | None
@@ -102,7 +102,7 @@ class Expectation:
         return inside or self.places.get(key) or self.places[""]
 
 
-def broken_only(breaks: tuple[str, ...], excused: frozenset[str], place: Span) -> Expectation:
+def expect_violations(breaks: tuple[str, ...], excused: frozenset[str], place: Span) -> Expectation:
     """Give what a twin must give of which only is known which claims it breaks."""
     violated = tuple((name, None) for name in breaks)
     return Expectation(
@@ -117,9 +117,9 @@ class Model:
     """A spec's parameters under a name, and what the spec and its twins must then give."""
 
     name: str
-    time: Time
+    time: TimeClass
     mode: Mode
-    parameters: Given
+    parameters: RawParameters
     expected: Expectation
     twins: tuple[tuple[str, Expectation], ...]
 
@@ -137,6 +137,6 @@ class Manifest:
     claims: str | None
     place: Span = field(compare=False, repr=False)
     floor: int | None = None
-    floor_place: Span = field(default=NOWHERE, compare=False, repr=False)
+    floor_place: Span = field(default=NO_SPAN, compare=False, repr=False)
     is_short: bool = False
     """Whether its only model is written without a table."""

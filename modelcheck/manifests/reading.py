@@ -7,10 +7,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
-from modelcheck.frontend.assignments import parameter_text
+from modelcheck.frontend.assignments import format_override
 from modelcheck.manifests.errors import BrokenManifest, NoManifest, UnknownModel
-from modelcheck.manifests.manifest import Expectation, Manifest, Mode, Model, ResultKind, Time
-from modelcheck.manifests.toml_places import Places, fault, whole
+from modelcheck.manifests.manifest import Expectation, Manifest, Mode, Model, ResultKind, TimeClass
+from modelcheck.manifests.toml_places import KeySpans, file_span, parse_error_details
 from modelcheck.manifests.toml_tables import Table
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
@@ -20,17 +20,17 @@ from modelcheck.source.spelling import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from modelcheck.manifests.given import Given
+    from modelcheck.manifests.given import RawParameters
     from modelcheck.source.span import Span
 
-DEFAULT: Final = "default"
+DEFAULT_MODEL: Final = "default"
 """The model that a check without parameters is of."""
 
 _CLAIMS: Final = "claims"
 _MUTATION, _FLOOR = "mutation", "floor"
-_MOST: Final = 100
+_MAX_SCORE: Final = 100
 
-EXPECTED: Final = (
+EXPECTATION_KEYS: Final = (
     "result",
     "distinctStates",
     "totalStates",
@@ -60,7 +60,16 @@ _SHORT: Final = (
 )
 """The keys of a brief model that may stand alone in a manifest: it is `default`."""
 _PROVED, _FOR_ALL = "proved", "forAll"
-_MODEL: Final = ("time", "parameters", "mode", _HOLDS, *EXPECTED, _PROVED, _FOR_ALL, "twins")
+_MODEL: Final = (
+    "time",
+    "parameters",
+    "mode",
+    _HOLDS,
+    *EXPECTATION_KEYS,
+    _PROVED,
+    _FOR_ALL,
+    "twins",
+)
 
 
 def manifest_path(spec: Path) -> Path:
@@ -77,20 +86,20 @@ def read_manifest(spec: Path) -> Manifest:
     path = manifest_path(spec)
     source = manifest_source(path)
     if source is None:
-        raise ConfigError(NoManifest(str(spec), str(path), span=whole(str(spec))))
+        raise ConfigError(NoManifest(str(spec), str(path), span=file_span(str(spec))))
     top = read_tables(source)
     is_short = "models" not in top.entries and _HOLDS in top.entries
     top.refuse_others((*(_SHORT if is_short else ("models",)), _CLAIMS, _MUTATION))
     models = None if is_short else top.table("models", "[models]")
     named = () if models is None else [(name, models.table(name)) for name in models.entries]
-    if models is not None and DEFAULT not in models.entries:
-        models.missing(DEFAULT, f"[models.{DEFAULT}]")
+    if models is not None and DEFAULT_MODEL not in models.entries:
+        models.missing(DEFAULT_MODEL, f"[models.{DEFAULT_MODEL}]")
     read = [_model(name, table) for name, table in named if table is not None]
     if is_short:
         entries = {key: value for key, value in top.entries.items() if key in _SHORT}
-        read.append(_model(DEFAULT, replace(top, entries=entries)))
+        read.append(_model(DEFAULT_MODEL, replace(top, entries=entries)))
     claims = top.text(_CLAIMS) if _CLAIMS in top.entries else None
-    floor = _floor(top)
+    floor = _min_mutation_score(top)
     if top.findings:
         raise ConfigError(*top.findings)
     found = tuple(model for model in read if model is not None)
@@ -98,14 +107,14 @@ def read_manifest(spec: Path) -> Manifest:
     return Manifest(str(path), found, claims, top.span(_CLAIMS), floor, place, is_short)
 
 
-def _floor(top: Table) -> int | None:
+def _min_mutation_score(top: Table) -> int | None:
     """Give how many of a hundred mutants must be noticed, if the manifest says that."""
     table = top.optional_table(_MUTATION)
     if table is None:
         return None
     table.refuse_others((_FLOOR,))
     floor = table.count(_FLOOR, least=1)
-    if floor is not None and floor > _MOST:
+    if floor is not None and floor > _MAX_SCORE:
         wanted = "a part of a hundred, from 1 to 100"
         table.wrong(_FLOOR, floor, wanted, f"{_FLOOR} = 85")
     return floor
@@ -120,22 +129,22 @@ def read_tables(source: SourceFile) -> Table:
     try:
         entries = tomllib.loads(source.text)
     except tomllib.TOMLDecodeError as error:
-        why, span = fault(error, source)
+        why, span = parse_error_details(error, source)
         raise ConfigError(BrokenManifest(path, f"is not TOML: {why}", span=span)) from None
     except (ValueError, RecursionError) as error:
         deep = isinstance(error, RecursionError)
         why = "nests too deeply" if deep else "has a number with too many digits"
-        raise ConfigError(BrokenManifest(path, why, span=whole(path))) from None
-    return Table("the manifest", entries, (), Places(source), [])
+        raise ConfigError(BrokenManifest(path, why, span=file_span(path))) from None
+    return Table("the manifest", entries, (), KeySpans(source), [])
 
 
-def model_named(manifest: Manifest, name: str) -> Model:
+def get_model(manifest: Manifest, name: str) -> Model:
     """Give a model of the manifest.  Raises: `ConfigError` (MC305) when there is none."""
     models = {each.name: each for each in manifest.models}
     if name not in models:
         present = ", ".join(f"`{each}`" for each in models)
         advice = did_you_mean(name, list(models)) or "name one of these"
-        finding = UnknownModel(manifest.path, name, present, advice, span=whole(manifest.path))
+        finding = UnknownModel(manifest.path, name, present, advice, span=file_span(manifest.path))
         raise ConfigError(finding)
     return models[name]
 
@@ -153,19 +162,19 @@ def manifest_source(path: Path) -> SourceFile | None:
         why = f"cannot be read: {error.strerror or error}"
     except ValueError as error:
         why = f"cannot be read: {error}"
-    raise ConfigError(BrokenManifest(str(path), why, span=whole(str(path))))
+    raise ConfigError(BrokenManifest(str(path), why, span=file_span(str(path))))
 
 
 def _model(name: str, table: Table) -> Model | None:
     table.refuse_others(_MODEL)
     is_brief = _is_brief(table)
-    time = table.word("time", Time, Time.FAST if is_brief else None)
+    time = table.word("time", TimeClass, TimeClass.FAST if is_brief else None)
     mode = table.word("mode", Mode, Mode.EXHAUSTIVE)
     parameters = _parameters(table)
-    if name == DEFAULT and parameters:
+    if name == DEFAULT_MODEL and parameters:
         wanted = "empty: `default` is what `mc check SPEC` looks at"
         table.wrong("parameters", table.entries["parameters"], wanted, "parameters = {}")
-    expected = _expectation(table, _holding(table))
+    expected = _expectation(table, _read_holds(table))
     if expected is not None and _PROVED in table.entries:
         named = table.names(_PROVED)
         places = {f"{_PROVED}.{name}": table.span(_PROVED, name) for name in named}
@@ -178,7 +187,7 @@ def _model(name: str, table: Table) -> Model | None:
     for twin, each in [] if inner is None else [(n, inner.table(n)) for n in inner.entries]:
         if each is None:
             continue
-        each.refuse_others(EXPECTED)
+        each.refuse_others(EXPECTATION_KEYS)
         found = _expectation(each, None)
         if found is not None:
             twins.append((twin, found))
@@ -192,7 +201,7 @@ def _is_brief(table: Table) -> bool:
     return _HOLDS in table.entries and not any(key in table.entries for key in _FULL)
 
 
-def _parameters(table: Table) -> Given:
+def _parameters(table: Table) -> RawParameters:
     inner = table.optional_table("parameters")
     if inner is None:
         return ()
@@ -215,16 +224,16 @@ def _text(table: Table, name: str) -> str:
     """Give a parameter as it is typed after `-p NAME=`."""
     match table.entries[name]:
         case bool() | int() | str() as value:
-            return parameter_text(value)
+            return format_override(value)
         case [*values] if _is_plain(values):
-            return parameter_text(_as_tuples(values))
+            return format_override(_as_tuples(values))
         case other:
             wanted = "a number, a bool, a text or a list of these"
             table.wrong(name, other, wanted, f"{name} = 3")
             return ""
 
 
-def _holding(table: Table) -> tuple[str, ...]:
+def _read_holds(table: Table) -> tuple[str, ...]:
     if "holds" not in table.entries:
         table.missing("holds", 'holds = ["agreement"]')
     return table.names("holds")

@@ -9,16 +9,16 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from modelcheck.frontend.ancestry import Ancestry
-from modelcheck.frontend.discovery import Unsure, is_spec
+from modelcheck.frontend.ancestry import BaseClassResolver
+from modelcheck.frontend.discovery import Undetermined, defines_spec
 from modelcheck.frontend.errors.loading import FolderWithoutSpecs, UnreadableFile
 from modelcheck.manifests.folder import FOLDER_MANIFEST, FolderManifest, read_folder_manifest
 from modelcheck.source.diagnostic import ConfigError
 
-_OF_TOOLS: Final = ("__pycache__", "node_modules", "site-packages")
+_IGNORED_DIRS: Final = ("__pycache__", "node_modules", "site-packages")
 """Folders that tools fill, beside the hidden ones and virtual environments."""
 
-_ENOUGH: Final = 1000
+_MAX_DIRS_SCANNED: Final = 1000
 """In how many folders a file of Python is looked for, to say that it was passed over."""
 
 _LONGEST_PATH: Final = 1024
@@ -28,7 +28,7 @@ _SHOWN: Final = 3
 
 
 @dataclass(frozen=True)
-class Folder:
+class DiscoveryResult:
     """What was found under a folder, in sorted order.
 
     `specs` has what cannot be read too: to check it says what is wrong.  `tables` are its TOML
@@ -44,11 +44,11 @@ class Folder:
 
 
 def find_specs(folder: Path) -> tuple[Path, ...]:
-    """Give the files under `folder` that define a spec; see `search`."""
-    return search(folder).specs
+    """Give the files under `folder` that define a spec; see `discover`."""
+    return discover(folder).specs
 
 
-def search(folder: Path) -> Folder:
+def discover(folder: Path) -> DiscoveryResult:
     """Find the files under `folder` that define a class derived from `Spec`, whatever their names.
 
     Links are followed; a folder to which several lead is searched once.
@@ -60,19 +60,19 @@ def search(folder: Path) -> Folder:
             str(folder), "is not a folder", "name a file that ends in `.py`, or a folder of them"
         )
         raise ConfigError(finding)
-    seen = _Seen()
+    seen = _WalkState()
     _walk(folder, seen)
-    ancestry = Ancestry()
+    ancestry = BaseClassResolver()
     specs, unsure = [*seen.unreadable], dict[str, list[Path]]()
     for path in seen.files:
-        match is_spec(path, ancestry):
-            case Unsure(why):
+        match defines_spec(path, ancestry):
+            case Undetermined(why):
                 unsure.setdefault(why, []).append(path)
             case found:
                 specs += [path] if found else []
     if not specs:
         raise ConfigError(FolderWithoutSpecs(str(folder)))
-    return Folder(
+    return DiscoveryResult(
         specs=tuple(sorted(specs)),
         tables=tuple(sorted(seen.tables)),
         declared=tuple(seen.declared),
@@ -82,7 +82,7 @@ def search(folder: Path) -> Folder:
 
 
 @dataclass(frozen=True)
-class _Seen:
+class _WalkState:
     """What a walk has met so far."""
 
     files: list[Path] = field(default_factory=list[Path])
@@ -93,7 +93,7 @@ class _Seen:
     declared: list[FolderManifest] = field(default_factory=list[FolderManifest])
 
 
-def _walk(folder: Path, seen: _Seen) -> None:
+def _walk(folder: Path, seen: _WalkState) -> None:
     """Meet all that is under `folder`: links last, so that files are known by their own path."""
     folders, links = [folder], list[Path]()
     known: set[tuple[int, int]] = set()
@@ -145,28 +145,28 @@ def _is_left_out(path: Path, declared: Iterable[FolderManifest]) -> bool:
 
 
 def _is_of_tools(path: Path) -> bool:
-    return path.name in _OF_TOOLS or (path / "pyvenv.cfg").exists()
+    return path.name in _IGNORED_DIRS or (path / "pyvenv.cfg").exists()
 
 
-def _notes(seen: _Seen, unsure: dict[str, list[Path]]) -> Iterator[str]:
+def _notes(seen: _WalkState, unsure: dict[str, list[Path]]) -> Iterator[str]:
     hidden = [each for each in seen.passed_over if _may_hold_python(each)]
     if hidden:
-        yield f"passed over {listed(hidden)}: hidden, or of tools"
+        yield f"passed over {format_paths(hidden)}: hidden, or of tools"
     if seen.left_out:
         manifests = sorted({str(each.path) for each in seen.declared if each.left_out})
-        yield f"passed over {listed(seen.left_out)}: left out by {', '.join(manifests)}"
+        yield f"passed over {format_paths(seen.left_out)}: left out by {', '.join(manifests)}"
     for why, paths in sorted(unsure.items()):
-        yield f"passed over {listed(paths)}: {why}"
+        yield f"passed over {format_paths(paths)}: {why}"
 
 
 def _may_hold_python(path: Path) -> bool:
     """Tell whether this is a file of Python, or a folder that has one or is too large to say."""
-    folders = [names for _, _, names in islice(os.walk(path), _ENOUGH)]
+    folders = [names for _, _, names in islice(os.walk(path), _MAX_DIRS_SCANNED)]
     python = any(name.endswith(".py") for names in [[path.name], *folders] for name in names)
-    return python or len(folders) == _ENOUGH
+    return python or len(folders) == _MAX_DIRS_SCANNED
 
 
-def listed(paths: list[Path]) -> str:
+def format_paths(paths: list[Path]) -> str:
     """Name the first of some files or folders, and count the others."""
     names = [f"`{each}`" for each in sorted(paths)]
     more = len(names) - _SHOWN

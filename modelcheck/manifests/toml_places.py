@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from modelcheck.source.span import SourceFile, Span
-from modelcheck.source.toml import Toml
+from modelcheck.source.toml import TomlValue
 
 HEADER = re.compile(r"\s*\[([^\[\]]+)\]\s*(?:#.*)?$")
 KEY = re.compile(r"\s*([\w.\"'\- ]+?)\s*=(?!=)")
@@ -21,7 +21,7 @@ _AT = re.compile(r"\s*\(at (?:line (\d+), column (\d+)|end of document)\)$")
 
 
 @dataclass(frozen=True)
-class Places:
+class KeySpans:
     """The places of the keys of a file, which is valid TOML."""
 
     source: SourceFile = field(repr=False)
@@ -32,7 +32,7 @@ class Places:
         That is its table, or the whole file.
         """
         if not path:
-            return whole(self.source.path)
+            return file_span(self.source.path)
         if path in self._index:
             return self._index[path]
         *outer, name = path
@@ -54,10 +54,10 @@ class Places:
         table: tuple[str, ...] = ()
         for number, line in enumerate(self.source.lines, 1):
             if (header := HEADER.match(line)) is not None:
-                table = next(paths_in(f"[{header[1]}]"), ())
+                table = next(key_paths(f"[{header[1]}]"), ())
                 path, text = table, header
             elif (key := KEY.match(line)) is not None:
-                path, text = table + next(paths_in(f"{key[1]} = 0"), ()), key
+                path, text = table + next(key_paths(f"{key[1]} = 0"), ()), key
             else:
                 continue
             start, end = text.start(1) + 1, text.end(1) + 1
@@ -65,10 +65,10 @@ class Places:
         return index
 
 
-def paths_in(line: str) -> Iterator[tuple[str, ...]]:
+def key_paths(line: str) -> Iterator[tuple[str, ...]]:
     """Give the path of the one key in a line of TOML, if it is one."""
     try:
-        inner: Toml = tomllib.loads(line)
+        inner: TomlValue = tomllib.loads(line)
     except tomllib.TOMLDecodeError:
         return
     path: list[str] = []
@@ -78,12 +78,12 @@ def paths_in(line: str) -> Iterator[tuple[str, ...]]:
     yield tuple(path)
 
 
-def fault(error: tomllib.TOMLDecodeError, source: SourceFile) -> tuple[str, Span]:
+def parse_error_details(error: tomllib.TOMLDecodeError, source: SourceFile) -> tuple[str, Span]:
     """Give what is wrong with a file that is not TOML, and where: `tomllib` says both in one."""
     message = str(error)
     at = _AT.search(message)
     if at is None:
-        return message, whole(source.path)
+        return message, file_span(source.path)
     line, column = (int(at[1]), int(at[2])) if at[1] else _end(source)
     why = message[: at.start()]
     return f"{why[:1].lower()}{why[1:]}", Span(source.path, line, column, line, column + 1)
@@ -95,6 +95,6 @@ def _end(source: SourceFile) -> tuple[int, int]:
     return len(kept), len(kept[-1]) + 1
 
 
-def whole(path: str) -> Span:
+def file_span(path: str) -> Span:
     """Give the place that is a file as a whole."""
     return Span(path, 0, 0, 0, 0)

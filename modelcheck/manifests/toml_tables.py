@@ -12,11 +12,11 @@ from modelcheck.manifests.manifest import LOOP
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
-    from modelcheck.manifests.manifest import Length, Lengths, Steps
-    from modelcheck.manifests.toml_places import Places
+    from modelcheck.manifests.manifest import CoverDepths, TraceLength, ViolationLengths
+    from modelcheck.manifests.toml_places import KeySpans
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
-    from modelcheck.source.toml import Toml
+    from modelcheck.source.toml import TomlValue
 
 _W = TypeVar("_W", bound=Enum)
 _L = TypeVar("_L")
@@ -32,9 +32,9 @@ class Table:
     """
 
     title: str
-    entries: Mapping[str, Toml]
+    entries: Mapping[str, TomlValue]
     path: tuple[str, ...]
-    places: Places
+    places: KeySpans
     findings: list[Diagnostic]
 
     def span(self, *below: str) -> Span:
@@ -55,7 +55,7 @@ class Table:
         """Find that `key` is not there."""
         self.findings.append(MissingKey(self.title, key, example, span=self.span()))
 
-    def wrong(self, key: str, value: Toml, wanted: str, example: str, *below: str) -> None:
+    def wrong(self, key: str, value: TomlValue, wanted: str, example: str, *below: str) -> None:
         """Find that the value of `key`, or `below` it, is of another kind than is wanted."""
         name, span = ".".join((key, *below)), self.span(key, *below)
         self.findings.append(WrongEntry(name, _shown(value), wanted, example, span=span))
@@ -111,16 +111,16 @@ class Table:
         self.wrong(key, value, f"{_COUNT}{', nor 0' if least else ''}", f"{key} = 1")
         return None
 
-    def steps(self, key: str) -> Steps:
+    def steps(self, key: str) -> CoverDepths:
         """Give the names under `key` with a number each."""
         return tuple(self._named(key, _is_count, _COUNT))
 
-    def lengths(self, key: str) -> Lengths:
+    def lengths(self, key: str) -> ViolationLengths:
         """Give the names under `key` with a number each, or with "loop"."""
         return tuple(self._named(key, _is_length, f'{_COUNT}, or "{LOOP}"'))
 
     def _named(
-        self, key: str, fits: Callable[[Toml], TypeGuard[_L]], wanted: str
+        self, key: str, fits: Callable[[TomlValue], TypeGuard[_L]], wanted: str
     ) -> Iterator[tuple[str, _L]]:
         value = self.entries.get(key, {})
         example = f"{key} = {{ name = 3 }}"
@@ -144,15 +144,15 @@ class Table:
         return ()
 
 
-def _is_count(value: Toml) -> TypeGuard[int]:
+def _is_count(value: TomlValue) -> TypeGuard[int]:
     return type(value) is int and value >= 0
 
 
-def _is_length(value: Toml) -> TypeGuard[Length]:
+def _is_length(value: TomlValue) -> TypeGuard[TraceLength]:
     return _is_count(value) or value == LOOP
 
 
-def _shown(value: Toml) -> str:
+def _shown(value: TomlValue) -> str:
     match value:
         case bool():
             return "true" if value else "false"

@@ -14,27 +14,27 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.expr import Conditional, Expr, Local
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.walk import rewrite, walk
-from modelcheck.passes.facts import is_trivial, locals_in, uses
+from modelcheck.passes.facts import is_trivial, locals_in, use_count
 from modelcheck.passes.simplify import conjunction, simplify
-from modelcheck.passes.tidy import exprs_of, mapped
-from modelcheck.passes.trail import Mark, Named
+from modelcheck.passes.tidy import exprs_of, map_exprs
+from modelcheck.passes.trail import LetOp, PredicatedOp
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
-def with_alternatives(
-    trail: Sequence[Mark], results: Sequence[Expr]
-) -> tuple[list[Mark], list[Expr]]:
+def fold_selects(
+    trail: Sequence[PredicatedOp], results: Sequence[Expr]
+) -> tuple[list[PredicatedOp], list[Expr]]:
     """Give the trail and results, of the same meaning."""
     marks, ends = list(trail), list(results)
     for at, mark in enumerate(marks):
-        if not isinstance(mark, Named) or not mark.path:
+        if not isinstance(mark, LetOp) or not mark.path:
             continue
         later = [expr for each in marks[at + 1 :] for expr in exprs_of(each)] + ends
         test = simplify(conjunction(mark.path))
-        other = _alternative(mark.name, test, later)
-        unknown = {each.name for each in marks[at:] if isinstance(each, Named)}
+        other = _common_else_value(mark.name, test, later)
+        unknown = {each.name for each in marks[at:] if isinstance(each, LetOp)}
         if other is None or not unknown.isdisjoint(locals_in(other)):
             continue
         type_ = unbounded_join(mark.value.type, other.type)
@@ -42,15 +42,15 @@ def with_alternatives(
         taken = Local(mark.name, type_)
         put = partial(_replaced, test, taken)
         marks[at] = replace(mark, value=whole, path=())
-        marks[at + 1 :] = [mapped(each, put) for each in marks[at + 1 :]]
+        marks[at + 1 :] = [map_exprs(each, put) for each in marks[at + 1 :]]
         ends = [put(end) for end in ends]
     return marks, ends
 
 
-def _alternative(name: str, test: Expr, places: Sequence[Expr]) -> Expr | None:
+def _common_else_value(name: str, test: Expr, places: Sequence[Expr]) -> Expr | None:
     """Give what stands beside every use of `name`, if that is one short expression."""
     found = [each for place in places for each in _around(name, test, place)]
-    total = sum(uses(place, name) for place in places)
+    total = sum(use_count(place, name) for place in places)
     others = {each.otherwise for each in found}
     if total == 0 or len(found) != total or len(others) != 1:
         return None
@@ -60,18 +60,18 @@ def _alternative(name: str, test: Expr, places: Sequence[Expr]) -> Expr | None:
 
 def _replaced(test: Expr, taken: Local, place: Expr) -> Expr:
     def rule(each: Expr) -> Expr:
-        return taken if _stands_in(each, taken.name, test) else each
+        return taken if _occurs_in(each, taken.name, test) else each
 
     return rewrite(place, rule)
 
 
 def _around(name: str, test: Expr, place: Expr) -> Iterator[Conditional]:
     for each in walk(place):
-        if isinstance(each, Conditional) and _stands_in(each, name, test):
+        if isinstance(each, Conditional) and _occurs_in(each, name, test):
             yield each
 
 
-def _stands_in(each: Expr, name: str, test: Expr) -> bool:
+def _occurs_in(each: Expr, name: str, test: Expr) -> bool:
     match each:
         case Conditional(own, Local(own_name)):
             return own_name == name and own == test

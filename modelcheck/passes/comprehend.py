@@ -12,7 +12,6 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import (
-    Component,
     Concat,
     Conditional,
     Domain,
@@ -20,68 +19,69 @@ from modelcheck.ir.expr import (
     Fold,
     Generator,
     Keys,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Local,
     Lookup,
-    MapOf,
+    MakeTuple,
+    MapComprehension,
     Merge,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     SetOp,
-    TupleOf,
-    Updated,
+    Store,
+    TupleItem,
 )
 from modelcheck.ir.types import ListType, MapType, SetType, TupleType
 from modelcheck.ir.walk import rewrite
-from modelcheck.passes.facts import chooses, is_trivial, uses
+from modelcheck.passes.facts import is_nondeterministic, is_trivial, use_count
 from modelcheck.passes.simplify import negation
 
 if TYPE_CHECKING:
     from modelcheck.ir.types import Type
 
 
-def comprehensions(fold: Fold) -> tuple[Expr, ...] | None:
+def folds_to_comprehensions(fold: Fold) -> tuple[Expr, ...] | None:
     """Give what each of the names of `fold` is in the end, if one at least is a comprehension.
 
     The others are folds of their own.  `None` where rounds depend on each other otherwise.
     Requires: a fold without `until`, whose initial values are short.
     """
-    if not isinstance(fold.step, TupleOf) or (chooses(fold) and len(fold.names) > 1):
+    if not isinstance(fold.step, MakeTuple) or (is_nondeterministic(fold) and len(fold.names) > 1):
         return None
     pieces: list[Expr] = []
     collected = False
     for number, name in enumerate(fold.names):
         item = fold.step.items[number]
-        if any(uses(item, other) for other in fold.names if other != name):
+        if any(use_count(item, other) for other in fold.names if other != name):
             return None
         start = fold.initial[number]
-        found = _Piece(name, start, fold, fold.type.items[number]).collected(item)
+        found = _Accumulator(name, start, fold, fold.type.items[number]).collected(item)
         collected = collected or found is not None
-        pieces.append(found or _alone(fold, number))
+        pieces.append(found or _project_accumulator(fold, number))
     return tuple(pieces) if collected else None
 
 
-def _alone(fold: Fold, number: int) -> Expr:
+def _project_accumulator(fold: Fold, number: int) -> Expr:
     """Give the fold of one name.
 
     Requires: its step reads no other name.
     """
-    step = fold.step.items[number] if isinstance(fold.step, TupleOf) else fold.step
+    step = fold.step.items[number] if isinstance(fold.step, MakeTuple) else fold.step
     type_ = TupleType((fold.type.items[number],))
     one = replace(
         fold,
         names=(fold.names[number],),
         initial=(fold.initial[number],),
-        step=TupleOf((step,), type_),
+        step=MakeTuple((step,), type_),
         type=type_,
     )
-    return Component(one, 0, type_.items[0], span=fold.span)
+    return TupleItem(one, 0, type_.items[0], span=fold.span)
 
 
 @dataclass(frozen=True, slots=True)
-class _Piece:
+class _Accumulator:
     """One name of a fold: what it starts as, and its type."""
 
     name: str
@@ -93,17 +93,17 @@ class _Piece:
         """Give the comprehension for a name that each round changes to `item`."""
         own = Local(self.name, self.type)
         match item:
-            case Conditional(test, then, otherwise) if not uses(test, self.name):
+            case Conditional(test, then, otherwise) if not use_count(test, self.name):
                 if self._is_own(otherwise):
                     return self.collected(then, (*conditions, test))
                 if self._is_own(then):
                     return self.collected(otherwise, (*conditions, negation(test)))
                 return None
-            case Updated(operand, key, value) if self._is_own(operand):
+            case Store(operand, key, value) if self._is_own(operand):
                 return self._map(key, value, conditions, own)
             case SetBinary(SetOp.UNION, operand, added) if self._is_own(operand):
                 return self._set(added, conditions)
-            case Concat(operand, ListDisplay((added,))) if self._is_own(operand):
+            case Concat(operand, ListLiteral((added,))) if self._is_own(operand):
                 return self._list(added, conditions)
             case _:
                 return None
@@ -116,35 +116,41 @@ class _Piece:
         return Generator(targets, self.fold.unpack, self.fold.iterable, conditions)
 
     def _map(self, key: Expr, value: Expr, conditions: tuple[Expr, ...], own: Local) -> Expr | None:
-        if not isinstance(self.type, MapType) or uses(key, self.name) or not is_trivial(self.start):
+        if (
+            not isinstance(self.type, MapType)
+            or use_count(key, self.name)
+            or not is_trivial(self.start)
+        ):
             return None
         iterable = self.fold.iterable
         owns_key = isinstance(key, Local) and (key.name,) == self.fold.targets
         if owns_key and isinstance(iterable, Domain | Keys):
             # Each round has a key of its own, so under it stands what was there before the loop.
             value = _reading(value, own, key, self.start)
-        if uses(value, self.name):
+        if use_count(value, self.name):
             return None
-        new = MapOf(key, value, (self._generator(conditions),), self.type, span=self.fold.span)
+        new = MapComprehension(
+            key, value, (self._generator(conditions),), self.type, span=self.fold.span
+        )
         covers = owns_key and isinstance(iterable, Domain) and iterable.of == self.type.key
         return new if covers and not conditions else Merge(self.start, new, self.type)
 
     def _set(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
-        if not isinstance(self.type, SetType) or uses(added, self.name):
+        if not isinstance(self.type, SetType) or use_count(added, self.name):
             return None
         generators = (self._generator(conditions),)
         match added:
-            case SetDisplay((element,)):
-                new = SetOf(element, generators, self.type, span=self.fold.span)
+            case SetLiteral((element,)):
+                new = SetComprehension(element, generators, self.type, span=self.fold.span)
             case _:
                 return None
         return SetBinary(SetOp.UNION, self.start, new, self.type, span=self.fold.span)
 
     def _list(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
-        if not isinstance(self.type, ListType) or uses(added, self.name):
+        if not isinstance(self.type, ListType) or use_count(added, self.name):
             return None
         type_ = ListType(self.type.element)
-        new = ListOf(added, (self._generator(conditions),), type_, span=self.fold.span)
+        new = ListComprehension(added, (self._generator(conditions),), type_, span=self.fold.span)
         return Concat(self.start, new, type_, span=self.fold.span)
 
 

@@ -10,6 +10,7 @@ from modelcheck.ir.expr import Call, Literal
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     FieldPlace,
@@ -17,7 +18,6 @@ from modelcheck.ir.stmt import (
     If,
     KeyPlace,
     LocalPlace,
-    Perform,
     Place,
     Require,
     Return,
@@ -57,34 +57,34 @@ class Effects:
             guards=self.guards or other.guards,
             fails=tuple(dict.fromkeys((*self.fails, *other.fails))),
             breaks=self.breaks or other.breaks,
-            returns=_either(self.returns, other.returns),
-            returned=_one(self, other),
+            returns=_join_types(self.returns, other.returns),
+            returned=_common_return_literal(self, other),
         )
 
 
-NOTHING = Effects({}, {})
+NO_EFFECTS = Effects({}, {})
 
 
 def effects(body: Iterable[Stmt]) -> Effects:
     """Give the effects of `body`."""
-    total = NOTHING
+    total = NO_EFFECTS
     for statement in body:
         total = total.then(_effects(statement))
     return total
 
 
-def stops(function: Function) -> bool:
+def may_disable_or_fail(function: Function) -> bool:
     """Tell whether the helper, or one that it runs, has a guard or may `fail`."""
     for statement in function.body:
         for node in walk(statement):
             if isinstance(node, Require | Fail):
                 return True
-            if isinstance(node, Call) and stops(node.function):
+            if isinstance(node, Call) and may_disable_or_fail(node.function):
                 return True
     return False
 
 
-def always_ends(body: tuple[Stmt, ...]) -> bool:
+def never_falls_through(body: tuple[Stmt, ...]) -> bool:
     """Tell from its shape that control never leaves `body` at its end."""
     if not body:
         return False
@@ -92,7 +92,7 @@ def always_ends(body: tuple[Stmt, ...]) -> bool:
         case Return() | Break() | Continue() | Fail():
             return True
         case If(_, then, otherwise):
-            return always_ends(then) and always_ends(otherwise)
+            return never_falls_through(then) and never_falls_through(otherwise)
         case _:
             return False
 
@@ -121,14 +121,14 @@ def _effects(statement: Stmt) -> Effects:
         case Break():
             return Effects({}, {}, breaks=True)
         case Continue():
-            return NOTHING
+            return NO_EFFECTS
         case Return(value):
             if value is None:
                 return Effects({}, {}, returns=NONE, returned=Literal(None, NONE))
             literal = value if isinstance(value, Literal) else None
             own = Effects({}, {}, returns=value.type, returned=literal)
             return _called(value).then(own)
-        case Perform(call, place):
+        case CallStmt(call, place):
             inside = _of_helper(call.function)
             return inside if place is None else inside.then(_written(place))
         case _:
@@ -138,7 +138,9 @@ def _effects(statement: Stmt) -> Effects:
 def _called(value: object) -> Effects:
     """Give the effects of a helper with guards that is run for its result."""
     return (
-        _of_helper(value.function) if isinstance(value, Call) and stops(value.function) else NOTHING
+        _of_helper(value.function)
+        if isinstance(value, Call) and may_disable_or_fail(value.function)
+        else NO_EFFECTS
     )
 
 
@@ -147,13 +149,13 @@ def _of_helper(function: Function) -> Effects:
     return Effects(inside.fields, {}, guards=inside.guards, fails=inside.fails)
 
 
-def _one(first: Effects, second: Effects) -> Literal | None:
+def _common_return_literal(first: Effects, second: Effects) -> Literal | None:
     if first.returns is None or second.returns is None:
         return first.returned or second.returned
     return first.returned if first.returned == second.returned else None
 
 
-def _either(one: Type | None, other: Type | None) -> Type | None:
+def _join_types(one: Type | None, other: Type | None) -> Type | None:
     return one or other if one is None or other is None else unbounded_join(one, other)
 
 

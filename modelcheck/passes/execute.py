@@ -14,20 +14,21 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import (
-    At,
     Call,
     Conditional,
     Expr,
+    FieldRead,
+    Index,
     Let,
     Literal,
     Local,
     Lookup,
-    Read,
-    Updated,
+    Store,
 )
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     FieldPlace,
@@ -35,7 +36,6 @@ from modelcheck.ir.stmt import (
     If,
     KeyPlace,
     LocalPlace,
-    Perform,
     Place,
     Require,
     Return,
@@ -43,11 +43,11 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.types import NONE, BagType, ListType, MapType, Type
-from modelcheck.passes.effects import always_ends, stops
-from modelcheck.passes.facts import chooses, is_small, is_trivial
-from modelcheck.passes.kept import may_stay
-from modelcheck.passes.loops import loop
-from modelcheck.passes.shape import Ending, Shape, value_shape
+from modelcheck.passes.effects import may_disable_or_fail, never_falls_through
+from modelcheck.passes.facts import is_nondeterministic, is_small, is_trivial
+from modelcheck.passes.kept import can_keep_call
+from modelcheck.passes.loops import execute_loop
+from modelcheck.passes.shape import Continuations, ExitKind, value_continuations
 from modelcheck.passes.simplify import (
     FALSE,
     TRUE,
@@ -55,44 +55,54 @@ from modelcheck.passes.simplify import (
     disjunction,
     negation,
     simplify,
-    simplify_top,
+    simplify_root,
 )
-from modelcheck.passes.tidy import tidy
-from modelcheck.passes.trail import Checked, Left, Mark, Named, Path, Refused, as_expression
-from modelcheck.passes.translate import Translator
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.passes.tidy import inline_lets
+from modelcheck.passes.trail import (
+    FailOp,
+    GuardOp,
+    LetOp,
+    PathCondition,
+    PredicatedOp,
+    ReturnOp,
+    as_expression,
+)
+from modelcheck.passes.translate import Substitution
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
-    from modelcheck.passes.names import Names
+    from modelcheck.passes.names import NameSupply
 
 
 @dataclass(frozen=True)
-class _Moment:
+class _SymbolicState:
     """The environment at one point, and the condition to be there; no path: never there."""
 
     fields: Mapping[str, Expr]
     locals: Mapping[str, Expr]
-    path: Path | None
+    path: PathCondition | None
 
 
 @dataclass
-class _Frame:
+class _InlineFrame:
     """A helper that is being run in place: where the path was, and how it returned."""
 
-    path: Path
-    returns: list[tuple[_Moment, Expr]] = field(default_factory=list[tuple["_Moment", Expr]])
+    path: PathCondition
+    returns: list[tuple[_SymbolicState, Expr]] = field(
+        default_factory=list[tuple["_SymbolicState", Expr]]
+    )
 
 
-class Run:
+class SymbolicExecutor:
     """The symbolic execution of one body; see the module."""
 
     def __init__(
         self,
-        names: Names,
+        names: NameSupply,
         fields: Mapping[str, Expr],
         locals_: Mapping[str, Expr],
         *,
-        shape: Shape | None = None,
+        shape: Continuations | None = None,
         old: bool = False,
         keeps: bool = False,
     ) -> None:
@@ -105,11 +115,11 @@ class Run:
         self.locals = dict(locals_)
         self.old = old
         self.keeps = keeps
-        self.path: Path | None = ()
-        self.trail: list[Mark] = []
+        self.path: PathCondition | None = ()
+        self.trail: list[PredicatedOp] = []
         self._shape = shape
-        self._ways_out: list[tuple[Path, Expr]] = []
-        self._frames: list[_Frame] = []
+        self._ways_out: list[tuple[PathCondition, Expr]] = []
+        self._frames: list[_InlineFrame] = []
         self._definitions: dict[str, Expr] = {}
 
     # What is in the environment
@@ -117,22 +127,28 @@ class Run:
     def translate(self, expr: Expr) -> Expr:
         """Give `expr` in terms of the state before the step, not evaluated yet."""
         unfold = self._unfold
-        look = Translator(self.fields, self.locals, self.old, self.names, unfold, self._definitions)
+        look = Substitution(
+            self.fields, self.locals, self.old, self.names, unfold, self._definitions
+        )
         return look(expr)
 
-    def short(self, expr: Expr, wish: str, span: Span = NOWHERE) -> Expr:
+    def short(self, expr: Expr, wish: str, span: Span = NO_SPAN) -> Expr:
         """Give a short expression for what translated `expr` is at this point, evaluated here."""
         if is_trivial(expr) or self.path is None:
             return expr
         name = self.names.fresh(wish)
-        self.trail.append(Named(name, expr, self.path, span=span))
-        if isinstance(expr, Updated) and is_trivial(expr.value) and is_trivial(expr.key):
+        self.trail.append(LetOp(name, expr, self.path, span=span))
+        if isinstance(expr, Store) and is_trivial(expr.value) and is_trivial(expr.key):
             self._definitions[name] = expr
         return Local(name, expr.type, span=expr.span)
 
-    def inner(self, shape: Shape, fields: Mapping[str, Expr], locals_: Mapping[str, Expr]) -> Run:
+    def inner(
+        self, shape: Continuations, fields: Mapping[str, Expr], locals_: Mapping[str, Expr]
+    ) -> SymbolicExecutor:
         """Give a run of its own for a body that is to be one expression here."""
-        run = Run(self.names, fields, locals_, shape=shape, old=self.old, keeps=self.keeps)
+        run = SymbolicExecutor(
+            self.names, fields, locals_, shape=shape, old=self.old, keeps=self.keeps
+        )
         run._definitions = self._definitions
         return run
 
@@ -144,16 +160,16 @@ class Run:
         shape = self._needed_shape()
         ways = list(self._ways_out)
         if self.path is not None:
-            ways.append((self.path, shape.finish(self.fields, self.locals, Ending.THROUGH, None)))
+            ways.append((self.path, shape.finish(self.fields, self.locals, ExitKind.THROUGH, None)))
         if not ways:
-            trail, _ = tidy(self.trail, [])
+            trail, _ = inline_lets(self.trail, [])
             return as_expression(trail, None, shape.ends)
         result = ways[-1][1]
         for path, value in reversed(ways[:-1]):
             test = conjunction(path)
             type_ = unbounded_join(value.type, result.type)
             result = Conditional(test, value, result, type_, span=value.span)
-        trail, (result,) = tidy(self.trail, [result])
+        trail, (result,) = inline_lets(self.trail, [result])
         return as_expression(trail, result, shape.ends)
 
     # Statements
@@ -165,7 +181,7 @@ class Run:
                 return
             self._statement(statement, self.path)
 
-    def _statement(self, statement: Stmt, path: Path) -> None:
+    def _statement(self, statement: Stmt, path: PathCondition) -> None:
         match statement:
             case Assign(place, value):
                 given = self._value(value)
@@ -174,21 +190,21 @@ class Run:
             case Require(test):
                 self.require(self._value(test), statement.span)
             case Fail(why):
-                self.trail.append(Refused(TRUE, why, path, span=statement.span))
+                self.trail.append(FailOp(TRUE, why, path, span=statement.span))
                 self.path = None
             case If(test, then, otherwise):
                 decided = self.translate(test)
                 self._branch(self.condition(decided, test.span), then, otherwise)
             case For():
-                loop(self, statement)
+                execute_loop(self, statement)
             case Break():
-                self.end(Ending.BREAK, None)
+                self.end(ExitKind.BREAK, None)
             case Continue():
-                self.end(Ending.CONTINUE, None)
+                self.end(ExitKind.CONTINUE, None)
             case Return(value):
                 given = None if value is None else self._value(value)
-                self.end(Ending.RETURN, given and self.short(given, "result", given.span))
-            case Perform(call, place):
+                self.end(ExitKind.RETURN, given and self.short(given, "result", given.span))
+            case CallStmt(call, place):
                 result = self._perform(call)
                 if place is not None and self.path is not None:
                     self.store(place, result, statement.span)
@@ -197,7 +213,7 @@ class Run:
 
     def _value(self, value: Expr) -> Expr:
         """Give a statement's expression; a helper with guards is run in place."""
-        if isinstance(value, Call) and stops(value.function):
+        if isinstance(value, Call) and may_disable_or_fail(value.function):
             return self._perform(value)
         return self.translate(value)
 
@@ -205,22 +221,22 @@ class Run:
         """Disable the step where the translated `test` is false."""
         if self.path is None or test == TRUE:
             return
-        if chooses(test):
+        if is_nondeterministic(test):
             test = self.short(test, "chosen", span)
-        self.trail.append(Checked(test, self.path, span=span))
+        self.trail.append(GuardOp(test, self.path, span=span))
         if test == FALSE:
             self.path = None
 
     def refuse(self, test: Expr, why: str, span: Span) -> None:
         """Make the step an evaluation error where the translated `test` is true."""
         if self.path is not None:
-            self.trail.append(Refused(test, why, self.path, span=span))
+            self.trail.append(FailOp(test, why, self.path, span=span))
 
     def condition(self, test: Expr, span: Span) -> Expr:
         """Give translated `test`, evaluated here, short enough to be repeated."""
         return test if is_small(test) else self.short(test, "test", span)
 
-    def end(self, ending: Ending, value: Expr | None) -> None:
+    def end(self, ending: ExitKind, value: Expr | None) -> None:
         """Leave the body here: the helper that runs in place, else the whole run."""
         if self.path is None:
             return
@@ -234,12 +250,12 @@ class Run:
             )
         self.path = None
 
-    def end_where(self, test: Expr, ending: Ending, value: Expr | None) -> None:
+    def end_where(self, test: Expr, ending: ExitKind, value: Expr | None) -> None:
         """Leave the body where the short `test` is true."""
         before = self._moment()
         if self._is_plain():
             shape = self._needed_shape()
-            self.trail.append(Left(test, shape.finish(self.fields, self.locals, ending, value)))
+            self.trail.append(ReturnOp(test, shape.finish(self.fields, self.locals, ending, value)))
             return
         self._enter(before, test)
         self.end(ending, value)
@@ -254,13 +270,13 @@ class Run:
             root = root.base
         wish = root.name
         if keys:
-            value = self.short(value, _key_wish(root.name, keys[-1][0]), span)
+            value = self.short(value, _key_name_hint(root.name, keys[-1][0]), span)
         containers: list[tuple[Expr, Expr]] = []
         whole = self._held(root)
         for number, (key, base) in enumerate(keys):
             below = whole if number == 0 else self._element(containers[-1], base.type)
             translated = self.translate(key)
-            if chooses(translated):
+            if is_nondeterministic(translated):
                 below = self.short(below, wish)
             under = translated if is_small(translated) else self.short(translated, "key", key.span)
             containers.append((below, under))
@@ -269,7 +285,7 @@ class Run:
             if not isinstance(type_, MapType | ListType | BagType):
                 message = f"{wish} has no keys"
                 raise TypeError(message)
-            value = self.short(Updated(below, under, value, type_, span=span), wish, span)
+            value = self.short(Store(below, under, value, type_, span=span), wish, span)
         value = self.short(value, wish, span)
         match root:
             case FieldPlace(name):
@@ -282,7 +298,7 @@ class Run:
     def _held(self, root: FieldPlace | LocalPlace) -> Expr:
         match root:
             case FieldPlace(name, type_):
-                return self.translate(Read(name, old=False, type=type_, span=root.span))
+                return self.translate(FieldRead(name, old=False, type=type_, span=root.span))
             case LocalPlace(name, type_):
                 return self.translate(Local(name, type_, span=root.span))
             case _:
@@ -291,28 +307,28 @@ class Run:
     def _element(self, container: tuple[Expr, Expr], type_: Type) -> Expr:
         below, key = container
         written = self._definitions.get(below.name) if isinstance(below, Local) else None
-        if isinstance(written, Updated) and written.key == key:
+        if isinstance(written, Store) and written.key == key:
             return written.value
         if isinstance(below.type, ListType):
-            return At(below, key, type_)
-        return simplify_top(Lookup(below, key, type_))
+            return Index(below, key, type_)
+        return simplify_root(Lookup(below, key, type_))
 
     # Branches
 
     def _branch(self, test: Expr, then: tuple[Stmt, ...], otherwise: tuple[Stmt, ...]) -> None:
         if test in {TRUE, FALSE}:
             self.block(then if test == TRUE else otherwise)
-        elif _only_disables(then):
+        elif _is_require_false(then):
             self.require(negation(test), test.span)
             self.block(otherwise)
-        elif _only_disables(otherwise):
+        elif _is_require_false(otherwise):
             self.require(test, test.span)
             self.block(then)
-        elif self._is_plain() and always_ends(then):
-            self.trail.append(Left(test, self._apart(then)))
+        elif self._is_plain() and never_falls_through(then):
+            self.trail.append(ReturnOp(test, self._apart(then)))
             self.block(otherwise)
-        elif self._is_plain() and always_ends(otherwise):
-            self.trail.append(Left(negation(test), self._apart(otherwise)))
+        elif self._is_plain() and never_falls_through(otherwise):
+            self.trail.append(ReturnOp(negation(test), self._apart(otherwise)))
             self.block(then)
         else:
             before = self._moment()
@@ -332,15 +348,17 @@ class Run:
         run.block(body)
         return run.expression()
 
-    def _moment(self) -> _Moment:
-        return _Moment(dict(self.fields), dict(self.locals), self.path)
+    def _moment(self) -> _SymbolicState:
+        return _SymbolicState(dict(self.fields), dict(self.locals), self.path)
 
-    def _enter(self, moment: _Moment, test: Expr | None) -> None:
+    def _enter(self, moment: _SymbolicState, test: Expr | None) -> None:
         self.fields, self.locals = dict(moment.fields), dict(moment.locals)
         path = moment.path
         self.path = path if path is None or test is None else (*path, test)
 
-    def _join(self, test: Expr, before: _Moment, first: _Moment, second: _Moment) -> None:
+    def _join(
+        self, test: Expr, before: _SymbolicState, first: _SymbolicState, second: _SymbolicState
+    ) -> None:
         if first.path is None or second.path is None or before.path is None:
             self._enter(first if second.path is None else second, None)
             return
@@ -348,7 +366,7 @@ class Run:
         self.path = before.path
         if len(first.path) != depth + 1 or len(second.path) != depth + 1:
             ways = (conjunction(first.path[depth:]), conjunction(second.path[depth:]))
-            goes_on = self.condition(disjunction(ways), NOWHERE)
+            goes_on = self.condition(disjunction(ways), NO_SPAN)
             self.path = (*before.path, goes_on)
         self.fields = self._either(test, first.fields, second.fields)
         self.locals = self._either(test, first.locals, second.locals)
@@ -366,7 +384,7 @@ class Run:
                 merged[name] = one
             else:
                 value = Conditional(test, one, other, unbounded_join(one.type, other.type))
-                merged[name] = self.short(simplify_top(value), name)
+                merged[name] = self.short(simplify_root(value), name)
         return merged
 
     # Helpers
@@ -392,7 +410,7 @@ class Run:
         """Run a whole body here, in which `return` leads to its end; give what it returns."""
         if self.path is None:
             return Literal(None, NONE)
-        frame = _Frame(self.path)
+        frame = _InlineFrame(self.path)
         self._frames.append(frame)
         self.block(body)
         end = self._moment()
@@ -409,7 +427,7 @@ class Run:
             )
         return given
 
-    def _returned(self, frame: _Frame) -> Expr:
+    def _returned(self, frame: _InlineFrame) -> Expr:
         """Join the ways in which a helper has ended; all of them come back to the caller."""
         if not frame.returns:
             self.path = None
@@ -419,17 +437,17 @@ class Run:
         depth = len(frame.path)
         fields = last.fields
         for moment, value in reversed(others):
-            test = self.condition(conjunction((moment.path or ())[depth:]), NOWHERE)
+            test = self.condition(conjunction((moment.path or ())[depth:]), NO_SPAN)
             fields = self._either(test, moment.fields, fields)
             if value != result:
                 both = Conditional(test, value, result, unbounded_join(value.type, result.type))
-                result = self.short(simplify_top(both), "result")
+                result = self.short(simplify_root(both), "result")
         self.fields = dict(fields)
         return result
 
     def _unfold(self, call: Call, arguments: tuple[Expr, ...]) -> Expr:
         """Give the expression for a helper in the middle of an expression."""
-        if self.keeps and may_stay(call.function, {} if call.old else self.fields):
+        if self.keeps and can_keep_call(call.function, {} if call.old else self.fields):
             return replace(call, arguments=arguments, old=self.old or call.old)
         named: list[tuple[str, Expr]] = []
         given: dict[str, Expr] = {}
@@ -440,7 +458,7 @@ class Run:
                 name = self.names.fresh(parameter.name)
                 named.append((name, argument))
                 given[parameter.name] = Local(name, argument.type, span=argument.span)
-        shape = value_shape(call.type)
+        shape = value_continuations(call.type)
         run = self.inner(shape, {} if call.old else self.fields, given)
         run.old = self.old or call.old
         run.block(call.function.body)
@@ -449,14 +467,14 @@ class Run:
             result = Let(name, value, result, result.type, span=call.span)
         return simplify(result)
 
-    def _needed_shape(self) -> Shape:
+    def _needed_shape(self) -> Continuations:
         if self._shape is None:
             message = "a step is not one expression"
             raise TypeError(message)
         return self._shape
 
 
-def _only_disables(body: tuple[Stmt, ...]) -> bool:
+def _is_require_false(body: tuple[Stmt, ...]) -> bool:
     """Tell whether the body is `require(False)`: `if x is None: require(False)` is a guard."""
     match body:
         case (Require(Literal(False)),):
@@ -465,5 +483,5 @@ def _only_disables(body: tuple[Stmt, ...]) -> bool:
             return False
 
 
-def _key_wish(name: str, key: Expr) -> str:
+def _key_name_hint(name: str, key: Expr) -> str:
     return f"{name}_{key.name}" if isinstance(key, Local) else f"new_{name}"

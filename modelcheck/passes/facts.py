@@ -8,64 +8,64 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Attribute,
     BagBinary,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
+    FieldRead,
     Fold,
     Generator,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Range,
-    Read,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
 from modelcheck.ir.types import ListType, RecordType
 from modelcheck.ir.walk import Node, is_expr, walk
@@ -73,11 +73,11 @@ from modelcheck.ir.walk import Node, is_expr, walk
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_SMALL = 4
+_MAX_DUPLICATED_NODES = 4
 """Nodes up to which a total expression may be repeated rather than named."""
 
 
-def chooses(expr: Expr) -> bool:
+def is_nondeterministic(expr: Expr) -> bool:
     """Tell whether there is a choice in `expr`, which may also disable the step."""
     return any(isinstance(node, OneOf) for node in walk(expr))
 
@@ -88,7 +88,7 @@ def is_total(expr: Expr, known: frozenset[Expr] = frozenset()) -> bool:
     What is in `known` has given one already.
     """
     return not any(
-        isinstance(node, OneOf) or (fails_by_itself(node) and node not in known)
+        isinstance(node, OneOf) or (is_partial_operator(node) and node not in known)
         for node in walk(expr)
         if is_expr(node)
     )
@@ -97,9 +97,9 @@ def is_total(expr: Expr, known: frozenset[Expr] = frozenset()) -> bool:
 def is_trivial(expr: Expr) -> bool:
     """Tell whether `expr` is as short as a name for it would be, and total."""
     match expr:
-        case Literal() | Constant() | Read() | Local() | Domain():
+        case Literal() | Constant() | FieldRead() | Local() | Domain():
             return True
-        case Narrow(operand) | Component(operand):
+        case Narrow(operand) | TupleItem(operand):
             return is_trivial(operand)
         case Attribute(operand):
             return is_trivial(operand) and isinstance(operand.type, RecordType)
@@ -110,10 +110,10 @@ def is_trivial(expr: Expr) -> bool:
 def is_small(expr: Expr) -> bool:
     """Tell whether `expr` is total and short enough to be written more than once."""
     binds = any(isinstance(node, Generator | Fold | Let) for node in walk(expr))
-    return is_total(expr) and not binds and sum(1 for _ in walk(expr)) <= _SMALL
+    return is_total(expr) and not binds and sum(1 for _ in walk(expr)) <= _MAX_DUPLICATED_NODES
 
 
-def uses(node: Node, name: str) -> int:
+def use_count(node: Node, name: str) -> int:
     """Give how often the local `name` stands in `node`; it must not be bound inside."""
     return sum(1 for each in walk(node) if isinstance(each, Local) and each.name == name)
 
@@ -123,32 +123,39 @@ def locals_in(node: Node) -> Iterator[str]:
     return (each.name for each in walk(node) if isinstance(each, Local))
 
 
-def fails_by_itself(expr: Expr) -> bool:
+def is_partial_operator(expr: Expr) -> bool:
     """Tell whether `expr` may give no value though its operands have one."""
     match expr:
-        case Read() | Local() | Literal() | Constant() | Domain() | Narrow() | Marked():
+        case FieldRead() | Local() | Literal() | Constant() | Domain() | Narrow() | CoverageProbe():
             return False
         case Compare() | And() | Or() | Not() | Membership() | IsInstance() | Quantified():
             return False
-        case Lookup() | At() | PositionOf() | Removed() | The() | Call():
+        case Lookup() | Index() | IndexOf() | Removed() | UniqueElement() | Call():
             return True
-        case Extreme(default=None, operand=operand):
+        case MinMax(default=None, operand=operand):
             return not isinstance(operand, Domain)
         case Arith(op=ArithOp.FLOORDIV | ArithOp.MOD, right=right):
             return not _is_nonzero(right)
         case Range(step=step):
             return not _is_nonzero(step)
-        case Updated(type=type_):
+        case Store(type=type_):
             return isinstance(type_, ListType)
         case Attribute(operand=operand):
             return not isinstance(operand.type, RecordType)
-        case Construct() | Conditional() | Negate() | Let() | Fold() | TupleOf() | Component():
+        case MakeRecord() | Conditional() | Negate() | Let() | Fold() | MakeTuple() | TupleItem():
             return False
-        case SetDisplay() | ListDisplay() | MapDisplay() | SetOf() | ListOf() | MapOf():
+        case (
+            SetLiteral()
+            | ListLiteral()
+            | MapLiteral()
+            | SetComprehension()
+            | ListComprehension()
+            | MapComprehension()
+        ):
             return False
         case SetBinary() | BagBinary() | Merge() | Concat() | Slice() | Convert() | Sorted():
             return False
-        case Arith() | Size() | Total() | CountOf() | Sum() | Extreme() | GetOr():
+        case Arith() | Size() | Total() | CountOf() | Sum() | MinMax() | GetOr():
             return False
         case Happened() | Possible():
             return False

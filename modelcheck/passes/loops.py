@@ -19,36 +19,36 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import (
     Compare,
-    Component,
     Expr,
     Fold,
     Generator,
     Literal,
     Local,
+    MakeTuple,
     Narrow,
     Quantified,
     Quantifier,
     Relation,
-    TupleOf,
+    TupleItem,
 )
-from modelcheck.ir.type_relations.joins import or_none
-from modelcheck.ir.type_relations.parts import element_type, parts_of
+from modelcheck.ir.type_relations.joins import make_optional
+from modelcheck.ir.type_relations.parts import element_type, item_types
 from modelcheck.ir.types import INT, NONE, EnumType, IntType, TupleType, Type
 from modelcheck.ir.values import Atom
-from modelcheck.passes.comprehend import comprehensions
+from modelcheck.passes.comprehend import folds_to_comprehensions
 from modelcheck.passes.effects import Effects, effects
-from modelcheck.passes.shape import Ending, Ends, Places, Shape
+from modelcheck.passes.shape import AbortResults, Continuations, Environment, ExitKind
 from modelcheck.passes.simplify import FALSE, TRUE
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.ir.stmt import For
-    from modelcheck.passes.execute import Run
+    from modelcheck.passes.execute import SymbolicExecutor
 
 
 @dataclass(frozen=True)
-class _Carried:
+class _LoopCarried:
     """A place that a loop changes: its name there, and the name that stands for it inside."""
 
     name: str
@@ -58,7 +58,7 @@ class _Carried:
 
 
 @dataclass(frozen=True)
-class _Status:
+class _ExitStatus:
     """How a loop may go on: the names of the ways, of which the first is `running`."""
 
     type: EnumType
@@ -78,7 +78,7 @@ class _Status:
         return _failure(self.fails.index(why))
 
 
-def loop(run: Run, statement: For) -> None:
+def execute_loop(run: SymbolicExecutor, statement: For) -> None:
     """Execute a loop."""
     iterable = run.translate(statement.iterable)
     done = effects(statement.body)
@@ -87,15 +87,17 @@ def loop(run: Run, statement: For) -> None:
     ways_out = done.guards + len(done.fails)
     if not (done.fields or changed or done.breaks or ways_out) and done.returned is not None:
         found = _quantified(run, statement, iterable, Quantifier.ANY)
-        run.end_where(run.condition(found, statement.span), Ending.RETURN, done.returned)
+        run.end_where(run.condition(found, statement.span), ExitKind.RETURN, done.returned)
         return
     if done.fields or changed or done.breaks or done.returns or ways_out > 1:
         _general(run, statement, iterable, done, changed)
     else:
-        _checks(run, statement, iterable, done)
+        _execute_check_only_loop(run, statement, iterable, done)
 
 
-def _checks(run: Run, statement: For, iterable: Expr, done: Effects) -> None:
+def _execute_check_only_loop(
+    run: SymbolicExecutor, statement: For, iterable: Expr, done: Effects
+) -> None:
     """Execute a loop that changes nothing: all rounds must pass, or none may fail.
 
     One that has neither is still evaluated, for the errors and choices in it.
@@ -111,23 +113,31 @@ def _checks(run: Run, statement: For, iterable: Expr, done: Effects) -> None:
             run.short(test, "evaluated", statement.span)
 
 
-def _quantified(run: Run, statement: For, iterable: Expr, quantifier: Quantifier) -> Expr:
+def _quantified(
+    run: SymbolicExecutor, statement: For, iterable: Expr, quantifier: Quantifier
+) -> Expr:
     """Tell as an expression whether all rounds reach their end, or any one does not."""
     through, out = (TRUE, FALSE) if quantifier is Quantifier.ALL else (FALSE, TRUE)
 
-    def finish(_fields: Places, _locals: Places, ending: Ending, _value: Expr | None) -> Expr:
-        return out if ending is Ending.RETURN else through
+    def finish(
+        _fields: Environment, _locals: Environment, ending: ExitKind, _value: Expr | None
+    ) -> Expr:
+        return out if ending is ExitKind.RETURN else through
 
     with run.names.scoped(statement.targets) as fresh:
-        inner = run.inner(Shape(finish, Ends(out, lambda _why: out)), run.fields, run.locals)
-        targets = _enter_round(inner, statement, iterable, fresh)
+        inner = run.inner(
+            Continuations(finish, AbortResults(out, lambda _why: out)), run.fields, run.locals
+        )
+        targets = _bind_loop_variable(inner, statement, iterable, fresh)
         inner.block(statement.body)
         generator = Generator(targets, statement.unpack, iterable, (), span=statement.span)
         return Quantified(quantifier, inner.expression(), (generator,), span=statement.span)
 
 
-def _general(run: Run, statement: For, iterable: Expr, done: Effects, changed: list[str]) -> None:
-    ways = _ways(done)
+def _general(
+    run: SymbolicExecutor, statement: For, iterable: Expr, done: Effects, changed: list[str]
+) -> None:
+    ways = _exit_kinds(done)
     wishes = [*done.fields, *changed]
     with (
         run.names.scoped(statement.targets) as fresh,
@@ -140,8 +150,8 @@ def _general(run: Run, statement: For, iterable: Expr, done: Effects, changed: l
             run,
             statement,
             _carried(run, done.fields, changed, inside),
-            _Status(type_, Local(status_name[0], type_), done.fails) if status_name else None,
-            Local(result_name[0], or_none(done.returns)) if result_name else None,
+            _ExitStatus(type_, Local(status_name[0], type_), done.fails) if status_name else None,
+            Local(result_name[0], make_optional(done.returns)) if result_name else None,
         )
         fold = going.fold(iterable, fresh)
     going.go_on(fold, done.returns)
@@ -151,10 +161,10 @@ def _general(run: Run, statement: For, iterable: Expr, done: Effects, changed: l
 class _Loop:
     """A loop that changes something, or that may end in several ways."""
 
-    run: Run
+    run: SymbolicExecutor
     statement: For
-    carried: list[_Carried]
-    status: _Status | None
+    carried: list[_LoopCarried]
+    status: _ExitStatus | None
     result: Local | None
 
     def fold(self, iterable: Expr, fresh: tuple[str, ...]) -> Fold:
@@ -163,9 +173,11 @@ class _Loop:
         fields = {each.name: each.inside for each in carried if each.is_field}
         locals_ = {each.name: each.inside for each in carried if not each.is_field}
         inner = run.inner(
-            Shape(self._finish, self._ends()), {**run.fields, **fields}, {**run.locals, **locals_}
+            Continuations(self._finish, self._ends()),
+            {**run.fields, **fields},
+            {**run.locals, **locals_},
         )
-        targets = _enter_round(inner, self.statement, iterable, fresh)
+        targets = _bind_loop_variable(inner, self.statement, iterable, fresh)
         inner.block(self.statement.body)
         starts = [(each.inside, each.initial) for each in carried]
         until = None
@@ -187,12 +199,14 @@ class _Loop:
             span=self.statement.span,
         )
 
-    def _finish(self, fields: Places, locals_: Places, ending: Ending, value: Expr | None) -> Expr:
+    def _finish(
+        self, fields: Environment, locals_: Environment, ending: ExitKind, value: Expr | None
+    ) -> Expr:
         places = [(fields if each.is_field else locals_)[each.name] for each in self.carried]
-        way = {Ending.BREAK: "left", Ending.RETURN: "returned"}.get(ending, "running")
+        way = {ExitKind.BREAK: "left", ExitKind.RETURN: "returned"}.get(ending, "running")
         return self._leaf(places, way, value)
 
-    def _ends(self) -> Ends:
+    def _ends(self) -> AbortResults:
         unchanged: list[Expr] = [each.inside for each in self.carried]
 
         def failed(why: str) -> Expr:
@@ -200,7 +214,9 @@ class _Loop:
             return self._leaf(unchanged, way, None)
 
         disabled = self.status is not None and self.status.has("disabled")
-        return Ends(self._leaf(unchanged, "disabled" if disabled else "running", None), failed)
+        return AbortResults(
+            self._leaf(unchanged, "disabled" if disabled else "running", None), failed
+        )
 
     def _leaf(self, places: list[Expr], way: str, value: Expr | None) -> Expr:
         """Give what a round ends with: the places as they are then, and how the loop goes on."""
@@ -209,7 +225,7 @@ class _Loop:
             items.append(self.status.named(way))
         if self.result is not None:
             items.append(self.result if value is None else value)
-        return TupleOf(tuple(items), TupleType(tuple(item.type for item in items)))
+        return MakeTuple(tuple(items), TupleType(tuple(item.type for item in items)))
 
     def go_on(self, fold: Fold, returns: Type | None) -> None:
         """Take up the outcome of the loop after it."""
@@ -231,38 +247,38 @@ class _Loop:
             if value is not None and value.type != returns:
                 value = Narrow(value, returns, span=span)
             returned = Compare(Relation.EQ, reached, self.status.named("returned"), span=span)
-            run.end_where(returned, Ending.RETURN, value)
+            run.end_where(returned, ExitKind.RETURN, value)
 
     def _outcome(self, fold: Fold) -> list[Expr]:
         """Give what each name of the loop is in the end."""
         run, span = self.run, self.statement.span
-        pieces = comprehensions(fold) if self.status is None else None
+        pieces = folds_to_comprehensions(fold) if self.status is None else None
         if pieces is not None:
             pairs = zip(self.carried, pieces, strict=True)
             return [run.short(piece, each.name, span) for each, piece in pairs]
         if len(fold.names) == 1:
             wish = self.carried[0].name if self.carried else "status"
-            return [run.short(Component(fold, 0, fold.type.items[0], span=span), wish, span)]
+            return [run.short(TupleItem(fold, 0, fold.type.items[0], span=span), wish, span)]
         whole = run.short(fold, "loop", span)
         types = enumerate(fold.type.items)
-        return [Component(whole, number, type_, span=span) for number, type_ in types]
+        return [TupleItem(whole, number, type_, span=span) for number, type_ in types]
 
 
 def _carried(
-    run: Run, fields: Mapping[str, Type], changed: list[str], renamed: tuple[str, ...]
-) -> list[_Carried]:
-    found: list[_Carried] = []
+    run: SymbolicExecutor, fields: Mapping[str, Type], changed: list[str], renamed: tuple[str, ...]
+) -> list[_LoopCarried]:
+    found: list[_LoopCarried] = []
     for number, name in enumerate((*fields, *changed)):
         is_field = number < len(fields)
         initial = (run.fields if is_field else run.locals)[name]
         type_ = INT if isinstance(initial.type, IntType) else initial.type
         if is_field:
             type_ = INT if isinstance(fields[name], IntType) else fields[name]
-        found.append(_Carried(name, is_field, Local(renamed[number], type_), initial))
+        found.append(_LoopCarried(name, is_field, Local(renamed[number], type_), initial))
     return found
 
 
-def _ways(done: Effects) -> tuple[str, ...]:
+def _exit_kinds(done: Effects) -> tuple[str, ...]:
     """Give the ways in which a round may go on."""
     ways = ["running"]
     ways += ["left"] if done.breaks else []
@@ -275,12 +291,12 @@ def _failure(number: int) -> str:
     return "failed" if number == 0 else f"failed_{number + 1}"
 
 
-def _enter_round(
-    inner: Run, statement: For, iterable: Expr, fresh: tuple[str, ...]
+def _bind_loop_variable(
+    inner: SymbolicExecutor, statement: For, iterable: Expr, fresh: tuple[str, ...]
 ) -> tuple[str, ...]:
     """Let the body's names for the round's element stand for `fresh`, which it gives."""
     element = element_type(iterable.type)
-    types = parts_of(element) or () if statement.unpack else (element,)
+    types = item_types(element) or () if statement.unpack else (element,)
     for name, new, type_ in zip(statement.targets, fresh, types, strict=True):
         inner.locals[name] = Local(new, type_, span=statement.span)
     return fresh

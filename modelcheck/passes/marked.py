@@ -22,9 +22,9 @@ from modelcheck.ir.expr import (
     And,
     Call,
     Conditional,
+    CoverageProbe,
     Expr,
     Literal,
-    Marked,
     Narrow,
     Not,
     Or,
@@ -34,7 +34,13 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.module import Claim
 from modelcheck.ir.stmt import Break, Continue, For, If, Return, Stmt
 from modelcheck.ir.walk import walk
-from modelcheck.semantics.untested import Decided, Left, Nothing, Since, Unasked
+from modelcheck.semantics.untested import (
+    ConstantGuard,
+    EarlyReturn,
+    EmptyDomain,
+    Since,
+    UnreachedClause,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -60,7 +66,7 @@ class Clause:
 
 
 @dataclass(frozen=True, slots=True)
-class Marks:
+class InstrumentedClaims:
     """The claims of a module, those that are to hold with marks; a clause per mark."""
 
     claims: tuple[Claim, ...]
@@ -74,7 +80,7 @@ class Marks:
         """Give the numbers of the clauses of a claim."""
         return tuple(n for n, each in enumerate(self.clauses) if each.claim == name)
 
-    def told(self, unasked: AbstractSet[int]) -> Iterator[tuple[str, Unasked]]:
+    def told(self, unasked: AbstractSet[int]) -> Iterator[tuple[str, UnreachedClause]]:
         """Give what is to be said of the clauses that were never asked, by claim.
 
         Of those that are not asked for the same reason, only the first is told.
@@ -88,26 +94,26 @@ class Marks:
                 reason = under
             if reason not in reasons:
                 reasons.add(reason)
-                yield clause.claim, Unasked(clause.expr, self.clauses[reason].since)
+                yield clause.claim, UnreachedClause(clause.expr, self.clauses[reason].since)
 
 
-def marked(module: Module) -> Marks:
+def instrument_claims(module: Module) -> InstrumentedClaims:
     """Give the claims of `module` with marks; what they say is unchanged."""
     clauses: list[Clause] = []
     claims = tuple(
-        _claim(each, clauses) if each.kind.is_broken_by_runs else each for each in module.claims
+        _claim(each, clauses) if each.kind.has_counterexamples else each for each in module.claims
     )
-    return Marks(claims, tuple(clauses))
+    return InstrumentedClaims(claims, tuple(clauses))
 
 
 def _claim(claim: Claim, clauses: list[Clause]) -> Claim:
-    writer = _Writer(claim.name, clauses)
-    body, _ = writer.body(claim.function.body, _Way(held=True))
+    writer = _Instrumenter(claim.name, clauses)
+    body, _ = writer.body(claim.function.body, _PathContext(held=True))
     return replace(claim, function=replace(claim.function, body=body))
 
 
 @dataclass(frozen=True, slots=True)
-class _Way:
+class _PathContext:
     """How control comes to a place in a body, which must return `held` there.
 
     `since` is what it would come down to that it never does; `None` where it always does.
@@ -119,31 +125,31 @@ class _Way:
 
 
 @dataclass(frozen=True, slots=True)
-class _Writer:
+class _Instrumenter:
     """Puts marks into the bodies of a claim, and of the helpers that it rests on."""
 
     claim: str
     clauses: list[Clause] = field(repr=False)
 
-    def marked(self, expr: Expr, way: _Way) -> Expr:
+    def marked(self, expr: Expr, way: _PathContext) -> Expr:
         """Give `expr`, which must be as the way says, with a mark if it may never be asked."""
         if isinstance(expr, Literal):
             return expr
         if way.since is None:
             return self.due(expr, held=way.held, under=way.under)
         number = self._number(expr, way.since, way.under, is_due=True)
-        return Marked(self.due(expr, held=way.held, under=number), number, span=expr.span)
+        return CoverageProbe(self.due(expr, held=way.held, under=number), number, span=expr.span)
 
     def _number(self, expr: Expr, since: Since, under: int | None, *, is_due: bool) -> int:
         self.clauses.append(Clause(self.claim, expr, since, under, is_due))
         return len(self.clauses) - 1
 
-    def _passed(self, test: Expr, way: _Way) -> tuple[Expr, int | None]:
+    def _passed(self, test: Expr, way: _PathContext) -> tuple[Expr, int | None]:
         """Give a test on the way to what is due, with a mark if it may never be asked."""
         if way.since is None:
             return test, way.under
         number = self._number(test, way.since, way.under, is_due=False)
-        return Marked(test, number, span=test.span), number
+        return CoverageProbe(test, number, span=test.span), number
 
     def due(self, expr: Expr, *, held: bool, under: int | None) -> Expr:
         """Give `expr`, which must be `held` wherever it is asked, with marks inside."""
@@ -158,8 +164,8 @@ class _Writer:
                     return replace(expr, operands=tuple(every))
                 return replace(expr, operands=self._one_of(operands, held=held, under=under))
             case Conditional(test, then, otherwise):
-                yes = _Way(held, under, Decided(test, held=False))
-                no = _Way(held, under, Decided(test, held=True))
+                yes = _PathContext(held, under, ConstantGuard(test, held=False))
+                no = _PathContext(held, under, ConstantGuard(test, held=True))
                 return replace(
                     expr, then=self.marked(then, yes), otherwise=self.marked(otherwise, no)
                 )
@@ -167,10 +173,10 @@ class _Writer:
                 if (quantifier is Quantifier.ALL) is not held:
                     return expr
                 conditions = tuple(test for each in generators for test in each.conditions)
-                way = _Way(held, under, Nothing(generators[0].iterable, conditions))
+                way = _PathContext(held, under, EmptyDomain(generators[0].iterable, conditions))
                 return replace(expr, body=self.marked(body, way))
             case Call(function):
-                body, _ = self.body(function.body, _Way(held, under))
+                body, _ = self.body(function.body, _PathContext(held, under))
                 return replace(expr, function=replace(function, body=body))
             case _:
                 return expr
@@ -179,14 +185,16 @@ class _Writer:
         self, operands: tuple[Expr, ...], *, held: bool, under: int | None
     ) -> tuple[Expr, ...]:
         """Mark operands of which one must be `held`: it is the last that the others leave it to."""
-        way, found = _Way(held, under), list[Expr]()
+        way, found = _PathContext(held, under), list[Expr]()
         for operand in operands[:-1]:
             test, asked = self._passed(operand, way)
             found.append(test)
-            way = _Way(held, asked, Decided(operand, held))
+            way = _PathContext(held, asked, ConstantGuard(operand, held))
         return *found, self.marked(operands[-1], way)
 
-    def body(self, statements: tuple[Stmt, ...], way: _Way) -> tuple[tuple[Stmt, ...], _Way]:
+    def body(
+        self, statements: tuple[Stmt, ...], way: _PathContext
+    ) -> tuple[tuple[Stmt, ...], _PathContext]:
         """Give statements with marks, and how control comes to what follows them."""
         found: list[Stmt] = []
         for statement in statements:
@@ -194,20 +202,20 @@ class _Writer:
             found.append(written)
         return tuple(found), way
 
-    def _statement(self, statement: Stmt, way: _Way) -> tuple[Stmt, _Way]:
+    def _statement(self, statement: Stmt, way: _PathContext) -> tuple[Stmt, _PathContext]:
         match statement:
             case Return(value) if value is not None:
                 return replace(statement, value=self.marked(value, way)), way
             case If(test, then, otherwise):
                 return self._if(statement, test, then, otherwise, way)
             case For(iterable=iterable, body=body):
-                inside = replace(way, since=Nothing(iterable))
+                inside = replace(way, since=EmptyDomain(iterable))
                 written = replace(statement, body=self.body(body, inside)[0])
                 nodes = (node for each in body for node in walk(each))
                 returns = any(
                     isinstance(node, Return) and _may_be(node, way.held) for node in nodes
                 )
-                return written, replace(way, since=Left()) if returns else way
+                return written, replace(way, since=EarlyReturn()) if returns else way
             case _:
                 return statement, way
 
@@ -217,22 +225,22 @@ class _Writer:
         test: Expr,
         then: tuple[Stmt, ...],
         otherwise: tuple[Stmt, ...],
-        way: _Way,
-    ) -> tuple[Stmt, _Way]:
+        way: _PathContext,
+    ) -> tuple[Stmt, _PathContext]:
         """Mark both branches; a test of which one outcome breaks the claim is a clause itself."""
-        if _gives(then, not way.held):
+        if _returns_constant(then, not way.held):
             new = self.marked(test, replace(way, held=False))
             return replace(statement, test=new, otherwise=self.body(otherwise, way)[0]), way
-        if _gives(otherwise, not way.held):
+        if _returns_constant(otherwise, not way.held):
             new = self.marked(test, replace(way, held=True))
             return replace(statement, test=new, then=self.body(then, way)[0]), way
         new, asked = self._passed(test, way)
-        yes = _Way(way.held, asked, Decided(test, held=False))
-        no = _Way(way.held, asked, Decided(test, held=True))
+        yes = _PathContext(way.held, asked, ConstantGuard(test, held=False))
+        no = _PathContext(way.held, asked, ConstantGuard(test, held=True))
         written = replace(
             statement, test=new, then=self.body(then, yes)[0], otherwise=self.body(otherwise, no)[0]
         )
-        match _may_leave(then), _may_leave(otherwise):
+        match _may_exit_early(then), _may_exit_early(otherwise):
             case False, False:
                 return written, way
             case True, False:
@@ -240,10 +248,10 @@ class _Writer:
             case False, True:
                 return written, yes
             case _:
-                return written, _Way(way.held, asked, Left())
+                return written, _PathContext(way.held, asked, EarlyReturn())
 
 
-def _may_leave(body: tuple[Stmt, ...]) -> bool:
+def _may_exit_early(body: tuple[Stmt, ...]) -> bool:
     """Tell whether what follows the body may not be come to after it."""
     nodes = (node for statement in body for node in walk(statement))
     return any(isinstance(node, Return | Break | Continue) for node in nodes)
@@ -254,7 +262,7 @@ def _may_be(statement: Return, value: bool) -> bool:  # a value, not a flag
     return not isinstance(statement.value, Literal) or statement.value.value is value
 
 
-def _gives(body: tuple[Stmt, ...], value: bool) -> bool:  # a value, not a flag
+def _returns_constant(body: tuple[Stmt, ...], value: bool) -> bool:  # a value, not a flag
     """Tell whether the body does nothing but return this value, written out."""
     match body:
         case (Return(Literal(given)),):

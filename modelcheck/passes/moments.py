@@ -7,12 +7,19 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call, Happened, Literal, Local, Possible
-from modelcheck.ir.free import free_locals
+from modelcheck.ir.free import free_variables
 from modelcheck.ir.module import Claim
 from modelcheck.ir.stmt import Function, Parameter, Return
-from modelcheck.ir.temporal import Applied, Each, Implies, Joined, Now, Over
+from modelcheck.ir.temporal import (
+    FormulaCall,
+    Implies,
+    Junction,
+    QuantifiedFormula,
+    StatePredicate,
+    TemporalOp,
+)
 from modelcheck.ir.types import BOOL
-from modelcheck.passes.still import looks_back, still
+from modelcheck.passes.still import is_step_dependent, specialise_to_stutter
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -21,11 +28,11 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.ir.temporal import Formula, Temporal
     from modelcheck.ir.values import Value
-    from modelcheck.semantics.grounding import Asked
+    from modelcheck.semantics.grounding import GroundAtom
 
 
 @dataclass(frozen=True)
-class Condition:
+class AtomicProposition:
     """A condition of claims about whole runs, as claims about the names that it reads."""
 
     still: Claim
@@ -36,21 +43,23 @@ class Condition:
     """Whether it asks about the step to a moment, or the state before."""
 
 
-def conditions(asked: Sequence[Asked]) -> tuple[tuple[Claim, ...], tuple[Claim, ...]]:
+def conditions(asked: Sequence[GroundAtom]) -> tuple[tuple[Claim, ...], tuple[Claim, ...]]:
     """Give the conditions as they are where no step led to a state, and after one.
 
     If none of them asks about steps, there are none of the second kind.
     """
-    functions = [_closed(n, each.condition, dict(each.names)) for n, each in enumerate(asked)]
-    at_rest = tuple(_claim(still(each), over_steps=False) for each in functions)
-    if not any(map(looks_back, functions)):
+    functions = [
+        _bind_free_variables(n, each.condition, dict(each.names)) for n, each in enumerate(asked)
+    ]
+    at_rest = tuple(_claim(specialise_to_stutter(each), over_steps=False) for each in functions)
+    if not any(map(is_step_dependent, functions)):
         return at_rest, ()
     return at_rest, tuple(_claim(each, over_steps=True) for each in functions)
 
 
-def open_conditions(claims: Iterable[Temporal]) -> dict[Function, Condition]:
+def parametric_propositions(claims: Iterable[Temporal]) -> dict[Function, AtomicProposition]:
     """Give the conditions that these claims are made of, by what `opened` gives for each."""
-    found: dict[Function, Condition] = {}
+    found: dict[Function, AtomicProposition] = {}
     for claim in claims:
         names = {each.name for each in claim.parameters}
         for each in _conditions_in(claim.formula, names):
@@ -60,14 +69,14 @@ def open_conditions(claims: Iterable[Temporal]) -> dict[Function, Condition]:
     return found
 
 
-def opened(condition: Expr, names: Collection[str]) -> Function:
+def abstract_free_variables(condition: Expr, names: Collection[str]) -> Function:
     """Give a condition as a function of those of these names that it reads."""
-    read = {each.name: each.type for each in free_locals(condition)}
+    read = {each.name: each.type for each in free_variables(condition)}
     parameters = (Parameter(name, type_) for name, type_ in read.items() if name in names)
     return replace(_returning("condition", condition), parameters=tuple(parameters))
 
 
-def fair_sets(module: Module, actions: Sequence[str]) -> tuple[Claim, ...]:
+def taken_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...]:
     """Give what is true of the steps of these actions, and of the `@fair` methods."""
     functions = [module.action(each).function for each in actions]
     happened = [
@@ -81,7 +90,7 @@ def fair_sets(module: Module, actions: Sequence[str]) -> tuple[Claim, ...]:
     return tuple(_claim(each, over_steps=True) for each in every)
 
 
-def rousing(actions: Sequence[str]) -> tuple[Claim, ...]:
+def enabled_predicates(actions: Sequence[str]) -> tuple[Claim, ...]:
     """Give for each of these actions whether a step of it begins in a state."""
     possible = (_returning(each, Possible(each, ())) for each in actions)
     return tuple(_claim(each, over_steps=False) for each in possible)
@@ -89,30 +98,30 @@ def rousing(actions: Sequence[str]) -> tuple[Claim, ...]:
 
 def _conditions_in(formula: Formula, names: Collection[str]) -> Iterator[Function]:
     match formula:
-        case Now(condition=condition):
-            yield opened(condition, names)
-        case Over(of=of):
+        case StatePredicate(condition=condition):
+            yield abstract_free_variables(condition, names)
+        case TemporalOp(of=of):
             yield from _conditions_in(of, names)
         case Implies(first=first, then=then):
             yield from _conditions_in(first, names)
             yield from _conditions_in(then, names)
-        case Joined(of=parts):
+        case Junction(of=parts):
             for each in parts:
                 yield from _conditions_in(each, names)
-        case Each(generators=generators, of=of):
+        case QuantifiedFormula(generators=generators, of=of):
             targets = (name for each in generators for name in each.targets)
             yield from _conditions_in(of, {*names, *targets})
-        case Applied(parameters=parameters, of=of):
+        case FormulaCall(parameters=parameters, of=of):
             yield from _conditions_in(of, {each.name for each in parameters})
         case _:
             assert_never(formula)
 
 
-def _condition(function: Function) -> Condition:
-    return Condition(
-        _claim(still(function), over_steps=False),
+def _condition(function: Function) -> AtomicProposition:
+    return AtomicProposition(
+        _claim(specialise_to_stutter(function), over_steps=False),
         _claim(function, over_steps=True),
-        looks_back(function),
+        is_step_dependent(function),
     )
 
 
@@ -125,9 +134,9 @@ def _locals(parameters: tuple[Parameter, ...]) -> tuple[Local, ...]:
     return tuple(Local(each.name, each.type) for each in parameters)
 
 
-def _closed(number: int, condition: Expr, names: Mapping[str, Value]) -> Function:
+def _bind_free_variables(number: int, condition: Expr, names: Mapping[str, Value]) -> Function:
     """Give the condition with the values of the names that it reads."""
-    inner = replace(opened(condition, names), name=f"condition.{number}")
+    inner = replace(abstract_free_variables(condition, names), name=f"condition.{number}")
     if not inner.parameters:
         return inner
     given = tuple(Literal(names[each.name], each.type) for each in inner.parameters)

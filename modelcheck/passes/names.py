@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Iterable
 
 
-class Names:
+class NameSupply:
     """The names in use in one step or claim; gives others that differ from all of them."""
 
     def __init__(self, taken: Iterable[str]) -> None:

@@ -12,16 +12,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.expr import Expr, Local, Read
-from modelcheck.ir.module import Normal, NormalClaim, NormalStep
+from modelcheck.ir.expr import Expr, FieldRead, Local
+from modelcheck.ir.module import GuardedCommand, NormalClaim, NormalModule
 from modelcheck.ir.types import BOOL
-from modelcheck.passes.alternatives import with_alternatives
-from modelcheck.passes.execute import Run
-from modelcheck.passes.kept import gives_state
-from modelcheck.passes.names import Names
-from modelcheck.passes.renumber import renumbered, renumbered_step
-from modelcheck.passes.shape import value_shape
-from modelcheck.passes.tidy import tidy
+from modelcheck.passes.alternatives import fold_selects
+from modelcheck.passes.execute import SymbolicExecutor
+from modelcheck.passes.kept import passes_state_argument
+from modelcheck.passes.names import NameSupply
+from modelcheck.passes.renumber import compact_names, compact_step_names
+from modelcheck.passes.shape import value_continuations
+from modelcheck.passes.tidy import inline_lets
 from modelcheck.passes.trail import clauses, conform
 
 if TYPE_CHECKING:
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function, Parameter
 
 
-def normalise(module: Typed, *, keeps: bool = False) -> Normal:
+def normalise(module: Typed, *, keeps: bool = False) -> NormalModule:
     """Give the normal form of `module`: the same states, steps, errors and claims.
 
     Helpers are unfolded; with `keeps`, calls stay where they can, as people read them.
     Cost: linear in the size of the bodies with helpers unfolded.
     """
     fields = _reads(module)
-    return Normal(
+    return NormalModule(
         module,
         _step(module, module.init, {}, keeps=keeps),
         tuple(_step(module, action.function, fields, keeps=keeps) for action in module.actions),
@@ -46,46 +46,46 @@ def normalise(module: Typed, *, keeps: bool = False) -> Normal:
     )
 
 
-def value_of(module: Typed, function: Function) -> Expr:
+def function_as_expression(module: Typed, function: Function) -> Expr:
     """Give what a helper, claim or condition of `module` returns, in which calls stay."""
     return _value(function, _reads(module), keeps=True)
 
 
 def _reads(module: Typed) -> dict[str, Expr]:
     return {
-        each.name: Read(each.name, old=False, type=each.type, span=each.span)
+        each.name: FieldRead(each.name, old=False, type=each.type, span=each.span)
         for each in module.fields
     }
 
 
 def _step(
     module: Typed, function: Function, fields: Mapping[str, Expr], *, keeps: bool
-) -> NormalStep:
+) -> GuardedCommand:
     taken = [*(each.name for each in module.fields), *_names(function)]
-    names = Names(taken)
-    run = Run(names, fields, _locals(function.parameters), keeps=keeps)
+    names = NameSupply(taken)
+    run = SymbolicExecutor(names, fields, _locals(function.parameters), keeps=keeps)
     run.perform(function.body)
     changed = [
         each.name
         for each in module.fields
         if each.name in run.fields and run.fields[each.name] != fields.get(each.name)
     ]
-    tidied = tidy(run.trail, [run.fields[name] for name in changed])
-    trail, values = with_alternatives(*tidied)
+    tidied = inline_lets(run.trail, [run.fields[name] for name in changed])
+    trail, values = fold_selects(*tidied)
     found, optional = clauses(trail)
     updates = [
         (name, conform(value, optional)) for name, value in zip(changed, values, strict=True)
     ]
-    step = NormalStep(
+    step = GuardedCommand(
         function.name, function.parameters, tuple(found), tuple(updates), span=function.span
     )
-    return renumbered_step(step, taken, names.wish)
+    return compact_step_names(step, taken, names.wish)
 
 
 def _claim(claim: Claim, fields: Mapping[str, Expr], *, keeps: bool) -> NormalClaim:
     function = claim.function
     condition = _value(function, fields, keeps=keeps)
-    if keeps and claim.over_steps and gives_state(condition):
+    if keeps and claim.over_steps and passes_state_argument(condition):
         condition = _value(function, fields, keeps=False)
     return NormalClaim(
         claim.kind, claim.name, function.parameters, condition, claim.lemma, span=function.span
@@ -94,11 +94,11 @@ def _claim(claim: Claim, fields: Mapping[str, Expr], *, keeps: bool) -> NormalCl
 
 def _value(function: Function, fields: Mapping[str, Expr], *, keeps: bool) -> Expr:
     taken = [*fields, *_names(function)]
-    names = Names(taken)
-    shape = value_shape(function.result or BOOL)
-    run = Run(names, fields, _locals(function.parameters), shape=shape, keeps=keeps)
+    names = NameSupply(taken)
+    shape = value_continuations(function.result or BOOL)
+    run = SymbolicExecutor(names, fields, _locals(function.parameters), shape=shape, keeps=keeps)
     run.block(function.body)
-    return renumbered(run.expression(), taken, names.wish)
+    return compact_names(run.expression(), taken, names.wish)
 
 
 def _locals(parameters: tuple[Parameter, ...]) -> dict[str, Expr]:

@@ -16,6 +16,7 @@ from modelcheck.ir.expr import (
     Convert,
     Domain,
     Expr,
+    FieldRead,
     Generator,
     Literal,
     Local,
@@ -24,7 +25,6 @@ from modelcheck.ir.expr import (
     Membership,
     Quantified,
     Quantifier,
-    Read,
     Relation,
     Size,
 )
@@ -33,7 +33,7 @@ from modelcheck.ir.types import MapType, SetType
 from modelcheck.ir.walk import Node, walk
 
 
-def of_a_part(test: Expr, table: Expr) -> Expr | None:
+def weaken_to_partial_map(test: Expr, table: Expr) -> Expr | None:
     """Give a condition on a map that has some of its keys, and holds wherever `test` can be met.
 
     `table` reads the map, which is to have every key when `test` is asked; so does the condition
@@ -41,22 +41,24 @@ def of_a_part(test: Expr, table: Expr) -> Expr | None:
     """
     match test:
         case Quantified(Quantifier.ALL, _, generators):
-            return _for_each(test, generators, table)
+            return _restrict_to_present_keys(test, generators, table)
         case Compare(Relation.EQ, left, right):
             for one, other in ((left, right), (right, left)):
-                if _are_values_of(one, table) and _is_size_of(other, table):
+                if _is_distinct_value_count(one, table) and _is_size_of(other, table):
                     return replace(test, left=one, right=Size(table, span=test.span))
             return None
         case _:
             return None
 
 
-def _for_each(test: Quantified, generators: tuple[Generator, ...], table: Expr) -> Expr | None:
+def _restrict_to_present_keys(
+    test: Quantified, generators: tuple[Generator, ...], table: Expr
+) -> Expr | None:
     """Look only at those elements whose entries are there."""
     nodes = list(walk(test))
     entries = [each.key for each in nodes if isinstance(each, Lookup) and each.operand == table]
     names = [name for each in nodes if isinstance(each, Generator) for name in each.targets]
-    reads = sum(_is_named(each, table) for each in nodes)
+    reads = sum(_reads_same_map(each, table) for each in nodes)
     if not entries or len(entries) != reads or len(set(names)) != len(names):
         return None
     keys = set(entries)
@@ -72,10 +74,10 @@ def _for_each(test: Quantified, generators: tuple[Generator, ...], table: Expr) 
     return None if keys else replace(test, generators=tuple(found))
 
 
-def _is_named(node: Node, table: Expr) -> bool:
+def _reads_same_map(node: Node, table: Expr) -> bool:
     """Tell whether a node reads what `table` does."""
     match [node, table]:
-        case (Read(name), Read(other)) | (Local(name), Local(other)):
+        case (FieldRead(name), FieldRead(other)) | (Local(name), Local(other)):
             return name == other
         case _:
             return False
@@ -90,7 +92,7 @@ def _element(generator: Generator) -> Local | None:
             return None
 
 
-def _are_values_of(expr: Expr, table: Expr) -> bool:
+def _is_distinct_value_count(expr: Expr, table: Expr) -> bool:
     """Tell whether it is how many values the map has that differ."""
     match expr:
         case Size(Convert(MapValues(operand), SetType())):

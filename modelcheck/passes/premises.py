@@ -11,7 +11,15 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.expr import Quantifier
-from modelcheck.ir.temporal import Applied, Each, Implies, Joined, Now, Over, Temporal
+from modelcheck.ir.temporal import (
+    FormulaCall,
+    Implies,
+    Junction,
+    QuantifiedFormula,
+    StatePredicate,
+    Temporal,
+    TemporalOp,
+)
 from modelcheck.passes.still import reads_state
 
 if TYPE_CHECKING:
@@ -20,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.temporal import Formula
 
-_FALSE: Final = Joined(Quantifier.ANY, ())
+_FALSE: Final = Junction(Quantifier.ANY, ())
 
 ANY_BEHAVIOUR: Final = Temporal("any behaviour", (), _FALSE, ())
 """A claim to which every behaviour is a counterexample."""
@@ -44,33 +52,33 @@ class Premise:
     def is_reachability(self) -> bool:
         """Whether it only asks that one atomic proposition is true at some time."""
         formula, is_eventually = self.witness, False
-        while isinstance(formula, Over | Each | Applied):
-            if not isinstance(formula, Applied) and formula.quantifier is Quantifier.ALL:
+        while isinstance(formula, TemporalOp | QuantifiedFormula | FormulaCall):
+            if not isinstance(formula, FormulaCall) and formula.quantifier is Quantifier.ALL:
                 return False
-            is_eventually |= isinstance(formula, Over)
+            is_eventually |= isinstance(formula, TemporalOp)
             formula = formula.of
-        return is_eventually and isinstance(formula, Now)
+        return is_eventually and isinstance(formula, StatePredicate)
 
 
 def premises(formula: Formula) -> list[Premise]:
     """Return the premises of a formula, outermost first."""
     match formula:
-        case Now():
+        case StatePredicate():
             return []
         case Implies(first=first, then=then):
             if then == _FALSE:  # a negation
                 return []
             inner = (
-                replace(each, witness=Joined(Quantifier.ALL, (first, each.witness)))
+                replace(each, witness=Junction(Quantifier.ALL, (first, each.witness)))
                 for each in premises(then)
             )
             return [Premise(first, tuple(_conditions(first))), *inner]
-        case Joined(of=parts):
+        case Junction(of=parts):
             return [each for part in parts for each in premises(part)]
-        case Over(of=of) | Each(of=of):
+        case TemporalOp(of=of) | QuantifiedFormula(of=of):
             some = replace(formula, quantifier=Quantifier.ANY)
             return [replace(each, witness=replace(some, of=each.witness)) for each in premises(of)]
-        case Applied(of=of):
+        case FormulaCall(of=of):
             return [
                 replace(each, witness=replace(formula, of=each.witness)) for each in premises(of)
             ]
@@ -91,17 +99,17 @@ def witness_claim(claim: Temporal, index: int | None) -> Temporal:
 def is_safety(formula: Formula, *, is_negated: bool = False) -> bool:
     """Return whether every violation has a bad prefix: no `eventually` in negation normal form."""
     match formula:
-        case Now():
+        case StatePredicate():
             return True
-        case Over(quantifier=quantifier, of=of):
+        case TemporalOp(quantifier=quantifier, of=of):
             is_always = (quantifier is Quantifier.ALL) is not is_negated
             return is_always and is_safety(of, is_negated=is_negated)
         case Implies(first=first, then=then):
             is_first_safe = is_safety(first, is_negated=not is_negated)
             return is_first_safe and is_safety(then, is_negated=is_negated)
-        case Joined(of=parts):
+        case Junction(of=parts):
             return all(is_safety(each, is_negated=is_negated) for each in parts)
-        case Each(of=of) | Applied(of=of):
+        case QuantifiedFormula(of=of) | FormulaCall(of=of):
             return is_safety(of, is_negated=is_negated)
         case _:
             assert_never(formula)
@@ -109,15 +117,15 @@ def is_safety(formula: Formula, *, is_negated: bool = False) -> bool:
 
 def _conditions(formula: Formula) -> Iterator[Expr]:
     match formula:
-        case Now(condition=condition):
+        case StatePredicate(condition=condition):
             yield condition
         case Implies(first=first, then=then):
             yield from _conditions(first)
             yield from _conditions(then)
-        case Joined(of=parts):
+        case Junction(of=parts):
             for each in parts:
                 yield from _conditions(each)
-        case Over(of=of) | Each(of=of) | Applied(of=of):
+        case TemporalOp(of=of) | QuantifiedFormula(of=of) | FormulaCall(of=of):
             yield from _conditions(of)
         case _:
             assert_never(formula)

@@ -17,135 +17,135 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Attribute,
     BagBinary,
     BagOp,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
+    FieldRead,
     Fold,
     Generator,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Range,
-    Read,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     SetOp,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
 from modelcheck.ir.size import cardinality
 from modelcheck.ir.stmt import (
     Assign,
+    CallStmt,
     For,
     Function,
     If,
     KeyPlace,
     LocalPlace,
-    Perform,
     Return,
     Stmt,
 )
-from modelcheck.ir.type_relations.bounds import longest, most, narrowed, total, widened
-from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.type_relations.bounds import add_bounds, max_bound, max_size, narrowed, widen
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.type_relations.narrowest import type_of_value
-from modelcheck.ir.type_relations.parts import element_type, options_of, taken_apart
+from modelcheck.ir.type_relations.parts import element_type, target_types, union_members
 from modelcheck.ir.types import (
     INT,
     NEVER,
     BagType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
-    StreamType,
     TupleType,
     Type,
 )
 
-Names: TypeAlias = Mapping[str, Type]
+BoundsEnv: TypeAlias = Mapping[str, Type]
 """The bounds of locals."""
 
-_ROUNDS: Final = 4
+_WIDENING_THRESHOLD: Final = 4
 """After so many rounds a local that still grows is given no bound."""
 
 
-def bounds_of(expr: Expr, names: Names) -> Type:
+def bounds_of(expr: Expr, names: BoundsEnv) -> Type:
     """Give a type with every value that `expr` can have where locals have the types of `names`."""
-    return _Bounds(names).of(expr)
+    return _RangeEvaluator(names).of(expr)
 
 
-def bounds_of_locals(function: Function, parameters: Names) -> dict[str, Type]:
+def bounds_of_locals(function: Function, parameters: BoundsEnv) -> dict[str, Type]:
     """Give a type for each local of the body, parameters included, with every value it can have."""
     names: dict[str, Type] = dict(parameters)
-    for round_ in range(_ROUNDS * 2):
+    for round_ in range(_WIDENING_THRESHOLD * 2):
         before = dict(names)
         _statements(function.body, names)
         if names == before:
             return names
-        if round_ >= _ROUNDS:
+        if round_ >= _WIDENING_THRESHOLD:
             names = {
-                name: widened(before[name], type_) if name in before else type_
+                name: widen(before[name], type_) if name in before else type_
                 for name, type_ in names.items()
             }
     return names
 
 
-def bounds_of_result(function: Function, parameters: Names) -> Type:
+def bounds_of_result(function: Function, parameters: BoundsEnv) -> Type:
     """Give a type with every value that the helper can return."""
     names = bounds_of_locals(function, parameters)
     return _returned(function.body, names)
 
 
-class _Bounds:
+class _RangeEvaluator:
     """The bounds of expressions where locals have given types."""
 
-    def __init__(self, names: Names) -> None:
+    def __init__(self, names: BoundsEnv) -> None:
         self.names = names
 
     def of(self, expr: Expr) -> Type:  # noqa: PLR0915  # a case per node
@@ -153,7 +153,7 @@ class _Bounds:
         match expr:
             case Literal(value=value, type=type_) | Constant(value=value, type=type_):
                 return type_of_value(value, type_)
-            case Read(type=type_):
+            case FieldRead(type=type_):
                 return type_
             case Local(name=name, type=type_):
                 return self.names.get(name, type_)
@@ -166,24 +166,27 @@ class _Bounds:
                 return IntType(0, self.count(operand))
             case CountOf(operand=operand):
                 held = self.of(operand)
-                return IntType(0, held.max_count if isinstance(held, BagType) else most(held))
-            case PositionOf(operand=operand):
-                longest = most(self.of(operand))
+                return IntType(0, held.max_count if isinstance(held, BagType) else max_size(held))
+            case IndexOf(operand=operand):
+                longest = max_size(self.of(operand))
                 return IntType(0, None if longest is None else max(0, longest - 1))
             case Sum(operand=operand):
                 return self._sum(operand)
             case Conditional(then=then, otherwise=otherwise):
-                return hull(self.of(then), self.of(otherwise))
-            case Extreme(operand=operand, default=default) | The(operand=operand, default=default):
+                return interval_join(self.of(then), self.of(otherwise))
+            case (
+                MinMax(operand=operand, default=default)
+                | UniqueElement(operand=operand, default=default)
+            ):
                 element = element_type(self.of(operand))
-                return element if default is None else hull(element, self.of(default))
+                return element if default is None else interval_join(element, self.of(default))
             case OneOf(options=options):
                 return element_type(self.of(options))
             case Narrow(operand=operand, type=type_):
                 return narrowed(self.of(operand), type_)
             case Attribute(operand=operand, name=name):
                 return _attribute(self.of(operand), name)
-            case Construct(values=values, type=record):
+            case MakeRecord(values=values, type=record):
                 names = (each for each, _ in record.fields)
                 return replace(record, fields=tuple(zip(names, map(self.of, values), strict=True)))
             case Lookup(operand=operand):
@@ -192,18 +195,18 @@ class _Bounds:
             case GetOr(operand=operand, default=default):
                 held = self.of(operand)
                 item = held.value if isinstance(held, MapType) else NEVER
-                return hull(item, self.of(default))
-            case At(operand=operand):
+                return interval_join(item, self.of(default))
+            case Index(operand=operand):
                 return element_type(self.of(operand))
             case Call(function=function, arguments=arguments):
                 given = zip(function.parameters, arguments, strict=True)
                 types = {parameter.name: self.of(argument) for parameter, argument in given}
                 return bounds_of_result(function, types)
             case Let(name=name, value=value, body=body):
-                return _Bounds({**self.names, name: self.of(value)}).of(body)
-            case TupleOf(items=items):
+                return _RangeEvaluator({**self.names, name: self.of(value)}).of(body)
+            case MakeTuple(items=items):
                 return TupleType(tuple(map(self.of, items)))
-            case Component(operand=operand, index=index):
+            case TupleItem(operand=operand, index=index):
                 held = self.of(operand)
                 return held.items[index] if isinstance(held, TupleType) else NEVER
             # Collections
@@ -211,56 +214,58 @@ class _Bounds:
                 first, second = self.of(left), self.of(right)
                 if op in {SetOp.INTERSECTION, SetOp.DIFFERENCE}:
                     return first
-                return SetType(hull(element_type(first), element_type(second)), frozen=type_.frozen)
+                return SetType(
+                    interval_join(element_type(first), element_type(second)), frozen=type_.frozen
+                )
             case Concat(left=left, right=right):
                 first, second = _list(self.of(left)), _list(self.of(right))
-                length = total(first.max_length, second.max_length)
-                return ListType(hull(first.element, second.element), length)
+                length = add_bounds(first.max_length, second.max_length)
+                return ListType(interval_join(first.element, second.element), length)
             case Merge(left=left, right=right):
-                return hull(self.of(left), self.of(right))
+                return interval_join(self.of(left), self.of(right))
             case BagBinary(op=op, left=left, right=right):
-                joined = hull(self.of(left), self.of(right))
+                joined = interval_join(self.of(left), self.of(right))
                 if op in {BagOp.SUM, BagOp.UPDATE} and isinstance(joined, BagType):
                     first, second = _bag(self.of(left)), _bag(self.of(right))
-                    return BagType(joined.element, total(first.max_count, second.max_count))
+                    return BagType(joined.element, add_bounds(first.max_count, second.max_count))
                 return joined
-            case SetDisplay(elements=items, type=type_):
+            case SetLiteral(elements=items, type=type_):
                 return SetType(self._all(items), frozen=type_.frozen)
-            case ListDisplay(elements=items):
+            case ListLiteral(elements=items):
                 return ListType(self._all(items), len(items))
-            case MapDisplay(items=items, type=type_):
+            case MapLiteral(items=items, type=type_):
                 key = self._all(tuple(key for key, _ in items))
                 return MapType(key, self._all(tuple(v for _, v in items)), frozen=type_.frozen)
-            case SetOf(element=element, generators=generators, type=type_):
+            case SetComprehension(element=element, generators=generators, type=type_):
                 return SetType(self._inside(generators).of(element), frozen=type_.frozen)
-            case ListOf(element=element, generators=generators, type=type_):
+            case ListComprehension(element=element, generators=generators, type=type_):
                 inner = self._inside(generators).of(element)
-                if isinstance(type_, StreamType):
-                    return StreamType(inner, ordered=type_.ordered)
+                if isinstance(type_, IterableType):
+                    return IterableType(inner, ordered=type_.ordered)
                 return ListType(inner, self._rounds(generators))
-            case MapOf(key=key, value=value, generators=generators, type=type_):
+            case MapComprehension(key=key, value=value, generators=generators, type=type_):
                 inside = self._inside(generators)
                 return MapType(inside.of(key), inside.of(value), frozen=type_.frozen)
-            case Updated(operand=operand, key=key, value=value):
+            case Store(operand=operand, key=key, value=value):
                 return self._updated(self.of(operand), key, value)
             case Removed(operand=operand) | Slice(operand=operand):
                 return self.of(operand)
             case Sorted(operand=operand) | Convert(operand=operand):
                 return self._converted(operand, expr.type)
             case Reversed(operand=operand):
-                return StreamType(element_type(self.of(operand)), ordered=True)
+                return IterableType(element_type(self.of(operand)), ordered=True)
             case Keys(operand=operand):
-                return StreamType(element_type(self.of(operand)), ordered=False)
+                return IterableType(element_type(self.of(operand)), ordered=False)
             case MapValues(operand=operand):
                 held = self.of(operand)
                 item = held.value if isinstance(held, MapType) else NEVER
-                return StreamType(item, ordered=False)
+                return IterableType(item, ordered=False)
             case Items(operand=operand):
                 held = self.of(operand)
                 pair = (held.key, held.value) if isinstance(held, MapType) else (NEVER, NEVER)
-                return StreamType(TupleType(pair), ordered=False)
+                return IterableType(TupleType(pair), ordered=False)
             case Range(start=start, stop=stop, step=step):
-                return StreamType(
+                return IterableType(
                     _range(*map(_int, map(self.of, (start, stop, step)))), ordered=True
                 )
             case Subsets(operand=operand):
@@ -268,7 +273,7 @@ class _Bounds:
             # Truth, whose type says all; a sort as a whole; what passes make
             case Not() | And() | Or() | Compare() | Membership() | IsInstance() | Quantified():
                 return expr.type
-            case Marked() | Domain() | Fold() | Happened() | Possible():
+            case CoverageProbe() | Domain() | Fold() | Happened() | Possible():
                 return expr.type
             case _:
                 assert_never(expr)
@@ -277,14 +282,14 @@ class _Bounds:
         left, right = _int(self.of(expr.left)), _int(self.of(expr.right))
         match expr.op:
             case ArithOp.ADD:
-                return IntType(total(left.low, right.low), total(left.high, right.high))
+                return IntType(add_bounds(left.low, right.low), add_bounds(left.high, right.high))
             case ArithOp.SUB:
-                low = total(left.low, _negated(right.high))
-                return IntType(low, total(left.high, _negated(right.low)))
+                low = add_bounds(left.low, _negated(right.high))
+                return IntType(low, add_bounds(left.high, _negated(right.low)))
             case ArithOp.MUL:
-                return _corners(left, right, lambda a, b: a * b)
+                return _endpoint_hull(left, right, lambda a, b: a * b)
             case ArithOp.FLOORDIV if right.low is not None and right.low > 0:
-                return _corners(left, right, lambda a, b: a // b)
+                return _endpoint_hull(left, right, lambda a, b: a // b)
             case ArithOp.MOD if right.low is not None and right.low > 0:
                 return IntType(0, None if right.high is None else right.high - 1)
             case _:
@@ -300,36 +305,38 @@ class _Bounds:
     def _all(self, items: tuple[Expr, ...]) -> Type:
         found: Type = NEVER
         for item in items:
-            found = hull(found, self.of(item))
+            found = interval_join(found, self.of(item))
         return found
 
-    def _inside(self, generators: tuple[Generator, ...]) -> _Bounds:
+    def _inside(self, generators: tuple[Generator, ...]) -> _RangeEvaluator:
         names = dict(self.names)
         for each in generators:
-            element = element_type(_Bounds(names).of(each.iterable))
-            names.update(taken_apart(each.targets, element, unpack=each.unpack))
-        return _Bounds(names)
+            element = element_type(_RangeEvaluator(names).of(each.iterable))
+            names.update(target_types(each.targets, element, unpack=each.unpack))
+        return _RangeEvaluator(names)
 
     def _rounds(self, generators: tuple[Generator, ...]) -> int | None:
         names = dict(self.names)
         rounds: int | None = 1
         for each in generators:
-            held = _Bounds(names).of(each.iterable)
-            count = _Bounds(names).count(each.iterable)
+            held = _RangeEvaluator(names).of(each.iterable)
+            count = _RangeEvaluator(names).count(each.iterable)
             rounds = None if rounds is None or count is None else rounds * count
-            names.update(taken_apart(each.targets, element_type(held), unpack=each.unpack))
+            names.update(target_types(each.targets, element_type(held), unpack=each.unpack))
         return rounds
 
     def _updated(self, held: Type, key: Expr, value: Expr) -> Type:
         match held:
             case MapType():
-                wider = hull(held.key, self.of(key))
-                return MapType(wider, hull(held.value, self.of(value)), frozen=held.frozen)
+                wider = interval_join(held.key, self.of(key))
+                return MapType(wider, interval_join(held.value, self.of(value)), frozen=held.frozen)
             case ListType():
-                return ListType(hull(held.element, self.of(value)), held.max_length)
+                return ListType(interval_join(held.element, self.of(value)), held.max_length)
             case BagType():
                 high = _int(self.of(value)).high
-                return BagType(hull(held.element, self.of(key)), longest(held.max_count, high))
+                return BagType(
+                    interval_join(held.element, self.of(key)), max_bound(held.max_count, high)
+                )
             case _:
                 return held
 
@@ -339,10 +346,10 @@ class _Bounds:
             case Domain(of=of):
                 return cardinality(of)
             case Keys(operand=operand) | MapValues(operand=operand) | Items(operand=operand):
-                return most(self.of(operand))
+                return max_size(self.of(operand))
             case Reversed(operand=operand):
                 return self.count(operand)
-            case ListOf(generators=generators):
+            case ListComprehension(generators=generators):
                 return self._rounds(generators)
             case Range():
                 bounds = _int(element_type(self.of(expr)))
@@ -350,7 +357,7 @@ class _Bounds:
                     return None
                 return max(0, bounds.high - bounds.low + 1)
             case _:
-                return most(self.of(expr))
+                return max_size(self.of(expr))
 
     def _converted(self, operand: Expr, type_: Type) -> Type:
         held = self.of(operand)
@@ -371,9 +378,9 @@ class _Bounds:
 
 def _attribute(held: Type, name: str) -> Type:
     found: Type = NEVER
-    for option in options_of(held):
+    for option in union_members(held):
         if isinstance(option, RecordType):
-            found = hull(found, option.field_type(name) or NEVER)
+            found = interval_join(found, option.field_type(name) or NEVER)
     return found
 
 
@@ -393,7 +400,7 @@ def _negated(bound: int | None) -> int | None:
     return None if bound is None else -bound
 
 
-def _corners(left: IntType, right: IntType, operation: Callable[[int, int], int]) -> IntType:
+def _endpoint_hull(left: IntType, right: IntType, operation: Callable[[int, int], int]) -> IntType:
     bounds = (left.low, left.high, right.low, right.high)
     if any(bound is None for bound in bounds):
         return INT
@@ -414,24 +421,24 @@ def _statements(body: tuple[Stmt, ...], names: dict[str, Type]) -> None:
     for statement in body:
         match statement:
             case Assign(place=LocalPlace(name=name), value=value):
-                names[name] = hull(names.get(name, NEVER), bounds_of(value, names))
+                names[name] = interval_join(names.get(name, NEVER), bounds_of(value, names))
             case Assign(place=KeyPlace() as place, value=value):
-                _keyed(place, bounds_of(value, names), names)
-            case Perform(call=call, result=LocalPlace(name=name)):
-                names[name] = hull(names.get(name, NEVER), bounds_of(call, names))
+                _join_item_store(place, bounds_of(value, names), names)
+            case CallStmt(call=call, result=LocalPlace(name=name)):
+                names[name] = interval_join(names.get(name, NEVER), bounds_of(call, names))
             case If(then=then, otherwise=otherwise):
                 _statements(then, names)
                 _statements(otherwise, names)
             case For(targets=targets, unpack=unpack, iterable=iterable, body=inner):
                 element = element_type(bounds_of(iterable, names))
-                for name, type_ in taken_apart(targets, element, unpack=unpack).items():
-                    names[name] = hull(names.get(name, NEVER), type_)
+                for name, type_ in target_types(targets, element, unpack=unpack).items():
+                    names[name] = interval_join(names.get(name, NEVER), type_)
                 _statements(inner, names)
             case _:
                 pass
 
 
-def _keyed(place: KeyPlace, value: Type, names: dict[str, Type]) -> None:
+def _join_item_store(place: KeyPlace, value: Type, names: dict[str, Type]) -> None:
     """Add to a local collection what is put under a key of it, at any depth."""
     path: list[KeyPlace] = [place]
     while isinstance(path[-1].base, KeyPlace):
@@ -442,10 +449,10 @@ def _keyed(place: KeyPlace, value: Type, names: dict[str, Type]) -> None:
 
     def put(type_: Type, steps: list[KeyPlace]) -> Type:
         if not steps:
-            return hull(type_, value)
+            return interval_join(type_, value)
         match type_:
             case MapType(key=key, value=item):
-                wider = hull(key, bounds_of(steps[-1].key, names))
+                wider = interval_join(key, bounds_of(steps[-1].key, names))
                 return MapType(wider, put(item, steps[:-1]), frozen=type_.frozen)
             case ListType(element=element):
                 return ListType(put(element, steps[:-1]), type_.max_length)
@@ -455,16 +462,18 @@ def _keyed(place: KeyPlace, value: Type, names: dict[str, Type]) -> None:
     names[root.name] = put(names.get(root.name, root.type), path)
 
 
-def _returned(body: tuple[Stmt, ...], names: Names) -> Type:
+def _returned(body: tuple[Stmt, ...], names: BoundsEnv) -> Type:
     found: Type = NEVER
     for statement in body:
         match statement:
             case Return(value=value) if value is not None:
-                found = hull(found, bounds_of(value, names))
+                found = interval_join(found, bounds_of(value, names))
             case If(then=then, otherwise=otherwise):
-                found = hull(found, hull(_returned(then, names), _returned(otherwise, names)))
+                found = interval_join(
+                    found, interval_join(_returned(then, names), _returned(otherwise, names))
+                )
             case For(body=inner):
-                found = hull(found, _returned(inner, names))
+                found = interval_join(found, _returned(inner, names))
             case _:
                 pass
     return found

@@ -10,17 +10,17 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from modelcheck.ir.expr import Expr, Fold, Generator, Let, Local
-from modelcheck.ir.module import Bind, NormalStep
+from modelcheck.ir.module import Bind, GuardedCommand
 from modelcheck.ir.walk import Node, replace_children, walk
-from modelcheck.passes.names import Names
+from modelcheck.passes.names import NameSupply
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Clause
 
 
-def renumbered_step(
-    step: NormalStep, taken: Iterable[str], wishes: Callable[[str], str]
-) -> NormalStep:
+def compact_step_names(
+    step: GuardedCommand, taken: Iterable[str], wishes: Callable[[str], str]
+) -> GuardedCommand:
     """Give `step` with its own names as near as can be to their wishes; `taken` are in use."""
     roots = (*step.clauses, *(value for _, value in step.updates))
     names = _new_names(roots, taken, wishes)
@@ -29,7 +29,7 @@ def renumbered_step(
     return replace(step, clauses=clauses, updates=updates)
 
 
-def renumbered(expr: Expr, taken: Iterable[str], wishes: Callable[[str], str]) -> Expr:
+def compact_names(expr: Expr, taken: Iterable[str], wishes: Callable[[str], str]) -> Expr:
     """Give `expr` with its own names as near as can be to their wishes; `taken` are in use."""
     return cast("Expr", _renamed(expr, _new_names([expr], taken, wishes)))
 
@@ -37,7 +37,7 @@ def renumbered(expr: Expr, taken: Iterable[str], wishes: Callable[[str], str]) -
 def _new_names(
     roots: Iterable[Node], taken: Iterable[str], wishes: Callable[[str], str]
 ) -> dict[str, str]:
-    fresh = Names(taken)
+    fresh = NameSupply(taken)
     found = dict.fromkeys(name for root in roots for node in walk(root) for name in _bound(node))
     return {name: fresh.fresh(wishes(name)) for name in found}
 

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TypeAlias
 
-from modelcheck.ir.expr import Expr, ListDisplay, Literal, OneOf, SetDisplay, The
+from modelcheck.ir.expr import Expr, ListLiteral, Literal, OneOf, SetLiteral, UniqueElement
 from modelcheck.ir.types import NONE, ListType, SetType, Type
 
-Places: TypeAlias = Mapping[str, Expr]
+Environment: TypeAlias = Mapping[str, Expr]
 """What fields, or locals, are at a point of the body."""
 
 
-class Ending(Enum):
+class ExitKind(Enum):
     """How control leaves such a body."""
 
     THROUGH = "at its end"
@@ -23,12 +23,12 @@ class Ending(Enum):
     RETURN = "return"
 
 
-Finish: TypeAlias = Callable[[Places, Places, Ending, Expr | None], Expr]
+NormalContinuation: TypeAlias = Callable[[Environment, Environment, ExitKind, Expr | None], Expr]
 """Gives what the body becomes where it ends: from its fields and locals, and what it returns."""
 
 
 @dataclass(frozen=True, slots=True)
-class Ends:
+class AbortResults:
     """What the body gives where a guard is false, and where it fails for a reason."""
 
     disabled: Expr
@@ -36,27 +36,29 @@ class Ends:
 
 
 @dataclass(frozen=True)
-class Shape:
+class Continuations:
     """What a run's body becomes: an expression that `finish` and `ends` give the leaves of."""
 
-    finish: Finish
-    ends: Ends
+    finish: NormalContinuation
+    ends: AbortResults
 
 
-def value_shape(type_: Type) -> Shape:
+def value_continuations(type_: Type) -> Continuations:
     """Give the shape of a body that returns a value of this type.
 
     Where a guard in it is false, it makes a choice of nothing, which disables the step;
     where it fails, it names the only one of nothing, which is an evaluation error.
     """
-    nothing = ListDisplay((), ListType(type_))
+    nothing = ListLiteral((), ListType(type_))
 
     def failed(_why: str) -> Expr:
-        return The(nothing, None, type_)
+        return UniqueElement(nothing, None, type_)
 
-    disabled = OneOf(SetDisplay((), SetType(type_)), type_)
-    return Shape(_returned, Ends(disabled, failed))
+    disabled = OneOf(SetLiteral((), SetType(type_)), type_)
+    return Continuations(_returned, AbortResults(disabled, failed))
 
 
-def _returned(_fields: Places, _locals: Places, _ending: Ending, value: Expr | None) -> Expr:
+def _returned(
+    _fields: Environment, _locals: Environment, _ending: ExitKind, value: Expr | None
+) -> Expr:
     return Literal(None, NONE) if value is None else value

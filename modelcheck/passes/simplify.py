@@ -20,31 +20,31 @@ from modelcheck.ir.expr import (
     ArithOp,
     Attribute,
     Compare,
-    Component,
     Conditional,
-    Construct,
     Expr,
     Let,
     Literal,
     Local,
     Lookup,
+    MakeRecord,
+    MakeTuple,
     Narrow,
     Not,
     Or,
     Relation,
-    TupleOf,
-    Updated,
+    Store,
+    TupleItem,
 )
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.types import BOOL, BoolType, EnumType, IntType, MapType, SortType
 from modelcheck.ir.values import Value
 from modelcheck.ir.walk import rewrite
-from modelcheck.passes.facts import chooses, is_total, is_trivial
+from modelcheck.passes.facts import is_nondeterministic, is_total, is_trivial
 
 TRUE = Literal(value=True, type=BOOL)
 FALSE = Literal(value=False, type=BOOL)
 
-_OPPOSITE = {
+_NEGATED_RELATION = {
     Relation.EQ: Relation.NE,
     Relation.NE: Relation.EQ,
     Relation.LT: Relation.GE,
@@ -56,10 +56,10 @@ _OPPOSITE = {
 
 def simplify(expr: Expr) -> Expr:
     """Give a shorter expression that has the value, errors and choices of `expr` everywhere."""
-    return rewrite(expr, simplify_top)
+    return rewrite(expr, simplify_root)
 
 
-def simplify_top(expr: Expr) -> Expr:
+def simplify_root(expr: Expr) -> Expr:
     """Simplify `expr`, whose operands are simple already."""
     match expr:
         case Not(operand):
@@ -75,18 +75,18 @@ def simplify_top(expr: Expr) -> Expr:
         case Compare():
             return _compared(expr)
         case Arith():
-            return _computed(expr)
-        case Component(TupleOf(items), index):
+            return _fold_constants(expr)
+        case TupleItem(MakeTuple(items), index):
             others = (item for number, item in enumerate(items) if number != index)
             return items[index] if all(map(is_total, others)) else expr
-        case Attribute(Construct(values, type_), name):
+        case Attribute(MakeRecord(values, type_), name):
             index = [each for each, _ in type_.fields].index(name)
             others = (value for number, value in enumerate(values) if number != index)
             return values[index] if all(map(is_total, others)) else expr
-        case Lookup(Updated(operand, under, value, MapType()), key):
+        case Lookup(Store(operand, under, value, MapType()), key):
             same = under == key and is_trivial(operand) and is_trivial(key)
             return value if same else expr
-        case Updated(Updated(operand, under, before, MapType()), key, after):
+        case Store(Store(operand, under, before, MapType()), key, after):
             same = under == key and is_trivial(key) and is_total(before)
             return replace(expr, operand=operand, value=after) if same else expr
         case Let(name, value, Local() as body) if body.name == name and body.type == value.type:
@@ -109,10 +109,10 @@ def negation(expr: Expr) -> Expr:
             return operand
         case Literal(value=bool(value)):
             return FALSE if value else TRUE
-        case Compare(op, left, right) if op in {Relation.EQ, Relation.NE} or _is_linear(
+        case Compare(op, left, right) if op in {Relation.EQ, Relation.NE} or _is_totally_ordered(
             left, right
         ):
-            return replace(expr, op=_OPPOSITE[op])
+            return replace(expr, op=_NEGATED_RELATION[op])
         case _:
             return Not(expr, span=expr.span)
 
@@ -132,7 +132,7 @@ def conjunction(operands: tuple[Expr, ...], *, like: And | None = None) -> Expr:
             break
     if FALSE in kept and all(map(is_total, kept)):
         return FALSE
-    return _joined(And, kept, like, empty=TRUE)
+    return _flatten_connective(And, kept, like, empty=TRUE)
 
 
 def disjunction(operands: tuple[Expr, ...], *, like: Or | None = None) -> Expr:
@@ -150,7 +150,7 @@ def disjunction(operands: tuple[Expr, ...], *, like: Or | None = None) -> Expr:
             break
     if TRUE in kept and all(map(is_total, kept)):
         return TRUE
-    return _joined(Or, kept, like, empty=FALSE)
+    return _flatten_connective(Or, kept, like, empty=FALSE)
 
 
 def substitute(expr: Expr, values: dict[str, Expr]) -> Expr:
@@ -165,9 +165,13 @@ def substitute(expr: Expr, values: dict[str, Expr]) -> Expr:
     return rewrite(expr, rule)
 
 
-def _joined(kind: type[And | Or], kept: list[Expr], like: And | Or | None, *, empty: Expr) -> Expr:
+def _flatten_connective(
+    kind: type[And | Or], kept: list[Expr], like: And | Or | None, *, empty: Expr
+) -> Expr:
     # A repeated operand says nothing new, unless it chooses anew.
-    distinct = [each for at, each in enumerate(kept) if each not in kept[:at] or chooses(each)]
+    distinct = [
+        each for at, each in enumerate(kept) if each not in kept[:at] or is_nondeterministic(each)
+    ]
     if not distinct:
         return empty
     if len(distinct) == 1:
@@ -185,16 +189,16 @@ def _conditional(expr: Conditional) -> Expr:
         return then
     match test:
         case Not(operand):
-            return simplify_top(replace(expr, test=operand, then=otherwise, otherwise=then))
+            return simplify_root(replace(expr, test=operand, then=otherwise, otherwise=then))
         case _:
             pass
     match [then, otherwise]:
-        case Updated(whole, key, one) as updated, Updated(same, under, other):
+        case Store(whole, key, one) as updated, Store(same, under, other):
             if (whole, key) != (same, under) or not (is_trivial(whole) and is_trivial(key)):
                 return expr
             type_ = unbounded_join(one.type, other.type)
             return replace(
-                updated, value=simplify_top(replace(expr, then=one, otherwise=other, type=type_))
+                updated, value=simplify_root(replace(expr, then=one, otherwise=other, type=type_))
             )
         case _:
             pass
@@ -244,7 +248,7 @@ def _relation(op: Relation, left: Value, right: Value) -> bool | None:
             return left >= right
 
 
-def _computed(expr: Arith) -> Expr:
+def _fold_constants(expr: Arith) -> Expr:
     match expr:
         case Arith(op, Literal(value=int(left)), Literal(value=int(right)), type_):
             result = _arithmetic(op, left, right)
@@ -271,7 +275,7 @@ def _arithmetic(op: ArithOp, left: int, right: int) -> int | None:
             return left % right if right else None
 
 
-def _is_linear(left: Expr, right: Expr) -> bool:
+def _is_totally_ordered(left: Expr, right: Expr) -> bool:
     """Tell whether two values of these types are always comparable, one way or the other."""
     kinds = (IntType, BoolType, SortType, EnumType)
     return isinstance(left.type, kinds) and isinstance(right.type, kinds)

@@ -23,19 +23,19 @@ from modelcheck.ir.expr import (
     Call,
     Domain,
     Expr,
+    FieldRead,
     Generator,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MapComprehension,
+    MapLiteral,
     OneOf,
-    Read,
 )
 from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, LocalPlace, Require, Stmt
 from modelcheck.ir.types import MapType, Type
 from modelcheck.ir.walk import Node, is_expr, walk
-from modelcheck.passes.facts import chooses, fails_by_itself
-from modelcheck.passes.partly import of_a_part
+from modelcheck.passes.facts import is_nondeterministic, is_partial_operator
+from modelcheck.passes.partly import weaken_to_partial_map
 from modelcheck.passes.simplify import substitute
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 _Root: TypeAlias = tuple[bool, str]
 """A field or local: whether it is a field, and its name."""
 
-_Whole: TypeAlias = Mapping[_Root, tuple[Type, ...]]
+_TotalMaps: TypeAlias = Mapping[_Root, tuple[Type, ...]]
 """The maps that have all keys, with the types of these, and of those of the maps in them."""
 
 
@@ -53,10 +53,10 @@ class _Placed:
     """A statement, and the maps that have all keys before it."""
 
     statement: Stmt
-    whole: _Whole
+    whole: _TotalMaps
 
 
-def with_guards_soon(function: Function) -> Function:
+def hoist_guards(function: Function) -> Function:
     """Give a body with the steps and errors of `function`, that chooses less in vain."""
     bound = {
         name
@@ -66,18 +66,18 @@ def with_guards_soon(function: Function) -> Function:
         for name in node.targets
     }
     placed: list[_Placed] = []
-    whole: _Whole = {}
+    whole: _TotalMaps = {}
     for statement in function.body:
-        for part in _parts(statement):
+        for part in _split_conjuncts(statement):
             if isinstance(part, Require):
-                _put(placed, part, whole)
+                _insert_guard(placed, part, whole)
             else:
                 placed.append(_Placed(part, whole))
                 whole = _after(part, whole, bound)
-    return replace(function, body=tuple(_in_rounds(placed, bound)))
+    return replace(function, body=tuple(_expand_map_choices(placed, bound)))
 
 
-def _parts(statement: Stmt) -> tuple[Stmt, ...]:
+def _split_conjuncts(statement: Stmt) -> tuple[Stmt, ...]:
     """Give a guard for each condition that `and` joins."""
     match statement:
         case Require(And(operands)):
@@ -86,19 +86,19 @@ def _parts(statement: Stmt) -> tuple[Stmt, ...]:
             return (statement,)
 
 
-def _put(placed: list[_Placed], guard: Require, whole: _Whole) -> None:
+def _insert_guard(placed: list[_Placed], guard: Require, whole: _TotalMaps) -> None:
     """Put a guard behind the last assignment that it depends on."""
     best = at = len(placed)
-    if not _may_raise(guard.test, whole) and not chooses(guard.test):
+    if not _may_raise(guard.test, whole) and not is_nondeterministic(guard.test):
         reads = frozenset(_reads(guard.test))
-        while at and _gives_way(placed[at - 1], reads):
+        while at and _can_hoist_past(placed[at - 1], reads):
             at -= 1
             if isinstance(placed[at].statement, Assign):
                 best = at
     placed.insert(best, _Placed(guard, whole if best == len(placed) else placed[best].whole))
 
 
-def _gives_way(placed: _Placed, reads: frozenset[_Root]) -> bool:
+def _can_hoist_past(placed: _Placed, reads: frozenset[_Root]) -> bool:
     """Tell whether a guard that reads these may come before a statement."""
     match placed.statement:
         case Assign(FieldPlace() | LocalPlace() as place, value):
@@ -110,10 +110,10 @@ def _gives_way(placed: _Placed, reads: frozenset[_Root]) -> bool:
 
 
 def _chooses(statement: Stmt) -> bool:
-    return isinstance(statement, Assign) and chooses(statement.value)
+    return isinstance(statement, Assign) and is_nondeterministic(statement.value)
 
 
-def _in_rounds(placed: list[_Placed], bound: set[str]) -> Iterator[Stmt]:
+def _expand_map_choices(placed: list[_Placed], bound: set[str]) -> Iterator[Stmt]:
     """Give the statements, with maps filled key by key where guards can decide before the end."""
     for at, each in enumerate(placed):
         statement = each.statement
@@ -123,7 +123,7 @@ def _in_rounds(placed: list[_Placed], bound: set[str]) -> Iterator[Stmt]:
         yield from rounds or (statement,)
 
 
-def _guards(placed: list[_Placed]) -> Iterator[tuple[Expr, _Whole]]:
+def _guards(placed: list[_Placed]) -> Iterator[tuple[Expr, _TotalMaps]]:
     """Give the guards with which some statements begin."""
     for each in placed:
         if not isinstance(each.statement, Require):
@@ -132,13 +132,15 @@ def _guards(placed: list[_Placed]) -> Iterator[tuple[Expr, _Whole]]:
 
 
 def _rounds(
-    statement: Assign, whole: _Whole, guards: Iterator[tuple[Expr, _Whole]], bound: set[str]
+    statement: Assign, whole: _TotalMaps, guards: Iterator[tuple[Expr, _TotalMaps]], bound: set[str]
 ) -> tuple[Stmt, ...] | None:
     """Give a loop that fills a map, with what the guards say of a part of it."""
     match statement:
         case Assign(
             FieldPlace() | LocalPlace() as place,
-            MapOf(Local(key), value, (Generator((name,), False, Domain() as domain, ()),)),
+            MapComprehension(
+                Local(key), value, (Generator((name,), False, Domain() as domain, ()),)
+            ),
         ) if key == name and isinstance(place.type, MapType) and place.name not in bound:
             pass
         case _:
@@ -149,8 +151,8 @@ def _rounds(
     early = [
         Require(part, span=test.span)
         for test, known in guards
-        if not chooses(test) and not _may_raise(test, known)
-        if (part := of_a_part(test, table)) is not None
+        if not is_nondeterministic(test) and not _may_raise(test, known)
+        if (part := weaken_to_partial_map(test, table)) is not None
     ]
     if not early:
         return None
@@ -158,7 +160,7 @@ def _rounds(
     entry = KeyPlace(place, variable, place.type.value, span=span)
     fill = Assign(entry, substitute(value, {name: variable}), span=span)
     return (
-        replace(statement, value=MapDisplay((), place.type, span=span)),
+        replace(statement, value=MapLiteral((), place.type, span=span)),
         For((variable.name,), False, domain, (fill, *early), span=span),
     )
 
@@ -166,7 +168,7 @@ def _rounds(
 # What is known of maps
 
 
-def _after(statement: Stmt, whole: _Whole, bound: set[str]) -> _Whole:
+def _after(statement: Stmt, whole: _TotalMaps, bound: set[str]) -> _TotalMaps:
     """Give the maps that have all keys after a statement that is not a guard."""
     match statement:
         case Assign(FieldPlace() | LocalPlace() as place, value):
@@ -180,29 +182,31 @@ def _after(statement: Stmt, whole: _Whole, bound: set[str]) -> _Whole:
 def _keys(value: Expr) -> tuple[Type, ...]:
     """Give the types of a new map's keys, and of those of the maps in it, if it has all of them."""
     match value:
-        case MapOf(Local(key), inner, (Generator((name,), False, Domain(of), ()),)) if key == name:
+        case MapComprehension(Local(key), inner, (Generator((name,), False, Domain(of), ()),)) if (
+            key == name
+        ):
             return of, *_keys(inner)
         case _:
             return ()
 
 
-def _may_raise(expr: Expr, whole: _Whole) -> bool:
+def _may_raise(expr: Expr, whole: _TotalMaps) -> bool:
     """Tell whether an expression may be an evaluation error, which a choice of nothing is not."""
     return any(
-        fails_by_itself(node) and not isinstance(node, OneOf) and not _is_there(node, whole)
+        is_partial_operator(node) and not isinstance(node, OneOf) and not _is_there(node, whole)
         for node in walk(expr)
         if is_expr(node)
     )
 
 
-def _is_there(expr: Expr, whole: _Whole) -> bool:
+def _is_there(expr: Expr, whole: _TotalMaps) -> bool:
     """Tell whether it looks up a key of a map that has all of them."""
     keys: list[Type] = []
     while isinstance(expr, Lookup):
         keys.append(expr.key.type)
         expr = expr.operand
     match expr:
-        case Read(name, False):
+        case FieldRead(name, False):
             known = whole.get((True, name), ())
         case Local(name):
             known = whole.get((False, name), ())
@@ -217,7 +221,7 @@ def _root(place: FieldPlace | LocalPlace) -> _Root:
 
 def _read(place: FieldPlace | LocalPlace) -> Expr:
     if isinstance(place, FieldPlace):
-        return Read(place.name, False, place.type, span=place.span)
+        return FieldRead(place.name, False, place.type, span=place.span)
     return Local(place.name, place.type, span=place.span)
 
 
@@ -225,7 +229,7 @@ def _reads(node: Node) -> Iterator[_Root]:
     """Give the fields and locals that a node reads, those of helpers included."""
     for each in walk(node):
         match each:
-            case Read(name):
+            case FieldRead(name):
                 yield True, name
             case Local(name):
                 yield False, name

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
-from modelcheck.ir.expr import Call, Happened, Literal, Possible, Read
+from modelcheck.ir.expr import Call, FieldRead, Happened, Literal, Possible
 from modelcheck.ir.types import BOOL
 from modelcheck.ir.walk import replace_children, walk
 
@@ -17,33 +17,33 @@ if TYPE_CHECKING:
     from modelcheck.ir.walk import Node
 
 
-def still(function: Function) -> Function:
+def specialise_to_stutter(function: Function) -> Function:
     """Give the body of a condition as it is where there is no step: it reads one state."""
-    return _Still().function(function)
+    return _StutterRewriter().function(function)
 
 
-def looks_back(function: Function) -> bool:
+def is_step_dependent(function: Function) -> bool:
     """Tell whether a body asks about the step to a moment, or the state before."""
     for statement in function.body:
         for node in walk(statement):
             match node:
-                case Read(old=True) | Call(old=True) | Happened():
+                case FieldRead(old=True) | Call(old=True) | Happened():
                     return True
-                case Call(function=inner) if looks_back(inner):
+                case Call(function=inner) if is_step_dependent(inner):
                     return True
                 case _:
                     pass
     return False
 
 
-def asks_for_steps(function: Function) -> bool:
+def uses_action_predicates(function: Function) -> bool:
     """Tell whether a body asks what an action does: then all fields of the state matter to it."""
     for statement in function.body:
         for node in walk(statement):
             match node:
                 case Happened() | Possible():
                     return True
-                case Call(function=inner) if asks_for_steps(inner):
+                case Call(function=inner) if uses_action_predicates(inner):
                     return True
                 case _:
                     pass
@@ -54,7 +54,7 @@ def reads_state(node: Node) -> bool:
     """Tell whether what an expression gives depends on the moment at which it is asked."""
     for each in walk(node):
         match each:
-            case Read() | Happened() | Possible():
+            case FieldRead() | Happened() | Possible():
                 return True
             case Call(function=inner) if any(map(reads_state, inner.body)):
                 return True
@@ -63,7 +63,7 @@ def reads_state(node: Node) -> bool:
     return False
 
 
-class _Still:
+class _StutterRewriter:
     """Rewrites bodies; a helper that is called twice becomes one again."""
 
     def __init__(self) -> None:
@@ -79,7 +79,7 @@ class _Still:
     def _node(self, node: Node) -> Node:
         changed = replace_children(node, self._node)
         match changed:
-            case Read(old=True):
+            case FieldRead(old=True):
                 return replace(changed, old=False)
             case Call(function=function):
                 return replace(changed, function=self.function(function), old=False)

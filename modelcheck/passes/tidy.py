@@ -21,18 +21,18 @@ from modelcheck.ir.expr import (
     Expr,
     Fold,
     Let,
-    ListOf,
+    ListComprehension,
     Local,
-    MapOf,
+    MapComprehension,
     OneOf,
     Or,
     Quantified,
-    SetOf,
+    SetComprehension,
 )
 from modelcheck.ir.walk import children, is_expr
-from modelcheck.passes.facts import chooses, is_small, is_total, locals_in, uses
+from modelcheck.passes.facts import is_nondeterministic, is_small, is_total, locals_in, use_count
 from modelcheck.passes.simplify import negation, simplify, substitute
-from modelcheck.passes.trail import Checked, Left, Mark, Named, Path, Refused
+from modelcheck.passes.trail import FailOp, GuardOp, LetOp, PathCondition, PredicatedOp, ReturnOp
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -44,11 +44,11 @@ if TYPE_CHECKING:
 class _Use:
     """Where a name stands: under which conditions, and whether evaluated once there."""
 
-    conditions: Path
+    conditions: PathCondition
     once: bool
 
 
-class _Known:
+class _ExprCache:
     """What is known of expressions, each by its identity, however many names are put into place."""
 
     def __init__(self) -> None:
@@ -72,39 +72,47 @@ class _Known:
         return made
 
 
-def tidy(trail: Sequence[Mark], results: Sequence[Expr]) -> tuple[list[Mark], list[Expr]]:
+def inline_lets(
+    trail: Sequence[PredicatedOp], results: Sequence[Expr]
+) -> tuple[list[PredicatedOp], list[Expr]]:
     """Give a shorter trail and its results, of the same meaning."""
-    known = _Known()
+    known = _ExprCache()
     marks, ends = list(trail), [simplify(result) for result in results]
     at = len(marks) - 1
     while at >= 0:
         mark = marks[at]
-        if isinstance(mark, Named) and _goes(mark, marks[:at], marks[at + 1 :], ends, known):
+        if isinstance(mark, LetOp) and _can_inline(mark, marks[:at], marks[at + 1 :], ends, known):
             put = partial(known.put, name=mark.name, value=mark.value)
-            marks = [*marks[:at], *(mapped(each, put) for each in marks[at + 1 :])]
+            marks = [*marks[:at], *(map_exprs(each, put) for each in marks[at + 1 :])]
             ends = [put(end) for end in ends]
         at -= 1
     return marks, ends
 
 
-def _goes(
-    mark: Named, earlier: Sequence[Mark], later: Sequence[Mark], ends: Sequence[Expr], known: _Known
+def _can_inline(
+    mark: LetOp,
+    earlier: Sequence[PredicatedOp],
+    later: Sequence[PredicatedOp],
+    ends: Sequence[Expr],
+    known: _ExprCache,
 ) -> bool:
     """Tell whether the name can be replaced by its value."""
-    if chooses(mark.value) or (isinstance(mark.value, Fold) and len(mark.value.names) > 1):
+    if is_nondeterministic(mark.value) or (
+        isinstance(mark.value, Fold) and len(mark.value.names) > 1
+    ):
         return False
     every = [expr for each in later for expr in exprs_of(each)] + list(ends)
     places = [each for each in every if known.has(each, mark.name)]
-    count = sum(uses(place, mark.name) for place in places)
-    if is_total(mark.value, _evaluated(earlier)):
+    count = sum(use_count(place, mark.name) for place in places)
+    if is_total(mark.value, _available_expressions(earlier)):
         once = all(use.once for place in places for use in _uses(place, mark.name))
         return (count <= 1 and once) or is_small(mark.value)
     return count == 1 and _is_safe(mark, later, ends)
 
 
-def _evaluated(earlier: Sequence[Mark]) -> frozenset[Expr]:
+def _available_expressions(earlier: Sequence[PredicatedOp]) -> frozenset[Expr]:
     """Give what guards have evaluated by now, which does not fail when it is evaluated again."""
-    tests = (mark.test for mark in earlier if isinstance(mark, Checked) and not mark.path)
+    tests = (mark.test for mark in earlier if isinstance(mark, GuardOp) and not mark.path)
     return frozenset(each for test in tests for each in _always(test, holds=True))
 
 
@@ -119,7 +127,14 @@ def _always(expr: Expr, *, holds: bool) -> Iterator[Expr]:
             yield from _always(operands[0], holds=False)
         case Conditional(test):
             yield from _always(test, holds=False)
-        case SetOf() | ListOf() | MapOf() | Quantified() | Fold() | Let():
+        case (
+            SetComprehension()
+            | ListComprehension()
+            | MapComprehension()
+            | Quantified()
+            | Fold()
+            | Let()
+        ):
             pass
         case _:
             for child in children(expr):
@@ -127,76 +142,76 @@ def _always(expr: Expr, *, holds: bool) -> Iterator[Expr]:
                     yield from _always(child, holds=False)
 
 
-def _is_safe(mark: Named, later: Sequence[Mark], ends: Sequence[Expr]) -> bool:
+def _is_safe(mark: LetOp, later: Sequence[PredicatedOp], ends: Sequence[Expr]) -> bool:
     """Tell whether the only use is evaluated exactly when the name was, before any way out."""
     for each in later:
         for expr, conditions in _conditioned(each):
             for use in _uses(expr, mark.name):
                 fits = use.once and _same((*conditions, *use.conditions), mark.path)
-                return fits and _takes(each, mark.name)
-        if not isinstance(each, Named | Refused) or any(map(chooses, exprs_of(each))):
+                return fits and _can_sink_into(each, mark.name)
+        if not isinstance(each, LetOp | FailOp) or any(map(is_nondeterministic, exprs_of(each))):
             return False
     found = [use for end in ends for use in _uses(end, mark.name)]
     return all(use.once and _same(use.conditions, mark.path) for use in found)
 
 
-def _same(left: Path, right: Path) -> bool:
+def _same(left: PathCondition, right: PathCondition) -> bool:
     """Tell whether two paths say the same; the order of conditions that are total is idle."""
     return set(_flat(left)) == set(_flat(right))
 
 
-def _flat(path: Path) -> Iterator[Expr]:
+def _flat(path: PathCondition) -> Iterator[Expr]:
     for each in path:
         yield from each.operands if isinstance(each, And) else (each,)
 
 
-def _takes(mark: Mark, name: str) -> bool:
+def _can_sink_into(mark: PredicatedOp, name: str) -> bool:
     """Tell whether what may fail can move into `mark`: before its choice, not into a way out."""
     match mark:
-        case Left(test):
-            return uses(test, name) > 0
-        case Named(value=OneOf(options)):
-            return not chooses(options)
+        case ReturnOp(test):
+            return use_count(test, name) > 0
+        case LetOp(value=OneOf(options)):
+            return not is_nondeterministic(options)
         case _:
-            return not any(map(chooses, exprs_of(mark)))
+            return not any(map(is_nondeterministic, exprs_of(mark)))
 
 
-def _conditioned(mark: Mark) -> Iterator[tuple[Expr, Path]]:
+def _conditioned(mark: PredicatedOp) -> Iterator[tuple[Expr, PathCondition]]:
     """Give the expressions of `mark`, each with the conditions under which it is evaluated."""
     for number, test in enumerate(mark.path):
         yield test, mark.path[:number]
     match mark:
-        case Named(value=value):
+        case LetOp(value=value):
             yield value, mark.path
-        case Checked(test) | Refused(test):
+        case GuardOp(test) | FailOp(test):
             yield test, mark.path
-        case Left(test, value):
+        case ReturnOp(test, value):
             yield test, mark.path
             yield value, (*mark.path, test)
         case _:
             assert_never(mark)
 
 
-def exprs_of(mark: Mark) -> list[Expr]:
+def exprs_of(mark: PredicatedOp) -> list[Expr]:
     """Give the expressions of `mark`, its path included."""
     return [expr for expr, _ in _conditioned(mark)]
 
 
-def mapped(mark: Mark, put: Callable[[Expr], Expr]) -> Mark:
+def map_exprs(mark: PredicatedOp, put: Callable[[Expr], Expr]) -> PredicatedOp:
     """Give `mark` with `put` applied to its expressions."""
     path = tuple(map(put, mark.path))
     match mark:
-        case Named():
+        case LetOp():
             return replace(mark, value=put(mark.value), path=path)
-        case Checked() | Refused():
+        case GuardOp() | FailOp():
             return replace(mark, test=put(mark.test), path=path)
-        case Left():
+        case ReturnOp():
             return replace(mark, test=put(mark.test), value=put(mark.value), path=path)
         case _:
             assert_never(mark)
 
 
-def _uses(node: Node, name: str, under: Path = (), *, once: bool = True) -> Iterator[_Use]:
+def _uses(node: Node, name: str, under: PathCondition = (), *, once: bool = True) -> Iterator[_Use]:
     match node:
         case Local():
             if node.name == name:
@@ -212,7 +227,7 @@ def _uses(node: Node, name: str, under: Path = (), *, once: bool = True) -> Iter
             for number, operand in enumerate(operands):
                 before = tuple(map(negation, operands[:number]))
                 yield from _uses(operand, name, (*under, *before), once=once)
-        case SetOf() | ListOf() | MapOf() | Quantified():
+        case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
             # The first iterable is evaluated once, the rest as often as there are rounds.
             first, *rest = node.generators
             yield from _uses(first.iterable, name, under, once=once)
@@ -233,6 +248,6 @@ def _uses(node: Node, name: str, under: Path = (), *, once: bool = True) -> Iter
                 yield from _uses(child, name, under, once=once)
 
 
-def _all(nodes: Iterable[Node], name: str, under: Path) -> Iterator[_Use]:
+def _all(nodes: Iterable[Node], name: str, under: PathCondition) -> Iterator[_Use]:
     for node in nodes:
         yield from _uses(node, name, under, once=False)

@@ -15,84 +15,84 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias, assert_never
 
 from modelcheck.ir.expr import Conditional, Expr, Let, Literal, Local, Narrow
-from modelcheck.ir.module import Bind, Clause, Forbid, Guard
-from modelcheck.ir.type_relations.joins import or_none, unbounded_join
+from modelcheck.ir.module import Bind, Clause, FailIf, Guard
+from modelcheck.ir.type_relations.joins import make_optional, unbounded_join
 from modelcheck.ir.types import NONE
 from modelcheck.passes.facts import is_total
-from modelcheck.passes.shape import Ends
+from modelcheck.passes.shape import AbortResults
 from modelcheck.passes.simplify import conjunction, disjunction, negation, simplify, substitute
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-Path: TypeAlias = tuple[Expr, ...]
+PathCondition: TypeAlias = tuple[Expr, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Named:
+class LetOp:
     """From here on `name` stands for `value`, which is evaluated here."""
 
     name: str
     value: Expr
-    path: Path
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    path: PathCondition
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Checked:
+class GuardOp:
     """Where `test` is false, the step is disabled."""
 
     test: Expr
-    path: Path
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    path: PathCondition
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Refused:
+class FailOp:
     """Where `test` is true, the step is an evaluation error."""
 
     test: Expr
     why: str
-    path: Path
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    path: PathCondition
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Left:
+class ReturnOp:
     """Where `test` is true, the body ends here, with `value`."""
 
     test: Expr
     value: Expr
-    path: Path = ()
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    path: PathCondition = ()
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
-Mark: TypeAlias = Named | Checked | Refused | Left
+PredicatedOp: TypeAlias = LetOp | GuardOp | FailOp | ReturnOp
 
 
-def clauses(trail: Sequence[Mark]) -> tuple[list[Clause], dict[str, Expr]]:
+def clauses(trail: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]:
     """Give the clauses of a step, and what its conditional names must be replaced by after them.
 
-    Requires: no `Left` in the trail.
+    Requires: no `ReturnOp` in the trail.
     """
     found: list[Clause] = []
     optional: dict[str, Expr] = {}
     for mark in trail:
         match mark:
-            case Named():
+            case LetOp():
                 value, use = _named(mark, optional)
                 found.append(Bind(mark.name, value, span=mark.span))
                 if use is not None:
                     optional[mark.name] = use
-            case Checked(test, path):
+            case GuardOp(test, path):
                 guard = conform(disjunction((*map(negation, path), test)), optional)
                 found.append(Guard(guard, span=mark.span))
-            case Refused(test, why, path):
+            case FailOp(test, why, path):
                 found.append(
-                    Forbid(conform(conjunction((*path, test)), optional), why, span=mark.span)
+                    FailIf(conform(conjunction((*path, test)), optional), why, span=mark.span)
                 )
-            case Left():
+            case ReturnOp():
                 message = "a step does not end early"
                 raise TypeError(message)
             case _:
@@ -100,23 +100,23 @@ def clauses(trail: Sequence[Mark]) -> tuple[list[Clause], dict[str, Expr]]:
     return found, optional
 
 
-def as_expression(trail: Sequence[Mark], result: Expr | None, ends: Ends) -> Expr:
+def as_expression(trail: Sequence[PredicatedOp], result: Expr | None, ends: AbortResults) -> Expr:
     """Give the trail as one expression around `result`.
 
     It is `None` where control never comes to the end of the trail: the last way out needs no
     test then.
     """
     optional: dict[str, Expr] = {}
-    shown: list[tuple[Mark, Expr]] = []
+    shown: list[tuple[PredicatedOp, Expr]] = []
     for mark in trail:
         match mark:
-            case Named():
+            case LetOp():
                 value, use = _named(mark, optional)
                 if use is not None:
                     optional[mark.name] = use
-            case Checked(test, path):
+            case GuardOp(test, path):
                 value = conform(disjunction((*map(negation, path), test)), optional)
-            case Refused(test, _, path) | Left(test, _, path):
+            case FailOp(test, _, path) | ReturnOp(test, _, path):
                 value = conform(conjunction((*path, test)), optional)
             case _:
                 assert_never(mark)
@@ -124,14 +124,14 @@ def as_expression(trail: Sequence[Mark], result: Expr | None, ends: Ends) -> Exp
     body = None if result is None else conform(result, optional)
     for mark, value in reversed(shown):
         match mark:
-            case Named(name):
+            case LetOp(name):
                 body = None if body is None else Let(name, value, body, body.type, span=mark.span)
                 continue
-            case Checked():
+            case GuardOp():
                 early, goes = ends.disabled, negation(value)
-            case Refused(_, why):
+            case FailOp(_, why):
                 early, goes = ends.failed(why), value
-            case Left(_, early):
+            case ReturnOp(_, early):
                 goes = value
             case _:
                 assert_never(mark)
@@ -145,12 +145,12 @@ def as_expression(trail: Sequence[Mark], result: Expr | None, ends: Ends) -> Exp
     return simplify(ends.disabled if body is None else body)
 
 
-def _named(mark: Named, optional: dict[str, Expr]) -> tuple[Expr, Expr | None]:
+def _named(mark: LetOp, optional: dict[str, Expr]) -> tuple[Expr, Expr | None]:
     """Give the value under its path, `None` elsewhere, and what uses of the name become."""
     value = conform(mark.value, optional)
     if not mark.path:
         return value, None
-    type_ = or_none(value.type)
+    type_ = make_optional(value.type)
     test = conform(conjunction(mark.path), optional)
     guarded = Conditional(test, value, Literal(None, NONE), type_, span=mark.span)
     return guarded, Narrow(Local(mark.name, type_), value.type)

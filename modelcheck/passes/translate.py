@@ -11,31 +11,31 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, cast
 
 from modelcheck.ir.expr import (
-    At,
     Call,
     CountOf,
     Expr,
+    FieldRead,
     Generator,
-    ListOf,
+    Index,
+    ListComprehension,
     Local,
     Lookup,
-    MapOf,
+    MapComprehension,
     Possible,
     Quantified,
-    Read,
-    SetOf,
-    Updated,
+    SetComprehension,
+    Store,
 )
 from modelcheck.ir.types import BagType
 from modelcheck.ir.walk import replace_children
-from modelcheck.passes.simplify import simplify_top
+from modelcheck.passes.simplify import simplify_root
 
 if TYPE_CHECKING:
-    from modelcheck.passes.names import Names
+    from modelcheck.passes.names import NameSupply
 
 
 @dataclass(frozen=True)
-class Translator:
+class Substitution:
     """What stands for fields and locals at one point of a body.
 
     `unfold` gives the expression for a helper that is run on translated arguments;
@@ -45,7 +45,7 @@ class Translator:
     fields: Mapping[str, Expr]
     locals: Mapping[str, Expr]
     old: bool
-    names: Names
+    names: NameSupply
     unfold: Callable[[Call, tuple[Expr, ...]], Expr]
     definitions: Mapping[str, Expr]
     renamed: Mapping[str, str] = field(default_factory=dict[str, str])
@@ -56,23 +56,23 @@ class Translator:
             case Local(name):
                 new = self.renamed.get(name)
                 return self.locals.get(name, expr) if new is None else replace(expr, name=new)
-            case Read(name, old):
+            case FieldRead(name, old):
                 if old:
                     return expr
                 return replace(expr, old=True) if self.old else self.fields.get(name, expr)
             case Call(arguments=arguments):
                 return self.unfold(expr, tuple(map(self, arguments)))
-            case SetOf() | ListOf() | Quantified() | MapOf():
-                return simplify_top(self.comprehension(expr, expr.generators, ()))
+            case SetComprehension() | ListComprehension() | Quantified() | MapComprehension():
+                return simplify_root(self.comprehension(expr, expr.generators, ()))
             case Possible(arguments=arguments) if self.old:
                 return replace(expr, arguments=tuple(map(self, arguments)), old=True)
             case _:
                 inner = replace_children(expr, lambda node: self(cast("Expr", node)))
-                return self._seen_through(simplify_top(inner))
+                return self._seen_through(simplify_root(inner))
 
     def comprehension(
         self,
-        expr: SetOf | ListOf | Quantified | MapOf,
+        expr: SetComprehension | ListComprehension | Quantified | MapComprehension,
         pending: tuple[Generator, ...],
         done: tuple[Generator, ...],
     ) -> Expr:
@@ -98,12 +98,12 @@ class Translator:
     def _seen_through(self, expr: Expr) -> Expr:
         """Give what was just written, where exactly that is read: `m` updated at `k`, at `k`."""
         match expr:
-            case Lookup(Local(name), key) | At(Local(name), key):
+            case Lookup(Local(name), key) | Index(Local(name), key):
                 written = self.definitions.get(name)
             case CountOf(Local(name, BagType()), key):
                 written = self.definitions.get(name)
             case _:
                 return expr
-        if isinstance(written, Updated) and written.key == key:
+        if isinstance(written, Store) and written.key == key:
             return written.value
         return expr

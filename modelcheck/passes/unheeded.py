@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.expr import Call, Read
+from modelcheck.ir.expr import Call, FieldRead
 from modelcheck.ir.walk import walk
 from modelcheck.passes.effects import effects
 
@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from modelcheck.ir.walk import Node
 
 
-def unheeded(module: Module) -> frozenset[int]:
+def unobserved_actions(module: Module) -> frozenset[int]:
     """Give the places of these actions among those of `module`."""
-    reads = [set(fields_read(action.function)) for action in module.actions]
+    reads = [set(read_set(action.function)) for action in module.actions]
     writes = [set(effects(action.function.body).fields) for action in module.actions]
     return frozenset(
         at
@@ -33,7 +33,7 @@ def unheeded(module: Module) -> frozenset[int]:
     )
 
 
-def fields_read(function: Function) -> Iterator[str]:
+def read_set(function: Function) -> Iterator[str]:
     """Give the fields that a body reads, by its helpers too."""
     domains = (each.domain for each in function.parameters if each.domain is not None)
     for node in (*domains, *function.body):
@@ -42,7 +42,7 @@ def fields_read(function: Function) -> Iterator[str]:
 
 def _in(node: Node) -> Iterator[str]:
     for each in walk(node):
-        if isinstance(each, Read):
+        if isinstance(each, FieldRead):
             yield each.name
         elif isinstance(each, Call):
-            yield from fields_read(each.function)
+            yield from read_set(each.function)

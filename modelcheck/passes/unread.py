@@ -9,27 +9,27 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.passes.effects import effects
-from modelcheck.passes.still import asks_for_steps
-from modelcheck.passes.unheeded import fields_read
+from modelcheck.passes.still import uses_action_predicates
+from modelcheck.passes.unheeded import read_set
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
 
-def unread_ghosts(module: Module) -> tuple[str, ...]:
+def unused_ghosts(module: Module) -> tuple[str, ...]:
     """Give the ghosts of the spec's own file that no claim, constraint or mapping depends on.
 
     None where it matters which steps there are, as a step may change a ghost alone: to claims about
     whole runs, and where a claim asks what an action does.
     """
     ghosts = [each for each in module.fields if each.ghost and each.span.path == module.path]
-    judging = module.judged().values()
-    if not ghosts or module.temporal or module.fair or any(map(asks_for_steps, judging)):
+    judging = module.evaluated_claims().values()
+    if not ghosts or module.temporal or module.fair or any(map(uses_action_predicates, judging)):
         return ()
-    needed = {name for function in judging for name in fields_read(function)}
+    needed = {name for function in judging for name in read_set(function)}
     # What is read where a field is written may decide about what is written.
     writing = [
-        (set(effects(body.body).fields), set(fields_read(body)))
+        (set(effects(body.body).fields), set(read_set(body)))
         for body in (module.init, *(each.function for each in module.actions))
     ]
     owned = {each.name for each in module.fields if each.ghost}

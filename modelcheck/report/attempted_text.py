@@ -5,20 +5,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.report.changes import changes
-from modelcheck.report.replay_text import Differences, steps_in_words
-from modelcheck.report.rows import Rows
+from modelcheck.report.changes import diff_states
+from modelcheck.report.replay_text import Differences, format_step_count
+from modelcheck.report.rows import LabeledRows
 from modelcheck.report.steps import change_text, step_table
-from modelcheck.report.style import Tone
+from modelcheck.report.style import Style
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed
-    from modelcheck.report.rows import Page
+    from modelcheck.report.rows import RenderOptions
     from modelcheck.semantics.trace import Trace
 
 
 @dataclass(frozen=True)
-class Tried:
+class CrossReplaySummary:
     """What a class made of a run of the class `of`.
 
     `taken` has the steps that it allows.  `refused` is the one after them, if there is one that it
@@ -33,22 +33,22 @@ class Tried:
     standing: str | None
 
 
-def attempted_text(module: Typed, tried: Tried, page: Page) -> str:
+def cross_replay_text(module: Typed, tried: CrossReplaySummary, page: RenderOptions) -> str:
     """Give the report on a run of another class than `module`."""
-    rows = Rows(page)
+    rows = LabeledRows(page)
     steps = tried.taken.steps
     if tried.refused is None:
-        of = f"{steps_in_words(tried.taken.depth)} of {module.name}, as {tried.of} took them"
-        rows.add("allowed", of, Tone.GOOD)
+        of = f"{format_step_count(tried.taken.depth)} of {module.name}, as {tried.of} took them"
+        rows.add("allowed", of, Style.GOOD)
     else:
         step, why = tried.refused
-        rows.wrapped("not allowed", f"step {len(steps)}, {step}", Tone.BAD)
+        rows.wrapped("not allowed", f"step {len(steps)}, {step}", Style.BAD)
         rows.block("because", why)
     if tried.apart is not None:
         number, fields = tried.apart
         names, given, actual = zip(*fields, strict=True)
         rows.add("differs", f"since step {number}, from {tried.of} to {module.name}:")
-        for each in changes(names, given, actual):
+        for each in diff_states(names, given, actual):
             rows.block("", [f"  {line}" for line in change_text(each, rows.room - 2).split("\n")])
     if tried.standing is not None:
         rows.add("claim", tried.standing)

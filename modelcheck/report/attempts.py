@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import Atom
-from modelcheck.report.errors import ValueMisfit
-from modelcheck.report.json_values import MisfitError, decode, shown_json
+from modelcheck.report.errors import InvalidTraceValue
+from modelcheck.report.json_values import DecodeError, decode, describe_json
 from modelcheck.report.saved import _choices, _function, _is_list, _is_object
-from modelcheck.semantics.attempt import Attempt
+from modelcheck.semantics.attempt import ProjectedStep
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Function
     from modelcheck.ir.values import Value
-    from modelcheck.report.saved import SavedRun
+    from modelcheck.report.saved import SavedTrace
     from modelcheck.semantics.trace import Binding
 
 
-def attempts_of(saved: SavedRun, module: Module) -> tuple[Attempt, ...]:
+def adapt_steps(saved: SavedTrace, module: Module) -> tuple[ProjectedStep, ...]:
     """Give the steps of a run with the values that `module` knows: fields it has not are left out.
 
     Raises: `ConfigError` (MC334) when an argument is of another type.
@@ -29,7 +29,7 @@ def attempts_of(saved: SavedRun, module: Module) -> tuple[Attempt, ...]:
     return tuple(_attempts(saved, module))
 
 
-def is_related(saved: SavedRun, module: Module) -> bool:
+def is_compatible(saved: SavedTrace, module: Module) -> bool:
     """Tell whether a run may be one of the protocol of `module`: it shares fields and actions."""
     fields = {each.name for each in module.fields}
     actions = {each.name for each in module.actions}
@@ -39,7 +39,7 @@ def is_related(saved: SavedRun, module: Module) -> bool:
     return any(fields & each for each in states) if states else bool(taken & actions)
 
 
-def _attempts(saved: SavedRun, module: Module) -> Iterator[Attempt]:
+def _attempts(saved: SavedTrace, module: Module) -> Iterator[ProjectedStep]:
     for number, raw in enumerate(saved.steps):
         action = raw.get("action")
         name = None if action is None else str(action)
@@ -48,13 +48,13 @@ def _attempts(saved: SavedRun, module: Module) -> Iterator[Attempt]:
             if known:
                 function = _function(name, module)
                 arguments = _arguments(raw.get("arguments"), function)
-                choices = _made(raw.get("choices"), function)
+                choices = _decode_choices(raw.get("choices"), function)
             else:
                 arguments, choices = (), ()
-        except MisfitError as misfit:
-            raise ConfigError(ValueMisfit(saved.path, number, str(misfit))) from misfit
+        except DecodeError as misfit:
+            raise ConfigError(InvalidTraceValue(saved.path, number, str(misfit))) from misfit
         fields = tuple(_fields(raw.get("state"), module))
-        yield Attempt(name, arguments, choices, fields, raw.get("error") is not None)
+        yield ProjectedStep(name, arguments, choices, fields, raw.get("error") is not None)
 
 
 def _arguments(raw: object, function: Function) -> Binding:
@@ -62,21 +62,21 @@ def _arguments(raw: object, function: Function) -> Binding:
     types = {each.name: each.type for each in function.parameters}
     given: Mapping[str, object] = raw if _is_object(raw) else {}
     return tuple(
-        (name, decode(value, types[name], name) if name in types else _unknown(value))
+        (name, decode(value, types[name], name) if name in types else _untyped_value(value))
         for name, value in given.items()
     )
 
 
-def _unknown(raw: object) -> Value:
+def _untyped_value(raw: object) -> Value:
     """Give what can be shown of a value of no type."""
-    return Atom("", raw if isinstance(raw, str) else shown_json(raw), 0)
+    return Atom("", raw if isinstance(raw, str) else describe_json(raw), 0)
 
 
-def _made(raw: object, function: Function) -> tuple[Value, ...]:
+def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
     """Give the choices, or none where the function does not choose among such values."""
     try:
         return _choices(raw if _is_list(raw) else [], function)
-    except MisfitError:
+    except DecodeError:
         return ()
 
 
@@ -87,5 +87,5 @@ def _fields(raw: object, module: Module) -> Iterator[tuple[str, Value]]:
         if field.name in state:
             try:
                 yield field.name, decode(state[field.name], field.type, field.name)
-            except MisfitError:
+            except DecodeError:
                 continue

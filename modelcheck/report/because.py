@@ -15,21 +15,21 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Arith, Compare, Domain, Expr, Membership
 from modelcheck.ir.module import Claim, Module
-from modelcheck.ir.values import show
-from modelcheck.report.unmatched import unmatched_lines
-from modelcheck.report.written import shortened, written
+from modelcheck.ir.values import format_value
+from modelcheck.report.unmatched import explain_refinement_failure
+from modelcheck.report.written import source_text, truncate
 from modelcheck.semantics.because import (
-    Because,
+    AllOperands,
     Branch,
+    CallExplanation,
     Element,
     Elements,
+    Explanation,
     Fact,
-    Inside,
     Raising,
-    Together,
     Witness,
-    because,
-    why_raises,
+    explain_claim,
+    explain_error,
 )
 from modelcheck.semantics.env import Env, EvaluationError
 from modelcheck.semantics.interpret import bindings, claim_holds
@@ -50,7 +50,7 @@ _UNBROKEN = 10_000
 """A width at which lines stay whole."""
 
 
-def because_lines(
+def explain_violation(
     module: Module, sources: Mapping[str, SourceFile], found: PropertyResult, width: int
 ) -> list[str]:
     """Give the lines that say why `found`, which is violated, is so.
@@ -67,30 +67,34 @@ def because_lines(
             writer = _Writer(sources, width)
             return writer.aligned(_of_claim(module, writer, claim, binding, trace))
         case ClaimKind.TEMPORAL:
-            from modelcheck.report.because_runs import broken_lines  # few reports show a run's end
+            from modelcheck.report.because_runs import (
+                explain_liveness_violation,  # few reports show a run's end
+            )
 
-            return broken_lines(module, sources, found.name, found.verdict)
+            return explain_liveness_violation(module, sources, found.name, found.verdict)
         case ClaimKind.REFINEMENT:
             unmatched = found.verdict.unmatched
             if unmatched is None:
                 return textwrap.wrap(found.verdict.message or "", width)
-            return unmatched_lines(module.refinement(found.name).abstract, unmatched, width)
+            return explain_refinement_failure(
+                module.refinement(found.name).abstract, unmatched, width
+            )
         case ClaimKind.DEADLOCK:
-            return _of_deadlock(module, _Writer(sources, width), trace)
+            return _explain_deadlock(module, _Writer(sources, width), trace)
         case ClaimKind.EVALUATION:
             said = found.verdict.message or ""
             lines = textwrap.wrap(said, width, break_long_words=False, break_on_hyphens=False)
-            return lines + _of_raiser(module, _Writer(sources, width), found.verdict)
+            return lines + _explain_claim_error(module, _Writer(sources, width), found.verdict)
         case ClaimKind.ASSUME | ClaimKind.FINAL | ClaimKind.CONSTRAINT | ClaimKind.COVER:
             return []  # no run breaks these
         case _:
             assert_never(found.kind)
 
 
-def because_told(
+def explain_violation_unwrapped(
     module: Module, sources: Mapping[str, SourceFile], found: PropertyResult
 ) -> list[Line]:
-    """Give what `because_lines` says, for a reader that breaks lines itself.
+    """Give what `explain_violation` says, for a reader that breaks lines itself.
 
     The values of a clause of an invariant stand apart from it.
     """
@@ -100,11 +104,13 @@ def because_told(
             binding, trace = found.verdict.binding, found.verdict.trace
             writer = _Writer(sources, _UNBROKEN, _LONG_CLAUSE)
             return _of_claim(module, writer, claim, binding, trace)
-    lines = because_lines(module, sources, found, _UNBROKEN)
+    lines = explain_violation(module, sources, found, _UNBROKEN)
     return [Line(len(each) - len(each.lstrip()), each.strip()) for each in lines]
 
 
-def told_why(found: Because, sources: Mapping[str, SourceFile], lead: str) -> list[Line]:
+def explanation_lines(
+    found: Explanation, sources: Mapping[str, SourceFile], lead: str
+) -> list[Line]:
     """Give an explanation that begins with `lead`, for a reader that breaks lines itself."""
     return _Writer(sources, _UNBROKEN, _LONG_CLAUSE).told(found, lead)
 
@@ -125,13 +131,13 @@ def _of_claim(
     if last is None:
         return []
     try:
-        found = because(module, claim, binding, last, before if claim.over_steps else None)
+        found = explain_claim(module, claim, binding, last, before if claim.over_steps else None)
     except EvaluationError:
         return []
-    return writer.told(found, f"with {named(binding)}, " if binding else "")
+    return writer.told(found, f"with {format_binding(binding)}, " if binding else "")
 
 
-def _of_raiser(module: Module, writer: _Writer, violated: Violated) -> list[str]:
+def _explain_claim_error(module: Module, writer: _Writer, violated: Violated) -> list[str]:
     """Give the operation that raises in a claim, with its values; nothing if a step raised."""
     last = violated.trace.steps[-1].state
     claims = [each for each in module.claims if each.name == violated.raiser]
@@ -139,16 +145,16 @@ def _of_raiser(module: Module, writer: _Writer, violated: Violated) -> list[str]
         return []
     before = violated.trace.steps[-2].state if violated.trace.depth else None
     old = before if claims[0].over_steps else None
-    found = why_raises(module, claims[0], violated.binding, last, old)
+    found = explain_error(module, claims[0], violated.binding, last, old)
     inner = () if found is None else found.names
     names = tuple({**dict(violated.binding), **dict(inner)}.items())
-    lead = f"with {named(names)}" if names else ""
+    lead = f"with {format_binding(names)}" if names else ""
     if found is None:
         return [lead] if lead else []
     return writer.raising(found, f"{lead}, this raises:" if lead else "this raises:")
 
 
-def _of_deadlock(module: Module, writer: _Writer, trace: Trace) -> list[str]:
+def _explain_deadlock(module: Module, writer: _Writer, trace: Trace) -> list[str]:
     last = trace.steps[-1].state
     finals = module.of_kind(ClaimKind.FINAL)
     if not finals or last is None:
@@ -164,17 +170,17 @@ def _explained(module: Module, writer: _Writer, claim: Claim, state: State) -> l
     try:
         for binding in bindings(claim.function.parameters, Env({}, {})):
             if isinstance(binding, tuple) and not claim_holds(module, claim, binding, state):
-                lead = f"{claim.name}{f' with {named(binding)}' if binding else ''}: "
-                found = because(module, claim, binding, state)
+                lead = f"{claim.name}{f' with {format_binding(binding)}' if binding else ''}: "
+                found = explain_claim(module, claim, binding, state)
                 return writer.written(found, lead)
     except EvaluationError as error:
         return [f"{claim.name}: {error}"]
     return []
 
 
-def named(binding: Binding) -> str:
+def format_binding(binding: Binding) -> str:
     """Give the names with their values: `a = Receiver1, b = Receiver2`."""
-    return ", ".join(f"{name} = {show(value)}" for name, value in binding)
+    return ", ".join(f"{name} = {format_value(value)}" for name, value in binding)
 
 
 @dataclass(frozen=True)
@@ -194,19 +200,21 @@ class _Writer:
     width: int
     clause: int = _CLAUSE
 
-    def written(self, found: Because, lead: str) -> list[str]:
+    def written(self, found: Explanation, lead: str) -> list[str]:
         """Give the explanation, each clause with its values to the right."""
         return self.aligned(self.told(found, lead))
 
-    def told(self, found: Because, lead: str) -> list[Line]:
+    def told(self, found: Explanation, lead: str) -> list[Line]:
         """Give the explanation as it is before it is written: the first line begins with `lead`."""
         return self._block(found, lead, 0)
 
     def raising(self, found: Raising, lead: str) -> list[str]:
         """Give the operation that raises below `lead`, with the values of its operands."""
-        values = [show(value) for each, value in found.values if not isinstance(each, Domain)]
+        values = [
+            format_value(value) for each, value in found.values if not isinstance(each, Domain)
+        ]
         operator = f" {found.expr.op.value} " if isinstance(found.expr, Arith) else ", "
-        clause = Line(2, shortened(self._written(found.expr)), operator.join(values))
+        clause = Line(2, truncate(self._written(found.expr)), operator.join(values))
         return self.aligned([Line(0, lead), clause])
 
     def aligned(self, lines: list[Line]) -> list[str]:
@@ -223,21 +231,21 @@ class _Writer:
             shown += [f"{' ' * column}{line}" for line in values[1:]]
         return shown
 
-    def _block(self, found: Because, lead: str, indent: int) -> list[Line]:
+    def _block(self, found: Explanation, lead: str, indent: int) -> list[Line]:
         """Give a heading that starts with `lead`, and below it what decides."""
         match found:
             case Fact():
                 line, held = self._fact(found, indent + 2)
                 return [Line(indent, f"{lead}this is {_truth(held)}:"), line]
-            case Together(_, held, parts):
+            case AllOperands(_, held, parts):
                 many = "both are" if len(parts) == 2 else f"all {len(parts)} are"  # noqa: PLR2004
                 heading = f"{lead}{many} {_truth(held)}:"
                 inner = [line for part in parts for line in self._part(part, held, indent + 2)]
                 return [Line(indent, heading), *inner]
             case Witness(_, _, names, body):
-                return self._block(body, f"{lead}for {named(names)}, ", indent)
-            case Inside(expr, _, arguments, body):
-                given = _given([show(value) for _, value in arguments])
+                return self._block(body, f"{lead}for {format_binding(names)}, ", indent)
+            case CallExplanation(expr, _, arguments, body):
+                given = _given([format_value(value) for _, value in arguments])
                 return self._block(body, f"{lead}in {expr.function.name}({given}), ", indent)
             case Elements():
                 return self._elements(found, lead, indent)
@@ -246,7 +254,7 @@ class _Writer:
             case _:
                 assert_never(found)
 
-    def _part(self, part: Because, held: bool, indent: int) -> list[Line]:
+    def _part(self, part: Explanation, held: bool, indent: int) -> list[Line]:
         """Give one of several reasons; a clause under `not` says that it is the other way."""
         if not isinstance(part, Fact):
             return self._block(part, "" if part.held is held else "not, since ", indent)
@@ -258,7 +266,7 @@ class _Writer:
         return [Line(indent, f"not {line.text}", values)]
 
     def _elements(self, found: Elements, lead: str, indent: int) -> list[Line]:
-        clause = shortened(self._written(found.expr), self.clause)
+        clause = truncate(self._written(found.expr), self.clause)
         if not found.shown:
             return [Line(indent, f"{lead}there is nothing in:"), Line(indent + 2, clause)]
         heading = f"{lead}this is {_truth(found.held)}, element by element:"
@@ -270,7 +278,7 @@ class _Writer:
         return lines
 
     def _element(self, element: Element, held: bool, indent: int) -> list[Line]:
-        names = f"{named(element.names)}: " if element.names else ""
+        names = f"{format_binding(element.names)}: " if element.names else ""
         if isinstance(element.why, Fact):
             line, is_held = self._fact(element.why, indent)
             if is_held is held:
@@ -290,14 +298,14 @@ class _Writer:
         """Give the clause with its values, and whether it is true as it is written."""
         written = self._written(fact.expr)
         operator, negated = _operator(fact.expr, written)
-        values = [show(value) for _, value in fact.values]
+        values = [format_value(value) for _, value in fact.values]
         told = f" {operator} ".join(values) if operator else ", ".join(values)
-        line = Line(indent, shortened(written, self.clause), None if told == written else told)
+        line = Line(indent, truncate(written, self.clause), None if told == written else told)
         return line, fact.held is not negated
 
     def _written(self, expr: Expr) -> str:
         """Give the text of `expr` as the author wrote it, on one line."""
-        return written(expr, self.sources)
+        return source_text(expr, self.sources)
 
 
 def _wrapped(text: str, width: int, indent: str = "", more: str = "") -> list[str]:

@@ -11,21 +11,22 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.values import show
-from modelcheck.report.written import shortened, written
+from modelcheck.ir.values import format_value
+from modelcheck.report.written import source_text, truncate
 from modelcheck.semantics.bad_prefix import is_refuted
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.grounding import Ground, grounded, lasso_of
-from modelcheck.semantics.lasso import Lasso, is_true
+from modelcheck.semantics.grounding import GroundFormula, lasso_of
+from modelcheck.semantics.grounding import ground as grounded
+from modelcheck.semantics.lasso import Lasso, satisfies
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 
-def broken_lines(
+def explain_liveness_violation(
     module: Module, sources: Mapping[str, SourceFile], name: str, violated: Violated
 ) -> list[str]:
     """Give the lines that say why the claim `name` is false of a run."""
@@ -47,18 +48,18 @@ def broken_lines(
         lasso = lasso_of(module, ground, violated.trace, start)
     except EvaluationError:
         return []
-    teller = _Teller(sources, ground, lasso, violated.binding, is_prefix=loop is None)
-    given = ", ".join(f"{each} = {show(value)}" for each, value in violated.binding)
+    teller = _LassoExplainer(sources, ground, lasso, violated.binding, is_prefix=loop is None)
+    given = ", ".join(f"{each} = {format_value(value)}" for each, value in violated.binding)
     first, *others = teller.why_false(ground.formula, 0)
     return [f"with {given}, {first}" if given else first, *others]
 
 
 @dataclass(frozen=True)
-class _Teller:
+class _LassoExplainer:
     """Tells what is so of a run, moment by moment."""
 
     sources: Mapping[str, SourceFile]
-    ground: Ground
+    ground: GroundFormula
     lasso: Lasso
     binding: Binding
     is_prefix: bool
@@ -67,12 +68,12 @@ class _Teller:
     def why_false(self, formula: Formula, at: int) -> Iterator[str]:
         """Give what makes a formula false at a moment."""
         match formula:
-            case Condition():
+            case Proposition():
                 yield f"{self._when(at)}this is false:"
                 yield from self._text(formula)
             case Always(of=of):
                 yield from self.why_false(of, self._first_false(of, at))
-            case Eventually(of=Always(of=Condition() as of)):
+            case Eventually(of=Always(of=Proposition() as of)):
                 yield "this is false again and again:"
                 yield from self._text(of)
             case Eventually(of=of):
@@ -84,10 +85,10 @@ class _Teller:
                 inner = self.why_false(then, at)
                 yield f"and {next(inner)}"
                 yield from inner
-            case AllOf(of=parts):
+            case Conjunction(of=parts):
                 part = next(each for each in parts if self._is_false(each, at))
                 yield from self.why_false(part, at)
-            case AnyOf(of=parts):
+            case Disjunction(of=parts):
                 if not parts:
                     yield "there is nothing that could be true"
                 for number, each in enumerate(parts):
@@ -98,7 +99,7 @@ class _Teller:
     def _is_false(self, formula: Formula, at: int) -> bool:
         if self.is_prefix:
             return is_refuted(formula, [each.truths for each in self.lasso.moments[:-1]], at)
-        return not is_true(formula, self.lasso, at)
+        return not satisfies(formula, self.lasso, at)
 
     def _first_false(self, formula: Formula, at: int) -> int:
         """Give the first moment from here on at which a formula is false."""
@@ -119,12 +120,12 @@ class _Teller:
     def _text(self, formula: Formula) -> Iterator[str]:
         """Give a formula in the author's words, a condition on a line."""
         match formula:
-            case Condition(number=number):
+            case Proposition(number=number):
                 asked = self.ground.conditions[number]
                 known = dict(self.binding)
                 others = [(name, each) for name, each in asked.names if known.get(name) != each]
-                text = shortened(written(asked.condition, self.sources), 60)
-                given = ", ".join(f"{name} = {show(each)}" for name, each in others)
+                text = truncate(source_text(asked.condition, self.sources), 60)
+                given = ", ".join(f"{name} = {format_value(each)}" for name, each in others)
                 yield f"  {text}{f', with {given}' if given else ''}"
             case Always(of=of) | Eventually(of=of):
                 word = "always:" if isinstance(formula, Always) else "at some moment:"
@@ -134,6 +135,6 @@ class _Teller:
                 yield from self._text(first)
                 yield "  implies"
                 yield from self._text(then)
-            case AllOf(of=parts) | AnyOf(of=parts):
+            case Conjunction(of=parts) | Disjunction(of=parts):
                 for each in parts:
                     yield from self._text(each)

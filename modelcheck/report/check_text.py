@@ -9,17 +9,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import show
-from modelcheck.report.outcome import Outcome, RunVerdict
+from modelcheck.ir.values import format_value
+from modelcheck.report.outcome import Outcome, OverallVerdict
 from modelcheck.report.phrases import (
-    cover_lines,
-    look_lines,
+    cover_command_lines,
+    debug_command_lines,
+    inconclusive_reason_text,
     model_text,
     steps_text,
-    why_open,
 )
-from modelcheck.report.rows import Page, Rows
-from modelcheck.report.style import Tone
+from modelcheck.report.rows import LabeledRows, RenderOptions
+from modelcheck.report.style import Style
 from modelcheck.semantics.verdict import (
     Holds,
     Inconclusive,
@@ -27,7 +27,7 @@ from modelcheck.semantics.verdict import (
     Reason,
     Violated,
 )
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import Result
 
 
-def text_report(outcome: Outcome, page: Page) -> str:
+def text_report(outcome: Outcome, page: RenderOptions) -> str:
     """Give the whole report, without an end of line at its end."""
     result = outcome.result
     broken = [
@@ -46,30 +46,30 @@ def text_report(outcome: Outcome, page: Page) -> str:
     parts, untested = list[str](), list[str]()
     if broken or result.untested or page.asked.intersection(each.name for each in result.covers):
         # Where all is well, nothing of this is loaded.
-        from modelcheck.report.run_text import run_parts
-        from modelcheck.report.untested import run_to, untested_line
+        from modelcheck.report.run_text import trace_sections
+        from modelcheck.report.untested import vacuity_line, vacuity_trace
 
-        parts = run_parts(outcome, page)
+        parts = trace_sections(outcome, page)
         untested = [
-            untested_line(each, outcome.module, outcome.sources)
+            vacuity_line(each, outcome.module, outcome.sources)
             for each in result.untested
-            if run_to(each) is None
+            if vacuity_trace(each) is None
         ]
-    foot = Rows(page)
-    _decided(foot, outcome, page)
+    foot = LabeledRows(page)
+    _add_verdicts(foot, outcome, page)
     if not broken:
         foot.wrapped("model", model_text(outcome))
-    _unsaid(foot, outcome)
+    _add_coverage_warnings(foot, outcome)
     for line in untested:
-        foot.wrapped("untested", line, Tone.OPEN)
-    add_figures(foot, outcome)
+        foot.wrapped("untested", line, Style.OPEN)
+    add_statistics(foot, outcome)
     for name, depth in broken:
-        foot.block("look", look_lines(outcome, name, depth))
+        foot.block("look", debug_command_lines(outcome, name, depth))
     _look_at_covers(foot, outcome, page)
     return "\n\n".join([*parts, foot.text()])
 
 
-def _look_at_covers(rows: Rows, outcome: Outcome, page: Page) -> None:
+def _look_at_covers(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> None:
     """Add the calls that open the runs to covers, and how to see those that are not shown."""
     if outcome.result.stopped is Reason.STOPPED:
         return
@@ -78,20 +78,20 @@ def _look_at_covers(rows: Rows, outcome: Outcome, page: Page) -> None:
     }
     for name, depth in reached.items():
         if name in page.asked:
-            rows.block("look", look_lines(outcome, name, depth))
+            rows.block("look", debug_command_lines(outcome, name, depth))
     others = [name for name in reached if name not in page.asked]
     if others:
-        rows.block("look", cover_lines(outcome, others))
+        rows.block("look", cover_command_lines(outcome, others))
 
 
-def summary(outcome: Outcome, page: Page) -> str:
+def summary(outcome: Outcome, page: RenderOptions) -> str:
     """Give the verdict in one line."""
     if outcome.declared is not None and outcome.exit_code == 0:
-        word = page.paint("as declared", Tone.GOOD)
-        return f"{visible(outcome.spec)}: {word} ({', '.join(outcome.declared.breaks)})"
+        word = page.paint("as declared", Style.GOOD)
+        return f"{escape_controls(outcome.spec)}: {word} ({', '.join(outcome.declared.breaks)})"
     if outcome.differs:
-        word = page.paint("not as declared", Tone.BAD)
-        return f"{visible(outcome.spec)}: {word} ({outcome.reason})"
+        word = page.paint("not as declared", Style.BAD)
+        return f"{escape_controls(outcome.spec)}: {word} ({outcome.reason})"
     broken = ", ".join(
         each.name for each in outcome.result.properties if isinstance(each.verdict, Violated)
     )
@@ -99,37 +99,37 @@ def summary(outcome: Outcome, page: Page) -> str:
     rest = outcome.reason or broken or (f"untested: {untested}" if untested else "")
     word = " ".join([outcome.verdict.value, *outcome.result.within])
     word = page.paint(word, _TONES[outcome.verdict])
-    return f"{visible(outcome.spec)}: {word}{f' ({rest})' if rest else ''}"
+    return f"{escape_controls(outcome.spec)}: {word}{f' ({rest})' if rest else ''}"
 
 
 _TONES = {
-    RunVerdict.HOLDS: Tone.GOOD,
-    RunVerdict.WITHIN: Tone.GOOD,
-    RunVerdict.VIOLATED: Tone.BAD,
-    RunVerdict.INCONCLUSIVE: Tone.OPEN,
+    OverallVerdict.HOLDS: Style.GOOD,
+    OverallVerdict.WITHIN: Style.GOOD,
+    OverallVerdict.VIOLATED: Style.BAD,
+    OverallVerdict.INCONCLUSIVE: Style.OPEN,
 }
 
 
-def idle_text(outcome: Outcome) -> str | None:
+def unused_parameters_text(outcome: Outcome) -> str | None:
     """Say which parameters were given on which nothing depends."""
     idle = [f"`{name}`" for name, _ in outcome.given if name in outcome.module.idle]
     name = outcome.module.name
     return f"nothing in {name} depends on {' or '.join(idle)}" if idle else None
 
 
-def _decided(rows: Rows, outcome: Outcome, page: Page) -> None:
+def _add_verdicts(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> None:
     """Add what is known of the claims that are not violated, and of the covers."""
     places = {
-        name: f"{visible(each.span.path)}:{each.span.line}"
-        for name, each in outcome.module.judged().items()
+        name: f"{escape_controls(each.span.path)}:{each.span.line}"
+        for name, each in outcome.module.evaluated_claims().items()
     }
-    known: list[tuple[str, str, str, Tone]] = []
+    known: list[tuple[str, str, str, Style]] = []
     undecided: dict[Reason, list[str]] = {}
     for each in outcome.result.properties:
         match each.verdict:
             case Holds(fair=fair, within=within):
                 word = "holds within" if within else "holds"
-                known.append((word, each.name, _as_fair(fair), Tone.GOOD))
+                known.append((word, each.name, _as_fair(fair), Style.GOOD))
             case Inconclusive(reason):
                 undecided.setdefault(reason, []).append(each.name)
             case Violated():
@@ -149,9 +149,9 @@ def _decided(rows: Rows, outcome: Outcome, page: Page) -> None:
         if told is None:
             rows.wrapped("", f"  {short}")
         if label == "unreached":
-            from modelcheck.report.sentences import own_sentence  # see `text_report`
+            from modelcheck.report.sentences import claim_docstring  # see `text_report`
 
-            says = own_sentence(outcome.module, name)
+            says = claim_docstring(outcome.module, name)
             rows.wrapped("", f"  {says}" if says else "")
     _needs(rows, outcome)
     assumed = undecided.pop(Reason.ASSUMPTION, None)
@@ -159,20 +159,20 @@ def _decided(rows: Rows, outcome: Outcome, page: Page) -> None:
         _assumed(rows, outcome)
     for reason, claims in undecided.items():
         stopped = "another claim is violated before (--keep-going decides)"
-        why = stopped if reason is Reason.STOPPED else why_open(reason)
+        why = stopped if reason is Reason.STOPPED else inconclusive_reason_text(reason)
         if reason is Reason.EVALUATION and _is_without_states(outcome):
             why = "there is no state to look at, see `evaluation`"
         text = f"{', '.join(claims)}: {why}"
-        rows.wrapped("inconclusive", text, Tone.OPEN)
+        rows.wrapped("inconclusive", text, Style.OPEN)
 
 
-def _needs(rows: Rows, outcome: Outcome) -> None:
+def _needs(rows: LabeledRows, outcome: Outcome) -> None:
     """Add which fairness each claim needs, where that was asked."""
     for each in outcome.result.properties:
         if not isinstance(each.verdict, Violated) and each.verdict.needs:
-            from modelcheck.report.endless import need_lines  # see `text_report`
+            from modelcheck.report.endless import required_fairness_lines  # see `text_report`
 
-            for line in need_lines(each.name, each.verdict):
+            for line in required_fairness_lines(each.name, each.verdict):
                 rows.wrapped("needs", line)
 
 
@@ -190,21 +190,21 @@ def _is_without_states(outcome: Outcome) -> bool:
     return result.complete and not result.figures.depth
 
 
-def _covers(outcome: Outcome, page: Page) -> Iterator[tuple[str, str, str, Tone]]:
+def _covers(outcome: Outcome, page: RenderOptions) -> Iterator[tuple[str, str, str, Style]]:
     """Give what is known of the covers whose run is not shown."""
     for each in outcome.result.covers:
         if each.witness is not None:
             if each.name in page.asked:
                 continue
             depth = each.witness.depth
-            with_ = ", ".join(f"{name} = {show(value)}" for name, value in each.binding)
+            with_ = ", ".join(f"{name} = {format_value(value)}" for name, value in each.binding)
             detail = f"after {steps_text(depth)}{f': {with_}' if with_ else ''}"
-            yield "reached", each.name, detail, Tone.GOOD
+            yield "reached", each.name, detail, Style.GOOD
         elif outcome.result.is_answered:
-            yield "unreached", each.name, "so the claims may be vacuous", Tone.BAD
+            yield "unreached", each.name, "so the claims may be vacuous", Style.BAD
 
 
-def _unsaid(rows: Rows, outcome: Outcome) -> None:
+def _add_coverage_warnings(rows: LabeledRows, outcome: Outcome) -> None:
     """Add what the spec does not speak of: claims that it lacks, actions that never happen."""
     result = outcome.result
     if result.stopped is Reason.ASSUMPTION:
@@ -212,8 +212,8 @@ def _unsaid(rows: Rows, outcome: Outcome) -> None:
     for each in result.matched:
         if result.is_answered and each.missed:
             text = f"{', '.join(each.missed)} of {each.abstract}: {each.name} may be vacuous"
-            rows.wrapped("not matched", text, Tone.BAD)
-    claims = [each for each in outcome.module.claims if each.kind.is_asked_for]
+            rows.wrapped("not matched", text, Style.BAD)
+    claims = [each for each in outcome.module.claims if each.kind.is_selectable]
     if not (claims or outcome.module.temporal or outcome.module.refinements):
         rows.add("no claims", "only deadlock and evaluation errors were looked for")
     raises = any(each.kind is ClaimKind.EVALUATION for each in result.properties)
@@ -222,14 +222,14 @@ def _unsaid(rows: Rows, outcome: Outcome) -> None:
         rows.wrapped("never taken", ", ".join(never))
 
 
-def add_figures(rows: Rows, outcome: Outcome) -> None:
+def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
     """Add how much was seen, and how long it took."""
     result = outcome.result
     if result.stopped is Reason.ASSUMPTION:
         return
     figures = result.figures
     if result.method is Method.BOUNDED:
-        rows.wrapped("runs", _lengths_looked_at(outcome))
+        rows.wrapped("runs", _bmc_depth_text(outcome))
         rows.add("time", f"{outcome.seconds.total:.2f} s")
         return
     counted = f"{figures.distinct:,} distinct, {figures.generated:,} generated"
@@ -249,11 +249,14 @@ def add_figures(rows: Rows, outcome: Outcome) -> None:
             rows.wrapped("", seen)
     elif result.within:
         rows.add("states", f"{counted}, depth {figures.depth}")
-        rows.wrapped("", _cut_off(result))
+        rows.wrapped("", _constraint_text(result))
         if result.liveness_cutoff is not None:
             rows.wrapped("", _incomplete_liveness(result.states_for_runs, result.liveness_cutoff))
     elif result.stopped is not None:
-        rows.wrapped("states", f"{counted}, depth {figures.depth}; {why_open(result.stopped)}")
+        rows.wrapped(
+            "states",
+            f"{counted}, depth {figures.depth}; {inconclusive_reason_text(result.stopped)}",
+        )
     if result.lengths:
         rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by their lengths:")
         rows.block("", list(_lengths(result.lengths)))
@@ -262,17 +265,17 @@ def add_figures(rows: Rows, outcome: Outcome) -> None:
 
 def _incomplete_liveness(states: int | None, cutoff: Reason) -> str:
     after = "" if states is None else f" after {states:,} states"
-    return f"liveness check incomplete{after}: {why_open(cutoff)}"
+    return f"liveness check incomplete{after}: {inconclusive_reason_text(cutoff)}"
 
 
-def _cut_off(result: Result) -> str:
+def _constraint_text(result: Result) -> str:
     """Say how many states constraints cut off that are part of the question."""
     names = " and ".join(result.within)
     count = f"{result.outside:,} state{'' if result.outside == 1 else 's'}"
     return f"within {names}: {count} outside, from which no step was looked at"
 
 
-def _lengths_looked_at(outcome: Outcome) -> str:
+def _bmc_depth_text(outcome: Outcome) -> str:
     """Say how long the runs were that were looked at, and why there was an end."""
     result = outcome.result
     looked = f"all of up to {steps_text(result.figures.depth)}"
@@ -282,18 +285,18 @@ def _lengths_looked_at(outcome: Outcome) -> str:
         case None:
             return f"{looked}: no run is longer"
         case Reason.DEPTH | Reason.CONSTRAINT:
-            return f"{looked}; {why_open(result.stopped)}"
+            return f"{looked}; {inconclusive_reason_text(result.stopped)}"
         case _ if result.figures.depth:
-            return f"{looked}; {why_open(result.stopped)}"
+            return f"{looked}; {inconclusive_reason_text(result.stopped)}"
         case _:
-            return f"none was looked at to its end; {why_open(result.stopped)}"
+            return f"none was looked at to its end; {inconclusive_reason_text(result.stopped)}"
 
 
-def _assumed(rows: Rows, outcome: Outcome) -> None:
+def _assumed(rows: LabeledRows, outcome: Outcome) -> None:
     """Say which assumptions are false, and that nothing was explored for that reason."""
     from modelcheck.report.because import assumption_lines  # see `text_report`
 
-    rows.add("inconclusive", "nothing was explored: an assumption is false", Tone.OPEN)
+    rows.add("inconclusive", "nothing was explored: an assumption is false", Style.OPEN)
     for each in outcome.result.assumptions:
         if not each.holds:
             lines = assumption_lines(outcome.module, outcome.sources, each.name, rows.room)

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import Call, Expr, Local, OneOf
 from modelcheck.ir.module import Bind
-from modelcheck.ir.values import show
+from modelcheck.ir.values import format_value
 from modelcheck.ir.walk import Node, walk
 from modelcheck.passes.normalise import normalise
-from modelcheck.report.processes.ran import Again
-from modelcheck.report.targets import Target, targets_in
-from modelcheck.semantics.env import Disabled, Env, EvaluationError
+from modelcheck.report.processes.ran import RecordedChoices
+from modelcheck.report.targets import ChoiceTarget, choice_targets
+from modelcheck.semantics.env import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import named_fields
 
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State, Step
 
 
-def chosen_fields(module: Typed) -> frozenset[str]:
+def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
     """Give the fields whose first value depends on a choice in `@init`.
 
     Cost: that of the normal form, where there is a choice.
     """
-    if not any(_chooses(each) for each in module.init.body):
+    if not any(_contains_choice(each) for each in module.init.body):
         return frozenset()
     init = normalise(module).init
     chosen: set[str] = set()
@@ -60,13 +60,13 @@ class Choice:
     is_whole: bool = False
 
 
-class Chooser:
+class ChoiceLabeler:
     """Tells what the choices of a spec's steps were for; it reads each body once."""
 
     def __init__(self, module: Typed) -> None:
         """Begin without having read any."""
         self.module = module
-        self._known: dict[str | None, Mapping[int, Target]] = {}
+        self._known: dict[str | None, Mapping[int, ChoiceTarget]] = {}
 
     def choices(self, before: State | None, step: Step) -> tuple[Choice, ...]:
         """Give the choices of a step out of the state `before`, in their order.
@@ -78,12 +78,12 @@ class Chooser:
         module, name = self.module, step.action
         function = module.init if name is None else module.action(name).function
         if name not in self._known:
-            self._known[name] = targets_in(function)
+            self._known[name] = choice_targets(function)
         targets = self._known[name]
-        again = Again(step.choices)
+        again = RecordedChoices(step.choices)
         if name is None or before is not None:
             fields = {} if before is None else named_fields(module, before)
-            with suppress(Disabled, EvaluationError):
+            with suppress(ActionDisabled, EvaluationError):
                 execute(function.body, Env(fields, dict(step.arguments), choices=again))
         if len(again.askers) != len(step.choices):
             return tuple(map(Choice, step.choices))
@@ -94,7 +94,9 @@ class Chooser:
 def choice_lines(choices: Iterable[Choice]) -> Iterator[str]:
     """Say what was chosen: `value=3`, `oneof for votes: YES, NO`, or `oneof: 1, 2`."""
     for head, group in groupby(choices, _head):
-        found = [(f"{each.name}=" if each.is_whole else "") + show(each.value) for each in group]
+        found = [
+            (f"{each.name}=" if each.is_whole else "") + format_value(each.value) for each in group
+        ]
         yield f"{head}{', '.join(found)}"
 
 
@@ -105,10 +107,10 @@ def _head(choice: Choice) -> str:
     return "oneof: " if choice.name is None else f"oneof for {choice.name}: "
 
 
-def _chooses(node: Node) -> bool:
+def _contains_choice(node: Node) -> bool:
     """Tell whether a choice may be made in `node`, in its helpers too."""
     return any(
         isinstance(each, OneOf)
-        or (isinstance(each, Call) and any(map(_chooses, each.function.body)))
+        or (isinstance(each, Call) and any(map(_contains_choice, each.function.body)))
         for each in walk(node)
     )

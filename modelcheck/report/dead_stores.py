@@ -57,7 +57,11 @@ def _functions(source: SourceFile) -> Iterator[ast.FunctionDef]:
 
 def _used_functions(module: Module) -> set[tuple[str, int]]:
     """Return the file and line of each method and helper that the spec can run."""
-    pending = [module.init, *(each.function for each in module.actions), *module.judged().values()]
+    pending = [
+        module.init,
+        *(each.function for each in module.actions),
+        *module.evaluated_claims().values(),
+    ]
     pending += [body for each in module.temporal for body in each.bodies]
     used: set[tuple[str, int]] = set()
     while pending:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from modelcheck.ir.module import Normal, NormalStep
+from modelcheck.ir.module import GuardedCommand, NormalModule
 from modelcheck.ir.temporal import FairKind
 
 
 @dataclass(frozen=True)
-class DocumentedTwin:
+class VariantDoc:
     """A broken twin: what it breaks, the parameters of its own, and the steps that differ.
 
     `fairness` has the actions to which runs are fair in another way, or not at all.
@@ -20,12 +20,12 @@ class DocumentedTwin:
     doc: str
     breaks: tuple[str, ...]
     parameters: tuple[tuple[str, str], ...]
-    steps: tuple[NormalStep, ...]
+    steps: tuple[GuardedCommand, ...]
     fairness: tuple[tuple[str, FairKind | None], ...]
 
 
 @dataclass(frozen=True)
-class Documented:
+class SpecDoc:
     """A spec under its parameters, `spec` being the way to its file.
 
     `doc` is the docstring of the file; `texts` has what the author wrote below the constants and
@@ -34,6 +34,6 @@ class Documented:
 
     spec: str
     doc: str
-    normal: Normal
+    normal: NormalModule
     texts: Mapping[str, str]
-    twins: tuple[DocumentedTwin, ...]
+    twins: tuple[VariantDoc, ...]

@@ -10,34 +10,34 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.stmt import Perform
+from modelcheck.ir.stmt import CallStmt
 from modelcheck.ir.text_module import (
-    show_condition,
-    show_fair,
-    show_head,
+    show_fairness,
     show_mapping,
+    show_normal_claim,
+    show_signature,
     show_step,
     show_temporal,
 )
 from modelcheck.ir.types import EnumType, RecordType, SortType, show_type
-from modelcheck.ir.values import show
+from modelcheck.ir.values import format_value
 from modelcheck.ir.walk import walk
 from modelcheck.report.markdown_syntax import code_block, code_span, escape, paragraphs, table
 
 if TYPE_CHECKING:
-    from modelcheck.ir.module import Module, NormalClaim, NormalStep
+    from modelcheck.ir.module import GuardedCommand, Module, NormalClaim
     from modelcheck.ir.stmt import Function
     from modelcheck.ir.temporal import Temporal
-    from modelcheck.ir.types import Named
-    from modelcheck.report.doc import Documented, DocumentedTwin
+    from modelcheck.ir.types import TypeDeclaration
+    from modelcheck.report.doc import SpecDoc, VariantDoc
 
-MADE: Final = "made by `mc doc`"
+GENERATED_MARKER: Final = "made by `mc doc`"
 """What each page says, and hardly any other."""
 
 _LABEL = re.compile(r"(Source|Sources|Assumption|Assumptions): ")
 
 
-def spec_page(spec: Documented) -> str:
+def spec_page(spec: SpecDoc) -> str:
     """Give the page of a spec; the same spec gives the same text."""
     module = spec.normal.module
     title, _, rest = (spec.doc or module.name).partition("\n\n")
@@ -46,7 +46,9 @@ def spec_page(spec: Documented) -> str:
         each if each.startswith("```") else _LABEL.sub(r"**\1**: ", each, count=1)
         for each in paragraphs(rest)
     ]
-    blocks.append(f"The spec is {code_span(spec.spec)}, from which this page is {MADE}.")
+    blocks.append(
+        f"The spec is {code_span(spec.spec)}, from which this page is {GENERATED_MARKER}."
+    )
     blocks += _section("Parameters", _table(("name", "value", "what it is"), _parameters(spec)))
     blocks += _section("Types", _table(("name", "values", "what it is"), _types(spec)))
     blocks += _section("State", _table(("field", "type", "what it is"), _fields(spec)))
@@ -56,18 +58,20 @@ def spec_page(spec: Documented) -> str:
     for kind in ClaimKind:
         claims = [each for each in spec.normal.claims if each.kind is kind and not each.lemma]
         blocks += _section(kind.title or "", [line for x in claims for line in _claim(spec, x)])
-    blocks += _section("Claims on whole runs", [x for each in module.temporal for x in _runs(each)])
+    blocks += _section(
+        "Claims on whole runs", [x for each in module.temporal for x in _temporal_claim(each)]
+    )
     blocks += _section("What runs are fair to", [*_fairness(module)] if module.temporal else [])
     lemmas = [each for each in spec.normal.claims if each.lemma]
     blocks += _section("Lemmas for proofs", [x for each in lemmas for x in _claim(spec, each)])
     blocks += _section("What it refines", [*_mappings(spec)])
-    blocks += _section("Broken twins", [line for twin in spec.twins for line in _twin(twin)])
+    blocks += _section("Broken twins", [line for twin in spec.twins for line in _variant(twin)])
     return "\n\n".join(blocks) + "\n"
 
 
-def refused_page(spec: str, findings: str) -> str:
+def error_page(spec: str, findings: str) -> str:
     """Give what stands in place of the page of a spec that is refused."""
-    told = f"Its page is {MADE} once this is mended:"
+    told = f"Its page is {GENERATED_MARKER} once this is mended:"
     return f"# {code_span(spec)} is refused\n\n{told}\n\n{code_block(findings)}\n"
 
 
@@ -85,19 +89,23 @@ def _table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> list[str]:
     return [table([head[number] for number in used], cells)]
 
 
-def _parameters(spec: Documented) -> Iterator[tuple[str, str, str]]:
+def _parameters(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
     module = spec.normal.module
     docs = {each.type.name: each.doc for each in module.named}
     for name, value in module.parameters:
-        yield f"`{name}`", code_span(show(value)), _line(spec.texts.get(name) or docs.get(name, ""))
+        yield (
+            f"`{name}`",
+            code_span(format_value(value)),
+            _line(spec.texts.get(name) or docs.get(name, "")),
+        )
 
 
-def _types(spec: Documented) -> Iterator[tuple[str, str, str]]:
+def _types(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
     for named in spec.normal.module.named:
         yield f"`{named.type.name}`", _values(named), _line(named.doc)
 
 
-def _values(named: Named) -> str:
+def _values(named: TypeDeclaration) -> str:
     match named.type:
         case SortType(_, size, symmetric):
             kind = "interchangeable" if symmetric else "ordered"
@@ -108,41 +116,41 @@ def _values(named: Named) -> str:
             return ", ".join(f"`{name}: {show_type(type_)}`" for name, type_ in fields)
 
 
-def _fields(spec: Documented) -> Iterator[tuple[str, str, str]]:
+def _fields(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
     for each in spec.normal.module.fields:
         ghost = "only claims read it" if each.ghost else ""
         text = "; ".join(filter(None, (_line(spec.texts.get(each.name, "")), ghost)))
         yield f"`{each.name}`", f"`{show_type(each.type)}`", text
 
 
-def _step(spec: Documented, step: NormalStep, *, is_init: bool = False) -> Iterator[str]:
+def _step(spec: SpecDoc, step: GuardedCommand, *, is_init: bool = False) -> Iterator[str]:
     module = spec.normal.module
     function = module.init if is_init else module.action(step.name).function
-    yield f"### `{show_head(step.name, step.parameters)}`"
+    yield f"### `{show_signature(step.name, step.parameters)}`"
     yield from paragraphs(function.doc)
     if "." in step.name:  # of a component: what it does to the spec, its indications tell
-        for each in _performed(function):
+        for each in _called_procedures(function):
             yield from paragraphs(f"`{each.name}`: {each.doc.strip()}")
     yield code_block(show_step(step))
 
 
-def _performed(function: Function) -> Iterator[Function]:
+def _called_procedures(function: Function) -> Iterator[Function]:
     """Give the helpers with a text that a body runs for what they do, not for a value."""
     for statement in function.body:
         for node in walk(statement):
-            if isinstance(node, Perform) and node.call.function.doc:
+            if isinstance(node, CallStmt) and node.call.function.doc:
                 yield node.call.function
 
 
-def _claim(spec: Documented, claim: NormalClaim) -> Iterator[str]:
+def _claim(spec: SpecDoc, claim: NormalClaim) -> Iterator[str]:
     functions = {each.name: each.function for each in spec.normal.module.claims}
-    yield f"### `{show_head(claim.name, claim.parameters)}`"
+    yield f"### `{show_signature(claim.name, claim.parameters)}`"
     yield from paragraphs(functions[claim.name].doc)
-    yield code_block(show_condition(claim))
+    yield code_block(show_normal_claim(claim))
 
 
-def _runs(claim: Temporal) -> Iterator[str]:
-    yield f"### `{show_head(claim.name, claim.parameters)}`"
+def _temporal_claim(claim: Temporal) -> Iterator[str]:
+    yield f"### `{show_signature(claim.name, claim.parameters)}`"
     yield from paragraphs(claim.doc)
     yield code_block(show_temporal(claim))
 
@@ -150,17 +158,17 @@ def _runs(claim: Temporal) -> Iterator[str]:
 def _fairness(module: Module) -> Iterator[str]:
     """Give the fair actions, and the sets of steps that methods tell."""
     actions = [
-        (show_head(each.name, each.function.parameters), each.fair) for each in module.actions
+        (show_signature(each.name, each.function.parameters), each.fair) for each in module.actions
     ]
     rows = [(f"`{head}`", kind) for head, kind in actions if kind is not None]
     yield from _table(("action", "fairness"), rows)
     for each in module.fair:
-        yield f"### `{show_head(each.name, each.function.parameters)}`"
+        yield f"### `{show_signature(each.name, each.function.parameters)}`"
         yield from paragraphs(each.function.doc)
-        yield code_block(show_fair(each))
+        yield code_block(show_fairness(each))
 
 
-def _mappings(spec: Documented) -> Iterator[str]:
+def _mappings(spec: SpecDoc) -> Iterator[str]:
     for each in spec.normal.module.refinements:
         yield f"### `{each.name}()`"
         yield from paragraphs(each.function.doc)
@@ -169,14 +177,14 @@ def _mappings(spec: Documented) -> Iterator[str]:
         yield code_block(show_mapping(each))
 
 
-def _twin(twin: DocumentedTwin) -> Iterator[str]:
+def _variant(twin: VariantDoc) -> Iterator[str]:
     yield f"### `{twin.name}`"
     yield from paragraphs(twin.doc)
     broken = ", ".join(f"`{name}`" for name in twin.breaks)
     own = escape(", ".join(f"{name}={text}" for name, text in twin.parameters))
     yield f"It breaks {broken}{f', under {own}' if own else ''}."
     for step in twin.steps:
-        yield code_block(f"{show_head(step.name, step.parameters)}\n{show_step(step)}")
+        yield code_block(f"{show_signature(step.name, step.parameters)}\n{show_step(step)}")
     for name, kind in twin.fairness:
         yield f"`{name}` is {'not' if kind is None else f'{kind}ly'} fair."
 

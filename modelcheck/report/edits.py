@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.values import Value
 
-_MOST_COMPARED: Final = 40_000
+_MAX_COMPARISONS: Final = 40_000
 """How many pairs of elements are compared to find what moved."""
 
 
@@ -27,12 +27,12 @@ class Edit:
     put: tuple[Value, ...]
 
 
-def edits(old: tuple[Value, ...], new: tuple[Value, ...]) -> tuple[Edit, ...]:
+def diff_lists(old: tuple[Value, ...], new: tuple[Value, ...]) -> tuple[Edit, ...]:
     """Give what makes `new` of `old`, with the fewest elements; nothing where they are equal."""
-    as_queue = tuple(_as_queue(old, new))
+    as_queue = tuple(_queue_edits(old, new))
     if _size(as_queue) <= 1:
         return as_queue
-    moved = tuple(_moved(old, new))
+    moved = tuple(_matching_block_edits(old, new))
     if len(old) != len(new):
         return min(as_queue, moved, key=_size)
     in_place = tuple(
@@ -53,7 +53,7 @@ def _size(found: tuple[Edit, ...]) -> int:
     )
 
 
-def _as_queue(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
+def _queue_edits(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
     """Give what was taken from the front, and what was put at the end."""
     gone = next(n for n in range(len(old) + 1) if old[n:] == new[: len(old) - n])
     stays = len(old) - gone
@@ -63,10 +63,10 @@ def _as_queue(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
         yield Edit(len(old), (), stays, new[stays:])
 
 
-def _moved(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
+def _matching_block_edits(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
     """Give what is not in the longest runs of elements that both lists have."""
-    if len(old) * len(new) > _MOST_COMPARED:
-        yield _between(old, new)
+    if len(old) * len(new) > _MAX_COMPARISONS:
+        yield _middle_edit(old, new)
         return
     from difflib import SequenceMatcher  # slow to load, and few lists need it
 
@@ -75,14 +75,14 @@ def _moved(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
             yield Edit(at, old[at:end], to, new[to:until])
 
 
-def _between(old: tuple[Value, ...], new: tuple[Value, ...]) -> Edit:
+def _middle_edit(old: tuple[Value, ...], new: tuple[Value, ...]) -> Edit:
     """Give what is neither in the beginning nor in the end that both lists have."""
-    first = _shared(old, new)
-    last = min(_shared(old[::-1], new[::-1]), min(len(old), len(new)) - first)
+    first = _common_prefix_length(old, new)
+    last = min(_common_prefix_length(old[::-1], new[::-1]), min(len(old), len(new)) - first)
     return Edit(first, old[first : len(old) - last], first, new[first : len(new) - last])
 
 
-def _shared(one: tuple[Value, ...], other: tuple[Value, ...]) -> int:
+def _common_prefix_length(one: tuple[Value, ...], other: tuple[Value, ...]) -> int:
     """Give how many elements the lists have in common from their beginning."""
     pairs = enumerate(zip(one, other, strict=False))
     return next((n for n, (a, b) in pairs if a != b), min(len(one), len(other)))

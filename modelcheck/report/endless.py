@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.values import show
-from modelcheck.semantics.verdict import Loop
+from modelcheck.ir.values import format_value
+from modelcheck.semantics.verdict import LassoLoop
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Trace
-    from modelcheck.semantics.verdict import FairTo, Holds, Inconclusive, Violated
+    from modelcheck.semantics.verdict import FairnessWitness, Holds, Inconclusive, Violated
 
-_MOST: Final = 4
+_MAX_ACTIONS_SHOWN: Final = 4
 """How many actions of a loop are named."""
 
 
-def endless_text(trace: Trace, start: int) -> str:
+def lasso_length_text(trace: Trace, start: int) -> str:
     """Say how long a run is, and which of its steps are taken again and again."""
     steps = "1 step" if trace.depth == 1 else f"{trace.depth} steps"
     if start == trace.depth:
@@ -28,7 +28,7 @@ def endless_text(trace: Trace, start: int) -> str:
     return f"{steps}, of which {start + 1} to {trace.depth} are taken for ever"
 
 
-def fair_lines(module: Module, loop: Loop, trace: Trace) -> Iterator[str]:
+def fairness_lines(module: Module, loop: LassoLoop, trace: Trace) -> Iterator[str]:
     """Say of each fair set that could object why it does not; and what lets a run merely stop."""
     for each in loop.fair:
         yield f"{_steps(each)}: {_why(each)}"
@@ -41,13 +41,16 @@ def fair_lines(module: Module, loop: Loop, trace: Trace) -> Iterator[str]:
         )
 
 
-def need_lines(name: str, holds: Holds | Inconclusive) -> Iterator[str]:
+def required_fairness_lines(name: str, holds: Holds | Inconclusive) -> Iterator[str]:
     """Say which fairness a claim needs, each with what would be taken for ever without it."""
     for each in holds.needs:
-        yield f"{name} needs {each.name} to be {each.kind}ly fair: else {_forever(each.broken)}"
+        yield (
+            f"{name} needs {each.name} to be {each.kind}ly "
+            f"fair: else {_loop_actions_text(each.broken)}"
+        )
 
 
-def missing_text(loop: Loop) -> str:
+def missing_fairness_text(loop: LassoLoop) -> str:
     """Say by which fairness a broken claim would hold."""
     if loop.is_lost:
         return "no fairness of actions would help"
@@ -57,22 +60,24 @@ def missing_text(loop: Loop) -> str:
     return f"it would hold if {wanted}"
 
 
-def _forever(broken: Violated) -> str:
+def _loop_actions_text(broken: Violated) -> str:
     """Say what a run does in the end."""
-    steps = broken.trace.steps[(broken.loop or Loop(0)).start + 1 :]
+    steps = broken.trace.steps[(broken.loop or LassoLoop(0)).start + 1 :]
     names = [*dict.fromkeys(each.action for each in steps if each.action is not None)]
     if not names:
         return "a run may stop"
-    shown = ", ".join(names[:_MOST]) + (", ..." if len(names) > _MOST else "")
+    shown = ", ".join(names[:_MAX_ACTIONS_SHOWN]) + (
+        ", ..." if len(names) > _MAX_ACTIONS_SHOWN else ""
+    )
     return f"{shown} for ever"
 
 
-def _steps(steps: FairTo) -> str:
-    given = ", ".join(show(value) for _, value in steps.binding)
+def _steps(steps: FairnessWitness) -> str:
+    given = ", ".join(format_value(value) for _, value in steps.binding)
     return f"{steps.name}({given})" if given else steps.name
 
 
-def _why(steps: FairTo) -> str:
+def _why(steps: FairnessWitness) -> str:
     if steps.taken is not None:
         return f"taken in step {steps.taken}"
     return (

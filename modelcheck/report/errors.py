@@ -7,7 +7,7 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class BrokenJson(Diagnostic):
+class InvalidJson(Diagnostic):
     """A saved report is not JSON, or was cut off."""
 
     code: ClassVar[str] = "MC330"
@@ -32,7 +32,7 @@ class NotAReport(Diagnostic):
     why: str
 
 
-class OtherSchema(Diagnostic):
+class SchemaMismatch(Diagnostic):
     """A report has the form of another version."""
 
     code: ClassVar[str] = "MC332"
@@ -44,7 +44,7 @@ class OtherSchema(Diagnostic):
     known: str
 
 
-class OtherSpec(Diagnostic):
+class ReportSpecMismatch(Diagnostic):
     """A report is about another spec."""
 
     code: ClassVar[str] = "MC333"
@@ -56,7 +56,7 @@ class OtherSpec(Diagnostic):
     wanted: str
 
 
-class ValueMisfit(Diagnostic):
+class InvalidTraceValue(Diagnostic):
     """A saved step has a value or a name that the spec does not know."""
 
     code: ClassVar[str] = "MC334"
@@ -118,12 +118,12 @@ class DeadStore(Diagnostic):
     name: str
 
 
-REPORT: tuple[type[Diagnostic], ...] = (
-    BrokenJson,
+REPORT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
+    InvalidJson,
     NotAReport,
-    OtherSchema,
-    OtherSpec,
-    ValueMisfit,
+    SchemaMismatch,
+    ReportSpecMismatch,
+    InvalidTraceValue,
     NoTrace,
     NoSuchTrace,
     NoResult,

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
     from modelcheck.source.diagnostic import Diagnostic
 
-_HALVES: Final = re.compile("[\ud800-\udfff]")
+_SURROGATES: Final = re.compile("[\ud800-\udfff]")
 """Halves of pairs of UTF-16: Python has one for each byte of a file's name that is not text."""
 
 
@@ -20,10 +20,10 @@ def json_line(report: dict[str, Json]) -> str:
     A half of a pair, which many programs do not read, stands there as text: `\udce9`.
     """
     text = json.dumps(report, ensure_ascii=False)
-    return _HALVES.sub(lambda half: f"\\\\u{ord(half[0]):04x}", text)
+    return _SURROGATES.sub(lambda half: f"\\\\u{ord(half[0]):04x}", text)
 
 
-def finding_json(found: Diagnostic) -> dict[str, Json]:
+def diagnostic_json(found: Diagnostic) -> dict[str, Json]:
     """Give a finding with its code, what it says, and its place, where it has one."""
     span = found.span
     return {

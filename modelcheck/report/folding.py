@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-MOST_SHOWN: Final = 30
+MAX_UNELIDED_STEPS: Final = 30
 """How many steps a run may have that is shown whole."""
 _FIRST, _LAST = 8, 12
 """How many rows stay at either end where the middle is left out."""
-_LONGEST: Final = 12
+_MAX_PERIOD: Final = 12
 """How many steps are looked at as one thing that repeats: as four of each of three processes."""
 _LEAST: Final = 4
 """How many steps a row must spare that says so."""
@@ -25,7 +25,7 @@ _NUMBER: Final = re.compile(r"(?<!\w)-?\d+")
 
 
 @dataclass(frozen=True, slots=True)
-class Fold:
+class ElidedSteps:
     """Steps `first` to `last`, which are not shown.
 
     They repeat the `period` steps before them, if that is not 0; with other numbers in them, unless
@@ -38,11 +38,11 @@ class Fold:
     is_exact: bool = True
 
 
-Shown: TypeAlias = int | Fold
+TraceRow: TypeAlias = int | ElidedSteps
 """A row of a run: a step by its number, or those that are left out."""
 
 
-def folded(told: Sequence[str], first: int, last: int) -> list[Shown]:
+def elide_steps(told: Sequence[str], first: int, last: int) -> list[TraceRow]:
     """Give the rows for the steps `first` to `last`, of which the last one is always shown.
 
     `told` has what is said of each step, by its number.  Steps repeat others if the same is said
@@ -50,30 +50,30 @@ def folded(told: Sequence[str], first: int, last: int) -> list[Shown]:
     Cost: linear.
     """
     rows = list(_without_repeated(told, first, last))
-    if len(rows) <= MOST_SHOWN:
+    if len(rows) <= MAX_UNELIDED_STEPS:
         return rows
     end = len(rows) - _LAST
     for at, each in enumerate(rows[end:], end):
-        if isinstance(each, Fold) and at - end < each.period:
+        if isinstance(each, ElidedSteps) and at - end < each.period:
             end = at + 1  # what it repeats is not shown
     middle = rows[_FIRST:end]
-    return [*rows[:_FIRST], Fold(_first_of(middle[0]), _last_of(middle[-1])), *rows[end:]]
+    return [*rows[:_FIRST], ElidedSteps(_first_of(middle[0]), _last_of(middle[-1])), *rows[end:]]
 
 
-def _first_of(row: Shown) -> int:
-    return row.first if isinstance(row, Fold) else row
+def _first_of(row: TraceRow) -> int:
+    return row.first if isinstance(row, ElidedSteps) else row
 
 
-def _last_of(row: Shown) -> int:
-    return row.last if isinstance(row, Fold) else row
+def _last_of(row: TraceRow) -> int:
+    return row.last if isinstance(row, ElidedSteps) else row
 
 
-def _without_repeated(told: Sequence[str], first: int, last: int) -> Iterator[Shown]:
+def _without_repeated(told: Sequence[str], first: int, last: int) -> Iterator[TraceRow]:
     alike = [_NUMBER.sub("#", each) for each in told]
     at = first
     while at <= last:
         # Of several that spare as many, the shortest.
-        period = max(range(1, _LONGEST + 1), key=lambda each: _repeats(alike, at, each, last))
+        period = max(range(1, _MAX_PERIOD + 1), key=lambda each: _repeats(alike, at, each, last))
         spared = _repeats(alike, at, period, last)
         if spared < _LEAST:
             yield at
@@ -83,7 +83,7 @@ def _without_repeated(told: Sequence[str], first: int, last: int) -> Iterator[Sh
         yield from range(at, begin)
         at = begin + spared
         is_exact = all(told[each] == told[each - period] for each in range(begin, at))
-        yield Fold(begin, at - 1, period, is_exact)
+        yield ElidedSteps(begin, at - 1, period, is_exact)
 
 
 def _repeats(alike: Sequence[str], at: int, period: int, last: int) -> int:
@@ -93,7 +93,7 @@ def _repeats(alike: Sequence[str], at: int, period: int, last: int) -> int:
     return sum(1 for _ in same) // period * period
 
 
-def spared_text(fold: Fold) -> str:
+def elision_text(fold: ElidedSteps) -> str:
     """Say which steps are not shown, and how to see them."""
     number = fold.last - fold.first + 1
     see = "--full shows them"

@@ -5,31 +5,33 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.semantics.verdict import Method
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from modelcheck.report.outcome import Outcome
-    from modelcheck.report.rows import Page
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.report.rows import RenderOptions
+    from modelcheck.report.unjudged import NoVerdict
     from modelcheck.source.span import SourceFile
 
-OF_ONE_RUN: Final = ("itf", "mermaid", "dot")
+TRACE_FORMATS: Final = ("itf", "mermaid", "dot")
 """The forms that have one run of a spec, and nothing else."""
 
-PICTURES: Final = frozenset({"html", *OF_ONE_RUN})
+DIAGRAM_FORMATS: Final = frozenset({"html", *TRACE_FORMATS})
 """The forms that show runs, those to covers where no claim is violated."""
 
-FOR_TEAMS: Final = ("junit", "sarif", "github", "markdown")
+CI_FORMATS: Final = ("junit", "sarif", "github", "markdown")
 """The forms that dashboards, code scanning and pull requests show."""
 
-TOGETHER: Final = frozenset({"html", "mermaid", *FOR_TEAMS})
+TOGETHER: Final = frozenset({"html", "mermaid", *CI_FORMATS})
 """The forms in which several specs are not simply written one after the other."""
 
 
 # What a form needs is loaded where it is asked for: most reports are text.
-def part(outcome: Outcome, form: str, page: Page, *, titled: bool = False) -> str:
+def render_outcome(
+    outcome: Outcome, form: str, page: RenderOptions, *, titled: bool = False
+) -> str:
     """Give what a report in `form` says of a spec; a text is written on `page`.
 
     Where there are several, each text is `titled`.
@@ -41,36 +43,36 @@ def part(outcome: Outcome, form: str, page: Page, *, titled: bool = False) -> st
             return json_report(outcome)
         case "html":
             from modelcheck.report.html.page import section
-            from modelcheck.report.html.story import chapter
+            from modelcheck.report.html.story import build_spec_view
 
-            return section(chapter(outcome, _text(outcome, page.in_file(), titled=titled)))
-        case _ if form in OF_ONE_RUN:
-            from modelcheck.report.runs.forms import run_report
+            return section(build_spec_view(outcome, _text(outcome, page.in_file(), titled=titled)))
+        case _ if form in TRACE_FORMATS:
+            from modelcheck.report.runs.forms import render_trace
 
-            return run_report(outcome, form)
+            return render_trace(outcome, form)
         case "junit":
-            from modelcheck.report.ci.junit import junit_part
+            from modelcheck.report.ci.junit import junit_suite
 
-            return junit_part(outcome, lambda each: _text(each, page.in_file(), titled=False))
+            return junit_suite(outcome, lambda each: _text(each, page.in_file(), titled=False))
         case "sarif":
-            from modelcheck.report.ci.problems import problems
-            from modelcheck.report.ci.sarif import sarif_part
+            from modelcheck.report.ci.problems import collect_problems
+            from modelcheck.report.ci.sarif import sarif_fragment
 
-            return sarif_part(problems(outcome))
+            return sarif_fragment(collect_problems(outcome))
         case "github":
             from modelcheck.report.ci.annotations import annotation
-            from modelcheck.report.ci.problems import problems
+            from modelcheck.report.ci.problems import collect_problems
 
-            return "\n".join(map(annotation, problems(outcome)))
+            return "\n".join(map(annotation, collect_problems(outcome)))
         case "markdown":
-            from modelcheck.report.ci.markdown import markdown_part
+            from modelcheck.report.ci.markdown import markdown_section
 
-            return markdown_part(outcome, _text(outcome, page.in_file(), titled=False))
+            return markdown_section(outcome, _text(outcome, page.in_file(), titled=False))
         case _:
             return _text(outcome, page, titled=titled)
 
 
-def _text(outcome: Outcome, page: Page, *, titled: bool) -> str:
+def _text(outcome: Outcome, page: RenderOptions, *, titled: bool) -> str:
     if outcome.result.method in {Method.INDUCTION, Method.FOR_ALL}:
         from modelcheck.report.prove_text import proof_report
 
@@ -79,30 +81,30 @@ def _text(outcome: Outcome, page: Page, *, titled: bool) -> str:
         from modelcheck.report.check_text import text_report
 
         text = text_report(outcome, page)
-    return f"{visible(outcome.spec)}\n{text}" if titled else text
+    return f"{escape_controls(outcome.spec)}\n{text}" if titled else text
 
 
-def unjudged_part(found: Unjudged, sources: Mapping[str, SourceFile], form: str) -> str:
+def render_no_verdict(found: NoVerdict, sources: Mapping[str, SourceFile], form: str) -> str:
     """Give what a report in `form` says of what has no verdict."""
-    from modelcheck.report.unjudged import unjudged_json, unjudged_text
+    from modelcheck.report.unjudged import no_verdict_json, no_verdict_text
 
     if form == "json":
-        return unjudged_json(found)
-    if form in OF_ONE_RUN:
-        from modelcheck.report.runs.forms import unjudged_run
+        return no_verdict_json(found)
+    if form in TRACE_FORMATS:
+        from modelcheck.report.runs.forms import render_no_verdict_trace
 
-        return unjudged_run(found, sources, form)
+        return render_no_verdict_trace(found, sources, form)
     if form in {"sarif", "github"}:
         return _unjudged_problems(found, form)
-    text = unjudged_text(found, sources)
+    text = no_verdict_text(found, sources)
     if form == "junit":
-        from modelcheck.report.ci.junit import junit_without_result
+        from modelcheck.report.ci.junit import junit_error_suite
 
-        return junit_without_result(found.subject or "mc", text)
+        return junit_error_suite(found.subject or "mc", text)
     if form == "markdown":
-        from modelcheck.report.ci.markdown import markdown_without_result
+        from modelcheck.report.ci.markdown import markdown_error_section
 
-        return markdown_without_result(found.subject or "mc", text)
+        return markdown_error_section(found.subject or "mc", text)
     if form == "html":
         from modelcheck.report.html.page import text_section
 
@@ -110,30 +112,30 @@ def unjudged_part(found: Unjudged, sources: Mapping[str, SourceFile], form: str)
     return text
 
 
-def _unjudged_problems(found: Unjudged, form: str) -> str:
+def _unjudged_problems(found: NoVerdict, form: str) -> str:
     from modelcheck.report.ci.annotations import annotation
-    from modelcheck.report.ci.problems import problem_of
-    from modelcheck.report.ci.sarif import sarif_part
+    from modelcheck.report.ci.problems import problem_from_diagnostic
+    from modelcheck.report.ci.sarif import sarif_fragment
 
-    told = [problem_of(found.subject or "mc", each) for each in found.findings]
+    told = [problem_from_diagnostic(found.subject or "mc", each) for each in found.findings]
     if form == "github":
         return "\n".join(map(annotation, told))
     placed = [each for each in told if each.span.line]
     rest = "\n".join(each.message for each in told if each not in placed)
-    return sarif_part(placed, rest or f"no verdict: {found.why.value}")
+    return sarif_fragment(placed, rest or f"no verdict: {found.why.value}")
 
 
-def whole(parts: Sequence[str], form: str, subject: str | None) -> str:
+def join_reports(parts: Sequence[str], form: str, subject: str | None) -> str:
     """Join what is said of each spec to what a file of this form has."""
     if form == "html":
         from modelcheck.report.html.page import document
 
         return document(subject or "modelcheck", parts)
     if form == "mermaid":
-        from modelcheck.report.runs.mermaid import together
+        from modelcheck.report.runs.mermaid import join_diagrams
 
-        return together(parts)
-    if form in FOR_TEAMS:
+        return join_diagrams(parts)
+    if form in CI_FORMATS:
         return _for_teams(parts, form)
     return ("\n\n" if form == "text" else "\n").join(parts)
 
@@ -149,9 +151,9 @@ def _for_teams(parts: Sequence[str], form: str) -> str:
 
             return sarif(parts)
         case "github":
-            from modelcheck.report.ci.annotations import shown
+            from modelcheck.report.ci.annotations import join_annotations
 
-            return shown(line for each in parts for line in each.splitlines())
+            return join_annotations(line for each in parts for line in each.splitlines())
         case _:
             from modelcheck.report.ci.markdown import markdown
 

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from modelcheck.semantics.verdict import Figures, Reason
+    from modelcheck.semantics.verdict import Reason, Statistics
     from modelcheck.source.diagnostic import Diagnostic
-    from modelcheck.source.toml import Toml
+    from modelcheck.source.toml import TomlValue
 
 
 @dataclass(frozen=True)
-class Row:
+class GateRow:
     """A spec or a twin under a model; without a `model`, a file of which nothing can be run.
 
     `result` and `figures` are what was found without symmetry, `orbits` the distinct states with
@@ -26,14 +26,14 @@ class Row:
     spec: str
     model: str | None
     result: str | None
-    figures: Figures | None
+    figures: Statistics | None
     orbits: int | None
     seconds: float
     findings: tuple[Diagnostic, ...]
     exit_code: int
     stopped: Reason | None = None
     notes: tuple[str, ...] = ()
-    found: dict[str, Toml] | None = None
+    found: dict[str, TomlValue] | None = None
     is_remembered: bool = False
     says: tuple[tuple[str, str], ...] = ()
     lemmas: tuple[str, ...] = ()
@@ -45,7 +45,7 @@ class Row:
 
 
 @dataclass(frozen=True)
-class NotRun:
+class SkippedModel:
     """A spec under a slow model, which a gate leaves to `mc gate --all`."""
 
     spec: str
@@ -63,17 +63,17 @@ class NotRun:
 
 
 @dataclass(frozen=True)
-class Gated:
+class GateResult:
     """All the rows of a gate, in the order of specs, models and twins.
 
     `notes` say what of a folder was passed over, and those of the rows, each once.
     """
 
     path: str
-    rows: tuple[Row, ...]
+    rows: tuple[GateRow, ...]
     seconds: float
     exit_code: int
-    not_run: tuple[NotRun, ...] = ()
+    not_run: tuple[SkippedModel, ...] = ()
     notes: tuple[str, ...] = ()
 
     @property
@@ -82,6 +82,6 @@ class Gated:
         return sum(row.is_remembered for row in self.rows)
 
     @property
-    def red(self) -> tuple[Row, ...]:
+    def red(self) -> tuple[GateRow, ...]:
         """The rows that are not as declared."""
         return tuple(row for row in self.rows if row.findings)

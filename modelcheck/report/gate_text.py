@@ -14,14 +14,14 @@ from modelcheck.report.markdown_syntax import (
     table_row,
     truncate,
 )
-from modelcheck.report.style import Tone
+from modelcheck.report.style import Style
 from modelcheck.report.table import table_lines
-from modelcheck.source.shell import typed
-from modelcheck.source.visible import visible
+from modelcheck.source.shell import shell_quote
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
-    from modelcheck.report.gate import Gated, Row
-    from modelcheck.report.rows import Page
+    from modelcheck.report.gate import GateResult, GateRow
+    from modelcheck.report.rows import RenderOptions
 
 _HEADER = ("spec", "model", "result", "states", "orbits", "time", "")
 _CELL_LIMIT = 2_000
@@ -30,61 +30,62 @@ _NOTE_ROOM = 100
 _ALIGNED = ("left", "left", "left", "right", "right", "right", "left")
 
 
-def gate_text(gated: Gated, page: Page) -> str:
+def gate_text(gated: GateResult, page: RenderOptions) -> str:
     """Give the table and, below it, how many runs are red."""
     cells = [_cells(row, page) for row in gated.rows]
     head, *lines = [f"  {line}".rstrip() for line in table_lines([_HEADER, *cells], _ALIGNED)]
     shown = [head]
     for file, pairs in groupby(zip(gated.rows, lines, strict=True), lambda pair: _file(pair[0])):
-        shown.append(visible(file))
+        shown.append(escape_controls(file))
         shown += [line for _, line in pairs]
-    last = [f"{_verdict(gated, page)}, in {gated.seconds:.1f} s", *_remembered_line(gated)]
-    return "\n".join([*shown, "", *last, *not_run_line(gated)])
+    last = [f"{_verdict(gated, page)}, in {gated.seconds:.1f} s", *_cached_line(gated)]
+    return "\n".join([*shown, "", *last, *skipped_line(gated)])
 
 
-def gate_summary(gated: Gated, page: Page) -> str:
+def gate_summary(gated: GateResult, page: RenderOptions) -> str:
     """Give the line that says whether all is as declared, and what was not run."""
-    return "\n".join([_verdict(gated, page), *not_run_line(gated)])
+    return "\n".join([_verdict(gated, page), *skipped_line(gated)])
 
 
-def _verdict(gated: Gated, page: Page) -> str:
+def _verdict(gated: GateResult, page: RenderOptions) -> str:
     files = {_file(row) for row in gated.rows}
     specs = sum(not each.endswith(".toml") for each in files)
     runs = sum(row.model is not None for row in gated.rows)
-    what = f"{_counted(runs, 'run')} of {_counted(specs, 'spec')}"
+    what = f"{_pluralize(runs, 'run')} of {_pluralize(specs, 'spec')}"
     if gated.red:
-        word = page.paint(f"{len(gated.red)} not as declared", Tone.BAD)
+        word = page.paint(f"{len(gated.red)} not as declared", Style.BAD)
     else:
-        word = page.paint("all as declared", Tone.GOOD)
+        word = page.paint("all as declared", Style.GOOD)
     return f"{what}: {word}"
 
 
-def _remembered_line(gated: Gated) -> list[str]:
+def _cached_line(gated: GateResult) -> list[str]:
     """Give the line that counts the runs that earlier gates have made, if there are any."""
     count = gated.remembered
     verb = "was" if count == 1 else "were"
     text = (
-        f"{_counted(count, 'verdict')} {verb} known: `mc gate {typed(gated.path)} --fresh` runs all"
+        f"{_pluralize(count, 'verdict')} {verb} known: `mc "
+        f"gate {shell_quote(gated.path)} --fresh` runs all"
     )
     return [text] if count else []
 
 
-def not_run_line(gated: Gated) -> list[str]:
+def skipped_line(gated: GateResult) -> list[str]:
     """Give the line that counts the models that were not run, if there are any."""
     count = len(gated.not_run)
     verb = "was" if count == 1 else "were"
-    look = f"`mc gate {typed(gated.path)} --all` runs all"
-    return [f"{_counted(count, 'slow model')} {verb} not run: {look}"] if count else []
+    look = f"`mc gate {shell_quote(gated.path)} --all` runs all"
+    return [f"{_pluralize(count, 'slow model')} {verb} not run: {look}"] if count else []
 
 
-def gate_markdown(gated: Gated, limit: int = COMMENT_LIMIT) -> str:
+def gate_markdown(gated: GateResult, limit: int = COMMENT_LIMIT) -> str:
     """Give the table and the line below it as Markdown, as GitHub shows it.
 
     If that exceeds `limit` characters, failing runs come first and the last rows are left out.
     """
     header = ("run", "result", "states", "orbits", "not as declared")
-    runs = _counted(len(gated.rows), "run")
-    last = [f"{runs}, {len(gated.red)} not as declared", *map(escape, not_run_line(gated))]
+    runs = _pluralize(len(gated.rows), "run")
+    last = [f"{runs}, {len(gated.red)} not as declared", *map(escape, skipped_line(gated))]
     room = limit - sum(map(len, last)) - _NOTE_ROOM
     text = table(header, map(_markdown_cells, gated.rows))
     if len(text) > room:
@@ -93,34 +94,41 @@ def gate_markdown(gated: Gated, limit: int = COMMENT_LIMIT) -> str:
         lines = fitting_prefix(map(table_row, chain(head, rows)), room)
         text = "\n".join(lines)
         if omitted := len(gated.rows) + len(head) - len(lines):
-            count = f"{_counted(omitted, 'more run')} {'is' if omitted == 1 else 'are'}"
+            count = f"{_pluralize(omitted, 'more run')} {'is' if omitted == 1 else 'are'}"
             last.append(f"{count} not shown, to fit GitHub's size limit")
     return "\n".join([text, "", *last, ""])
 
 
-def _markdown_cells(row: Row) -> tuple[str, ...]:
+def _markdown_cells(row: GateRow) -> tuple[str, ...]:
     messages = truncate("; ".join(each.message for each in row.findings), _CELL_LIMIT)
     return code_span(row.title), row.result or "", *_figures(row), escape(messages)
 
 
-def _file(row: Row) -> str:
+def _file(row: GateRow) -> str:
     return row.spec.partition("::")[0]
 
 
-def _cells(row: Row, page: Page) -> tuple[str, ...]:
-    red = page.paint("red", Tone.BAD) if row.findings else ""
+def _cells(row: GateRow, page: RenderOptions) -> tuple[str, ...]:
+    red = page.paint("red", Style.BAD) if row.findings else ""
     name = row.spec.partition("::")[2] or "nothing to run"
     result = row.result or "refused"
     if row.stopped is not None:
         result = f"stopped: {row.stopped.value}"
     time = f"{row.seconds:.2f} s" if row.seconds else ""
-    return (visible(name), visible(row.model or ""), result, *_figures(row), time, red)
+    return (
+        escape_controls(name),
+        escape_controls(row.model or ""),
+        result,
+        *_figures(row),
+        time,
+        red,
+    )
 
 
-def _figures(row: Row) -> tuple[str, str]:
+def _figures(row: GateRow) -> tuple[str, str]:
     states = "" if row.figures is None else f"{row.figures.distinct:,}"
     return states, "" if row.orbits is None else f"{row.orbits:,}"
 
 
-def _counted(number: int, thing: str) -> str:
+def _pluralize(number: int, thing: str) -> str:
     return f"{number} {thing}" if number == 1 else f"{number:,} {thing}s"

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.report.because import Line, _Writer, named
-from modelcheck.report.written import shortened, written
-from modelcheck.semantics.because import why
-from modelcheck.semantics.env import Choices, Disabled, Env, EvaluationError
+from modelcheck.report.because import Line, _Writer, format_binding
+from modelcheck.report.written import source_text, truncate
+from modelcheck.semantics.because import explain_expr
+from modelcheck.semantics.env import ActionDisabled, ChoiceSequence, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import named_fields
 
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State, Step
     from modelcheck.source.span import SourceFile
 
-LABEL: Final = 13
+LABEL_WIDTH: Final = 13
 """How far a reason is indented."""
 
 
-def guard_lines(
+def explain_false_guard(
     module: Module,
     sources: Mapping[str, SourceFile],
     step: Step,
@@ -46,10 +46,12 @@ def guard_lines(
     arguments = step.arguments
     if len(arguments) < len(function.parameters):
         return []
-    start = Env(named_fields(module, state), dict(arguments), choices=_Wanted(step.choices))
+    start = Env(
+        named_fields(module, state), dict(arguments), choices=_PreferredChoices(step.choices)
+    )
     try:
         execute(function.body, start)
-    except Disabled as disabled:
+    except ActionDisabled as disabled:
         if disabled.moment is None:
             return ["there is nothing to choose from in `oneof`"]
         guard, env = disabled.moment
@@ -58,14 +60,14 @@ def guard_lines(
     else:
         return []
     place = f"{guard.span.path}:{guard.span.line}" if guard.span.line else function.name
-    given = f", with {named(arguments)}" if arguments else ""
-    writer = _Writer(sources, width - LABEL)
-    text = shortened(written(guard.test, sources), width - LABEL - len("  require()"))
+    given = f", with {format_binding(arguments)}" if arguments else ""
+    writer = _Writer(sources, width - LABEL_WIDTH)
+    text = truncate(source_text(guard.test, sources), width - LABEL_WIDTH - len("  require()"))
     lines = [Line(0, f"the guard at {place} is false{given}:"), Line(2, f"require({text})")]
-    return writer.aligned([*lines, *writer.told(why(guard.test, env), "since ")])
+    return writer.aligned([*lines, *writer.told(explain_expr(guard.test, env), "since ")])
 
 
-class _Wanted(Choices):
+class _PreferredChoices(ChoiceSequence):
     """The choices of a step where they are offered, and otherwise the first option."""
 
     def __init__(self, wanted: Sequence[Value]) -> None:

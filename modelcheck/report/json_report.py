@@ -9,26 +9,26 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.report.findings_json import json_line
 from modelcheck.report.json_values import Json, encode
-from modelcheck.report.untested import run_to, untested_json
+from modelcheck.report.untested import vacuity_json, vacuity_trace
 from modelcheck.semantics.verdict import Holds, Inconclusive, Method, Symmetry, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.ir.module import Module, Typed
-    from modelcheck.report.outcome import Declared, Outcome
-    from modelcheck.semantics.proof import Need
+    from modelcheck.report.outcome import ExpectedViolations, Outcome
+    from modelcheck.semantics.proof import AssumptionNecessity
     from modelcheck.semantics.trace import Binding, State, Step, Trace
     from modelcheck.semantics.untested import Untested
     from modelcheck.semantics.verdict import (
+        AbstractActionCoverage,
         ActionCount,
         CoverResult,
-        FairNeed,
-        FairTo,
-        Matched,
+        FairnessWitness,
         PropertyResult,
+        RefinementViolation,
+        RequiredFairness,
         Result,
-        Unmatched,
     )
 
 SCHEMA = "modelcheck/1"
@@ -93,7 +93,7 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
 
 
 def _untested(found: Untested, outcome: Outcome) -> Json:
-    entry, trace = untested_json(found, outcome.module, outcome.sources), run_to(found)
+    entry, trace = vacuity_json(found, outcome.module, outcome.sources), vacuity_trace(found)
     return entry if trace is None else entry | {"trace": trace_json(trace, outcome.module)}
 
 
@@ -113,7 +113,7 @@ def _symmetry(symmetry: Symmetry) -> Json:
     }
 
 
-def _extras(result: Result, declared: Declared | None) -> dict[str, Json]:
+def _extras(result: Result, declared: ExpectedViolations | None) -> dict[str, Json]:
     extras: dict[str, Json] = {}
     if declared is not None:
         extras["variant"] = {
@@ -179,7 +179,7 @@ def _property(found: PropertyResult, module: Typed) -> dict[str, Json]:
             assert_never(found.verdict)
 
 
-def _fair(steps: FairTo) -> Json:
+def _fair(steps: FairnessWitness) -> Json:
     return {
         "name": steps.name,
         "binding": _binding(steps.binding),
@@ -188,7 +188,7 @@ def _fair(steps: FairTo) -> Json:
     }
 
 
-def _fair_need(need: FairNeed, module: Typed) -> Json:
+def _fair_need(need: RequiredFairness, module: Typed) -> Json:
     """Give the fairness that a claim needs, and a run that breaks it without."""
     broken = need.broken
     return {
@@ -223,7 +223,7 @@ def _proof(name: str, result: Result, module: Typed) -> dict[str, Json]:
     return {"proof": proof}
 
 
-def _need(need: Need, module: Typed) -> Json:
+def _need(need: AssumptionNecessity, module: Typed) -> Json:
     entry: dict[str, Json] = {
         "name": need.assumption,
         "condition": need.text,
@@ -240,7 +240,7 @@ def _need(need: Need, module: Typed) -> Json:
     return entry
 
 
-def _unmatched(unmatched: Unmatched, abstract: Module) -> dict[str, Json]:
+def _unmatched(unmatched: RefinementViolation, abstract: Module) -> dict[str, Json]:
     fields = [field.name for field in abstract.fields]
     step: dict[str, Json] = {
         "spec": abstract.name,
@@ -254,7 +254,7 @@ def _unmatched(unmatched: Unmatched, abstract: Module) -> dict[str, Json]:
     return {"abstract": step}
 
 
-def _matched(matched: Matched) -> Json:
+def _matched(matched: AbstractActionCoverage) -> Json:
     actions = [(name, True) for name in matched.taken] + [(name, False) for name in matched.missed]
     return {
         "name": matched.name,
@@ -278,9 +278,9 @@ def trace_json(trace: Trace, module: Typed) -> list[Json]:
     fields = [field.name for field in module.fields]
     steps = [_step(number, step, fields) for number, step in enumerate(trace.steps)]
     if any(step.choices for step in trace.steps):
-        from modelcheck.report.choices import Chooser  # slow to load, and few runs need it
+        from modelcheck.report.choices import ChoiceLabeler  # slow to load, and few runs need it
 
-        chooser = Chooser(module)
+        chooser = ChoiceLabeler(module)
         for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):
             chosen = chooser.choices(None if before is None else before.state, step)
             if chosen:

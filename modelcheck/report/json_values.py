@@ -15,6 +15,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -22,7 +23,6 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
@@ -35,7 +35,7 @@ from modelcheck.ir.values import (
     Record,
     Value,
     is_tuple,
-    ordered,
+    sorted_canonically,
     tuple_of,
 )
 
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 Json: TypeAlias = None | bool | int | float | str | list["Json"] | dict[str, "Json"]
 
 
-class MisfitError(ValueError):
+class DecodeError(ValueError):
     """A piece of JSON is not of the type that is expected; the text says which and where."""
 
 
@@ -61,7 +61,7 @@ def encode(value: Value) -> Json:
         case Record(kind, names, values):
             return {"is": kind, **dict(zip(names, map(encode, values), strict=True))}
         case frozenset():
-            return [encode(each) for each in ordered(value)]
+            return [encode(each) for each in sorted_canonically(value)]
         case tuple():
             return [encode(each) for each in value]
         case MapValue(items):
@@ -95,7 +95,7 @@ def decode(json: object, type_: Type, place: str = "the value") -> Value:
     """Give the value of `type_` that `json` stands for; the inverse of `encode`.
 
     Bounds are not looked at: a saved run may end in a state that leaves one.
-    Raises: `MisfitError`, which names `place` or what is inside it.
+    Raises: `DecodeError`, which names `place` or what is inside it.
     """
     match type_:
         case BoolType():
@@ -116,10 +116,10 @@ def decode(json: object, type_: Type, place: str = "the value") -> Value:
         case RecordType():
             return _record(json, type_, place)
         case UnionType(options):
-            return _one_of(json, options, type_, place)
+            return _decode_union(json, options, type_, place)
         case SetType(element):
             return frozenset(_elements(json, element, type_, place))
-        case ListType(element) | StreamType(element):
+        case ListType(element) | IterableType(element):
             return tuple(_elements(json, element, type_, place))
         case TupleType(items):
             return _tuple(json, items, type_, place)
@@ -137,14 +137,14 @@ def decode(json: object, type_: Type, place: str = "the value") -> Value:
             pass
         case _:
             assert_never(type_)
-    raise _misfit(json, type_, place)
+    raise _decode_error(json, type_, place)
 
 
-def _misfit(json: object, type_: Type, place: str) -> MisfitError:
-    return MisfitError(f"{place} is {shown_json(json)}, which is not of type {show_type(type_)}")
+def _decode_error(json: object, type_: Type, place: str) -> DecodeError:
+    return DecodeError(f"{place} is {describe_json(json)}, which is not of type {show_type(type_)}")
 
 
-def shown_json(json: object) -> str:
+def describe_json(json: object) -> str:
     """Say what stands in the file: a short value itself, otherwise of which kind it is."""
     text = dumps(json, ensure_ascii=False)
     if len(text) <= _SHOWN:
@@ -167,52 +167,52 @@ _SHOWN, _NAMES = 40, 3
 def _atom(json: object, type_name: str, names: Sequence[str], place: str) -> Value:
     if isinstance(json, str) and json in names:
         return Atom(type_name, json, names.index(json))
-    message = f"{place} is {shown_json(json)}, which is not of type {type_name}"
-    raise MisfitError(message)
+    message = f"{place} is {describe_json(json)}, which is not of type {type_name}"
+    raise DecodeError(message)
 
 
 def _record(json: object, type_: RecordType, place: str) -> Value:
     if not _is_object(json) or json.get("is") != type_.name:
-        raise _misfit(json, type_, place)
+        raise _decode_error(json, type_, place)
     expected = [name for name, _ in type_.fields]
     for name in json:
         if name not in (*expected, "is"):
             message = f"{place} has a field {name!r}, which {type_.name} has not"
-            raise MisfitError(message)
+            raise DecodeError(message)
     for name in expected:
         if name not in json:
             message = f"{place} lacks the field {name!r} of {type_.name}"
-            raise MisfitError(message)
+            raise DecodeError(message)
     values = tuple(decode(json[name], kind, f"{place}.{name}") for name, kind in type_.fields)
     return Record(type_.name, tuple(expected), values)
 
 
-def _one_of(json: object, options: Iterable[Type], type_: Type, place: str) -> Value:
+def _decode_union(json: object, options: Iterable[Type], type_: Type, place: str) -> Value:
     found: list[Value] = []
-    faults: list[MisfitError] = []
+    faults: list[DecodeError] = []
     for option in options:
         try:
             found.append(decode(json, option, place))
-        except MisfitError as fault:
+        except DecodeError as fault:
             faults.append(fault)
     if len(found) == 1:
         return found[0]
     if found:
-        said = shown_json(json)
+        said = describe_json(json)
         message = f"{place} is {said}, which may be any of several in {show_type(type_)}"
-        raise MisfitError(message)
-    raise _misfit(json, type_, place)
+        raise DecodeError(message)
+    raise _decode_error(json, type_, place)
 
 
 def _elements(json: object, element: Type, type_: Type, place: str) -> list[Value]:
     if not _is_list(json):
-        raise _misfit(json, type_, place)
+        raise _decode_error(json, type_, place)
     return [decode(each, element, f"{place}[{n}]") for n, each in enumerate(json)]
 
 
 def _tuple(json: object, items: Sequence[Type], type_: Type, place: str) -> tuple[Value, ...]:
     if not _is_list(json) or len(json) != len(items):
-        raise _misfit(json, type_, place)
+        raise _decode_error(json, type_, place)
     pairs = enumerate(zip(json, items, strict=True))
     return tuple(decode(each, item, f"{place}[{n}]") for n, (each, item) in pairs)
 
@@ -223,15 +223,17 @@ def _pairs(json: object, key: Type, type_: Type, place: str) -> list[tuple[Value
         return [(_named_key(name, key, place), each, name) for name, each in json.items()]
     if _is_list(json):
         found = [_pair(each, type_, place) for each in json]
-        return [(decode(at, key, f"a key of {place}"), each, shown_json(at)) for at, each in found]
-    raise _misfit(json, type_, place)
+        return [
+            (decode(at, key, f"a key of {place}"), each, describe_json(at)) for at, each in found
+        ]
+    raise _decode_error(json, type_, place)
 
 
 def _pair(json: object, type_: Type, place: str) -> tuple[object, object]:
     if _is_list(json) and len(json) == 2:  # noqa: PLR2004  # a pair
         return json[0], json[1]
-    message = f"{place} has {shown_json(json)} where {show_type(type_)} needs a key and a value"
-    raise MisfitError(message)
+    message = f"{place} has {describe_json(json)} where {show_type(type_)} needs a key and a value"
+    raise DecodeError(message)
 
 
 def _named_key(name: str, key: Type, place: str) -> Value:
@@ -244,16 +246,16 @@ def _named_key(name: str, key: Type, place: str) -> Value:
     for each in keys:
         try:
             return decode(each, key, f"a key of {place}")
-        except MisfitError:
+        except DecodeError:
             continue
-    raise _misfit(name, key, f"a key of {place}")
+    raise _decode_error(name, key, f"a key of {place}")
 
 
 def _count(json: object, place: str) -> int:
     if isinstance(json, int) and not isinstance(json, bool):
         return json
-    message = f"{place} is {shown_json(json)}, which is not a number of copies"
-    raise MisfitError(message)
+    message = f"{place} is {describe_json(json)}, which is not a number of copies"
+    raise DecodeError(message)
 
 
 # JSON comes untyped from a file; these two say what its containers hold.

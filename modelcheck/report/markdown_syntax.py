@@ -9,7 +9,7 @@ import re
 from textwrap import dedent
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.source.visible import visible, visible_lines
+from modelcheck.source.visible import escape_controls, escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -40,12 +40,12 @@ _BLOCK: Final = re.compile(
 
 def escape(text: str) -> str:
     """Return one line of Markdown that renders as `text`, with its `code` as code."""
-    return _escape_lines(visible(text))
+    return _escape_lines(escape_controls(text))
 
 
 def paragraphs(text: str) -> Iterator[str]:
     """Yield the paragraphs of a docstring, escaped; indented and fenced ones as code blocks."""
-    for block in _BLOCK.finditer(visible_lines(text)):
+    for block in _BLOCK.finditer(escape_controls_multiline(text)):
         lines = block[0].split("\n")
         if block["fence"]:
             yield code_block(block["code"], block["language"] or "text")
@@ -90,7 +90,7 @@ def code_span(text: str) -> str:
     fence = "`" * (_longest_backtick_run(text) + 1)
     is_padded = "`" in text or (text.startswith(" ") and text.endswith(" ") and text.strip())
     gap = " " if is_padded else ""
-    return f"{fence}{gap}{visible(text)}{gap}{fence}"
+    return f"{fence}{gap}{escape_controls(text)}{gap}{fence}"
 
 
 def code_block(text: str, language: str = "text") -> str:

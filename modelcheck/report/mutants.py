@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile, Span
 
 
-class ChangeKind(Enum):
+class MutationKind(Enum):
     """What is changed in a protocol."""
 
     GUARD = "drops a guard"
@@ -27,15 +27,15 @@ class ChangeKind(Enum):
 
 
 @dataclass(frozen=True)
-class Change:
+class Mutation:
     """One change of a file: what stands at `span` is replaced by `text`."""
 
-    kind: ChangeKind
+    kind: MutationKind
     span: Span
     text: str
 
 
-class Fate(Enum):
+class MutantStatus(Enum):
     """What became of a mutant."""
 
     NOTICED = "noticed"
@@ -57,15 +57,15 @@ class Mutant:
     the mutant `lacks` something.
     """
 
-    change: Change
-    fate: Fate
+    change: Mutation
+    fate: MutantStatus
     by: tuple[str, ...] = ()
     run: Trace | None = None
     lacks: bool = False
 
 
 @dataclass(frozen=True)
-class Mutated:
+class MutationResult:
     """A spec with all its mutants, in the order of the text.
 
     `seconds` are those of processors; `floor` is the least score that is asked for.  `cutoff`
@@ -80,30 +80,32 @@ class Mutated:
     floor: int | None = None
     cutoff: Reason | None = None
 
-    def having(self, *fates: Fate) -> tuple[Mutant, ...]:
+    def having(self, *fates: MutantStatus) -> tuple[Mutant, ...]:
         """Give the mutants of which one of these became."""
         return tuple(each for each in self.mutants if each.fate in fates)
 
     @property
     def counted(self) -> int:
         """How many mutants there were to notice."""
-        return len(self.having(Fate.NOTICED, Fate.UNNOTICED, Fate.UNDECIDED))
+        return len(
+            self.having(MutantStatus.NOTICED, MutantStatus.UNNOTICED, MutantStatus.UNDECIDED)
+        )
 
     @property
     def score(self) -> int:
         """How many of a hundred are noticed, rounded down; all, where there is none to notice."""
-        return self._percent(Fate.NOTICED)
+        return self._percent(MutantStatus.NOTICED)
 
     @property
-    def exit_code(self) -> Exit:
+    def exit_code(self) -> ExitCode:
         """Tell whether the score is high enough, or could be if all were decided."""
         floor = self.floor or 0
-        if self.cutoff is not None or (not floor and self.having(Fate.UNDECIDED)):
-            return Exit.INCONCLUSIVE
+        if self.cutoff is not None or (not floor and self.having(MutantStatus.UNDECIDED)):
+            return ExitCode.INCONCLUSIVE
         if self.score >= floor:
-            return Exit.HOLDS
-        could_be = self._percent(Fate.NOTICED, Fate.UNDECIDED) >= floor
-        return Exit.INCONCLUSIVE if could_be else Exit.UNREACHED
+            return ExitCode.HOLDS
+        could_be = self._percent(MutantStatus.NOTICED, MutantStatus.UNDECIDED) >= floor
+        return ExitCode.INCONCLUSIVE if could_be else ExitCode.UNREACHED
 
-    def _percent(self, *fates: Fate) -> int:
+    def _percent(self, *fates: MutantStatus) -> int:
         return 100 * len(self.having(*fates)) // self.counted if self.counted else 100

@@ -6,17 +6,17 @@ from typing import TYPE_CHECKING
 
 from modelcheck.report.findings_json import json_line
 from modelcheck.report.json_report import SCHEMA, trace_json
-from modelcheck.report.mutants import Fate
-from modelcheck.report.unjudged import unjudged_object
-from modelcheck.source.edits import replaced_lines
+from modelcheck.report.mutants import MutantStatus
+from modelcheck.report.unjudged import no_verdict_object
+from modelcheck.source.edits import diff_lines
 
 if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
-    from modelcheck.report.mutants import Mutant, Mutated
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.report.mutants import Mutant, MutationResult
+    from modelcheck.report.unjudged import NoVerdict
 
 
-def mutants_json(mutated: Mutated) -> str:
+def mutants_json(mutated: MutationResult) -> str:
     """Give the mutants as one line of JSON; only `seconds` differs between runs."""
     report: dict[str, Json] = {
         "schema": SCHEMA,
@@ -24,21 +24,21 @@ def mutants_json(mutated: Mutated) -> str:
         "exit_code": mutated.exit_code,
         "score": mutated.score,
         "floor": mutated.floor,
-        "counts": {each.value: len(mutated.having(each)) for each in Fate},
+        "counts": {each.value: len(mutated.having(each)) for each in MutantStatus},
         "mutants": [_mutant(mutated, each) for each in mutated.mutants],
         "seconds": {"total": round(mutated.seconds, 3)},
     }
     return json_line(report)
 
 
-def unjudged_mutants_json(found: Unjudged) -> str:
+def no_verdict_mutants_json(found: NoVerdict) -> str:
     """Give the line of JSON of a spec whose mutants were not tried."""
-    return json_line({**unjudged_object(found, "mutate"), "mutants": []})
+    return json_line({**no_verdict_object(found, "mutate"), "mutants": []})
 
 
-def _mutant(mutated: Mutated, mutant: Mutant) -> Json:
+def _mutant(mutated: MutationResult, mutant: Mutant) -> Json:
     change, run = mutant.change, mutant.run
-    before, after = replaced_lines(mutated.source, change.span, change.text)
+    before, after = diff_lines(mutated.source, change.span, change.text)
     return {
         "change": change.kind.value,
         "path": change.span.path,

@@ -11,7 +11,7 @@ from modelcheck.semantics.verdict import PropertyResult, Result
 from modelcheck.source.span import SourceFile
 
 
-class RunVerdict(Enum):
+class OverallVerdict(Enum):
     """The verdict of a whole run: the worst of its claims'."""
 
     HOLDS = "holds"
@@ -22,7 +22,7 @@ class RunVerdict(Enum):
 
 
 @dataclass(frozen=True)
-class Seconds:
+class Timings:
     """How long the parts of a run took; the only part of a report that differs between runs."""
 
     compile: float
@@ -31,7 +31,7 @@ class Seconds:
 
 
 @dataclass(frozen=True)
-class Declared:
+class ExpectedViolations:
     """What a broken twin must break, and what it was found to break, but what it may break.
 
     It may break lemmas, and a mapping.
@@ -72,13 +72,13 @@ class Outcome:
     module: Typed
     sources: Mapping[str, SourceFile] = field(repr=False)
     result: Result
-    verdict: RunVerdict
+    verdict: OverallVerdict
     reason: str | None
     exit_code: int
-    seconds: Seconds
+    seconds: Timings
     engine: str = "python"
     given: tuple[tuple[str, str], ...] = ()
-    declared: Declared | None = None
+    declared: ExpectedViolations | None = None
     model: str | None = None
     skipped_lemmas: tuple[PropertyResult, ...] = ()
     """Verdicts on a variant's lemmas, which are listed in JSON and affect nothing else."""
@@ -108,7 +108,7 @@ class Outcome:
         return next(found, None) or self.module
 
 
-def only(outcome: Outcome, names: Collection[str]) -> Outcome:
+def filter_outcome(outcome: Outcome, names: Collection[str]) -> Outcome:
     """Give what is known of the claims and covers of these names, and nothing of others."""
     found = outcome.result
     kept = replace(

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import SortType
-from modelcheck.ir.values import MapValue, Record, show
+from modelcheck.ir.values import MapValue, Record, format_value
 from modelcheck.semantics.verdict import Method, Reason, Violated
-from modelcheck.source.shell import typed
-from modelcheck.source.visible import visible
+from modelcheck.source.shell import shell_quote
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,15 +20,15 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import PropertyResult
 
 
-def what_is_broken(found: PropertyResult) -> str:
+def violation_title(found: PropertyResult) -> str:
     """Give the claim that a finding is about."""
     raiser = found.verdict.raiser if isinstance(found.verdict, Violated) else None
     return found.name if raiser is None else f"{found.name} of {raiser}"
 
 
-def place_of(outcome: Outcome, found: PropertyResult) -> str:
+def claim_location(outcome: Outcome, found: PropertyResult) -> str:
     """Give the line of the claim, or of the action that failed."""
-    places = {name: each.span for name, each in outcome.module.judged().items()}
+    places = {name: each.span for name, each in outcome.module.evaluated_claims().items()}
     name = found.name
     if isinstance(found.verdict, Violated) and found.kind is ClaimKind.EVALUATION:
         last = found.verdict.trace.steps[-1].action
@@ -36,7 +36,7 @@ def place_of(outcome: Outcome, found: PropertyResult) -> str:
         places["evaluation"] = body.span
         name = found.verdict.raiser or name
     span = places.get(name)
-    return f"{visible(span.path)}:{span.line}" if span is not None and span.line else ""
+    return f"{escape_controls(span.path)}:{span.line}" if span is not None and span.line else ""
 
 
 def model_text(outcome: Outcome) -> str:
@@ -62,7 +62,7 @@ def _typed(value: Value) -> str:
         case Record(values=parts):
             return f"({','.join(map(_typed, parts))})"
         case _:
-            return show(value)
+            return format_value(value)
 
 
 def length_text(outcome: Outcome, trace: Trace) -> str:
@@ -74,7 +74,7 @@ def length_text(outcome: Outcome, trace: Trace) -> str:
     return f"{steps}, at random" if random else f"{steps}, the shortest"
 
 
-def why_open(reason: Reason) -> str:
+def inconclusive_reason_text(reason: Reason) -> str:
     """Say why nothing is known."""
     match reason:
         case Reason.TIME:
@@ -112,36 +112,36 @@ def steps_text(number: int) -> str:
     return "1 step" if number == 1 else f"{number} steps"
 
 
-def look_lines(outcome: Outcome, name: str, step: int) -> list[str]:
+def debug_command_lines(outcome: Outcome, name: str, step: int) -> list[str]:
     """Give the call that opens this very run, as a shell takes it, and what comes before it."""
     place = f"--property {name} --step {step}"
-    if not _is_found_again(outcome):
+    if not _is_reproducible(outcome):
         saved = "once the run is saved, with `--report json -o run.json`:"
-        return [saved, f"mc debug {typed(outcome.spec)} --trace run.json {place}"]
+        return [saved, f"mc debug {shell_quote(outcome.spec)} --trace run.json {place}"]
     return [f"mc debug {_call(outcome)} {place}"]
 
 
-def cover_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
+def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
     """Say how to see the runs to the covers `names`, of which there is one at least."""
     first, *others = names
-    if not _is_found_again(outcome):
+    if not _is_reproducible(outcome):
         return [f"`--property {first}` makes this call show the run to that cover"]
     call = f"mc check {_call(outcome)} --property {first}"
     return [call, "or with the name of another cover"] if others else [call]
 
 
-def _is_found_again(outcome: Outcome) -> bool:
+def _is_reproducible(outcome: Outcome) -> bool:
     """Whether a search of every state finds the same run."""
     return outcome.result.method not in {Method.SIMULATION, Method.BOUNDED}
 
 
 def _call(outcome: Outcome) -> str:
     """Give the spec with the options under which it was searched, as a shell takes them."""
-    options = "".join(f" -p {typed(f'{key}={value}')}" for key, value in outcome.given)
+    options = "".join(f" -p {shell_quote(f'{key}={value}')}" for key, value in outcome.given)
     sorts = (each.type for each in outcome.module.named)
     # A search of every state may find another run, as short.
     if outcome.result.symmetry.group_order == 1 and any(
         isinstance(each, SortType) and each.symmetric for each in sorts
     ):
         options += " --symmetry off"
-    return f"{typed(outcome.spec)}{options}"
+    return f"{shell_quote(outcome.spec)}{options}"

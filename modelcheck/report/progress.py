@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TextIO
 
-_FROM_S = 1.0
+_DELAY_S = 1.0
 
 
 class ProgressLine:
@@ -20,7 +20,7 @@ class ProgressLine:
         self, *, distinct: int, generated: int, frontier: int, depth: int, seconds: float
     ) -> None:
         """Draw the figures over those drawn before."""
-        if not self._enabled or seconds < _FROM_S:
+        if not self._enabled or seconds < _DELAY_S:
             return
         self.tell(
             f"{distinct:,} states, {frontier:,} in the frontier, "

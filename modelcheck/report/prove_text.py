@@ -6,14 +6,20 @@ from textwrap import indent
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import show
-from modelcheck.report.because import because_lines
-from modelcheck.report.phrases import model_text, place_of, steps_text, what_is_broken, why_open
-from modelcheck.report.rows import Page, Rows
-from modelcheck.report.sentences import own_sentence
+from modelcheck.ir.values import format_value
+from modelcheck.report.because import explain_violation
+from modelcheck.report.phrases import (
+    claim_location,
+    inconclusive_reason_text,
+    model_text,
+    steps_text,
+    violation_title,
+)
+from modelcheck.report.rows import LabeledRows, RenderOptions
+from modelcheck.report.sentences import claim_docstring
 from modelcheck.report.steps import step_table
-from modelcheck.report.style import Tone
-from modelcheck.semantics.proof import BOUNDS, KEYS
+from modelcheck.report.style import Style
+from modelcheck.semantics.proof import BOUNDS_LEMMA_PREFIX, TOTALITY_LEMMA_PREFIX
 from modelcheck.semantics.verdict import (
     Holds,
     Inconclusive,
@@ -28,38 +34,46 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module
     from modelcheck.report.outcome import Outcome
-    from modelcheck.semantics.proof import ClaimProof, CounterexampleToInduction, Need
+    from modelcheck.semantics.proof import (
+        AssumptionNecessity,
+        ClaimProof,
+        CounterexampleToInduction,
+    )
     from modelcheck.semantics.trace import Binding
 
 
-def proof_report(outcome: Outcome, page: Page) -> str:
+def proof_report(outcome: Outcome, page: RenderOptions) -> str:
     """Give the whole report on proofs, without an end of line at its end.
 
     Requires: the outcome is that of a proof.
     """
-    parts = [text for each in outcome.result.properties for text in _shown(outcome, each, page)]
-    parts += _methods(outcome, page)
-    foot = Rows(page)
+    parts = [
+        text for each in outcome.result.properties for text in _counterexample(outcome, each, page)
+    ]
+    parts += _inferred_lemmas(outcome, page)
+    foot = LabeledRows(page)
     proofs = {each.name: each for each in outcome.result.proofs}
     lemmas = {each.name for each in outcome.module.claims if each.lemma}
     held = [each for each in outcome.result.properties if isinstance(each.verdict, Holds)]
     for each in held:
         if each.name not in lemmas:
             _proved(foot, outcome, each, proofs.get(each.name))
-    _open(foot, outcome, proofs)
+    _add_inconclusive(foot, outcome, proofs)
     _lemmas(foot, outcome, [each.name for each in held if each.name in lemmas])
-    others = _not_of_induction(outcome.module)
+    others = _unsupported_claims(outcome.module)
     for each in others:
         foot.wrapped("unproved", each)
-    if not others and not any(each.kind.is_broken_by_runs for each in outcome.module.claims):
+    if not others and not any(each.kind.has_counterexamples for each in outcome.module.claims):
         foot.add("no claims", "nothing but evaluation was to be proved")
     foot.wrapped("model", proved_model(outcome))
-    ended = f"; {why_open(Reason.INTERRUPTED)}" * (outcome.result.stopped is Reason.INTERRUPTED)
+    ended = f"; {inconclusive_reason_text(Reason.INTERRUPTED)}" * (
+        outcome.result.stopped is Reason.INTERRUPTED
+    )
     foot.add("time", f"{outcome.seconds.total:.2f} s{ended}")
     return "\n\n".join([*parts, foot.text()])
 
 
-def _not_of_induction(module: Module) -> list[str]:
+def _unsupported_claims(module: Module) -> list[str]:
     """Give which claims are left to `mc check`, and why."""
     found = [
         f"{each.name}: `mc check` compares the steps with those of {each.abstract.name}"
@@ -87,27 +101,27 @@ def proved_model(outcome: Outcome) -> str:
     return f"{text} of which the assumptions are true"
 
 
-def _methods(outcome: Outcome, page: Page) -> list[str]:
+def _inferred_lemmas(outcome: Outcome, page: RenderOptions) -> list[str]:
     """Give the lemmas that were found, as they are pasted."""
     lemmas = outcome.result.lemmas
     if not lemmas:
         return []
-    rows = Rows(page)
+    rows = LabeledRows(page)
     them = "a lemma: paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas: paste them"
     rows.wrapped("found", f"{them} into `{outcome.module.name}`")
     return [rows.text(), *(indent(each.method, "    ") for each in lemmas)]
 
 
-def _shown(outcome: Outcome, found: PropertyResult, page: Page) -> list[str]:
+def _counterexample(outcome: Outcome, found: PropertyResult, page: RenderOptions) -> list[str]:
     """Give the run that breaks a claim, or that stands in the way of its proof."""
-    rows = Rows(page)
+    rows = LabeledRows(page)
     proof = next((each for each in outcome.result.proofs if each.name == found.name), None)
     if isinstance(found.verdict, Violated):
         trace = found.verdict.trace
         module = outcome.module if proof is None or proof.module is None else proof.module
-        rows.headline("violated", what_is_broken(found), place_of(outcome, found), Tone.BAD)
-        rows.wrapped("", own_sentence(module, found.name))
-        rows.block("because", because_lines(module, outcome.sources, found, rows.room))
+        rows.headline("violated", violation_title(found), claim_location(outcome, found), Style.BAD)
+        rows.wrapped("", claim_docstring(module, found.name))
+        rows.block("because", explain_violation(module, outcome.sources, found, rows.room))
         if proof is not None and proof.values:
             rows.wrapped("model", values_text(proof.values))
         rows.add("run", steps_text(trace.depth) if trace.depth else "an initial state")
@@ -115,8 +129,8 @@ def _shown(outcome: Outcome, found: PropertyResult, page: Page) -> list[str]:
     if proof is None or proof.obstacle is None:
         return []
     obstacle = proof.obstacle
-    rows.headline("not inductive", found.name, place_of(outcome, found), Tone.OPEN)
-    rows.wrapped("because", obstacle_text(outcome, found, obstacle))
+    rows.headline("not inductive", found.name, claim_location(outcome, found), Style.OPEN)
+    rows.wrapped("because", cti_text(outcome, found, obstacle))
     if proof.k is not None and proof.k > 1:
         raises = obstacle.trace.steps[-1].error is not None
         place = "after which this one comes" if raises else "of which this is the last"
@@ -125,14 +139,12 @@ def _shown(outcome: Outcome, found: PropertyResult, page: Page) -> list[str]:
         rows.wrapped("model", values_text(obstacle.values))
     fields = zip(outcome.module.fields, obstacle.trace.steps[0].state or (), strict=False)
     for at, (each, value) in enumerate(fields):
-        rows.wrapped("" if at else "from", f"{each.name} = {show(value)}")
+        rows.wrapped("" if at else "from", f"{each.name} = {format_value(value)}")
     table = step_table(outcome.module, obstacle.trace, page, first=1)
     return [rows.text(), table]
 
 
-def obstacle_text(
-    outcome: Outcome, found: PropertyResult, obstacle: CounterexampleToInduction
-) -> str:
+def cti_text(outcome: Outcome, found: PropertyResult, obstacle: CounterexampleToInduction) -> str:
     """Say what the step does that is in the way, and whether a run gets there."""
     match found.kind:
         case _ if obstacle.lemma is not None:
@@ -158,13 +170,15 @@ def obstacle_text(
 
 def values_text(values: Binding) -> str:
     """Give the parameters of a run."""
-    return ", ".join(f"{name} = {show(value)}" for name, value in values)
+    return ", ".join(f"{name} = {format_value(value)}" for name, value in values)
 
 
-def _proved(rows: Rows, outcome: Outcome, found: PropertyResult, proof: ClaimProof | None) -> None:
+def _proved(
+    rows: LabeledRows, outcome: Outcome, found: PropertyResult, proof: ClaimProof | None
+) -> None:
     is_evaluation = found.kind is ClaimKind.EVALUATION
     text = f"{found.name}: no step raises or leaves a bound" if is_evaluation else found.name
-    rows.headline("proved", text, place_of(outcome, found), Tone.GOOD)
+    rows.headline("proved", text, claim_location(outcome, found), Style.GOOD)
     if proof is None:
         return
     if proof.k is not None and proof.k > 1:
@@ -175,13 +189,13 @@ def _proved(rows: Rows, outcome: Outcome, found: PropertyResult, proof: ClaimPro
         rows.add("" if at else "  invariant", conjunct)
     for each in proof.needs:
         if each.is_needed:
-            rows.wrapped("  needs", need_text(each))
+            rows.wrapped("  needs", required_assumption_text(each))
     for label, is_needed in (("  unused", False), ("  unknown", None)):
         texts = [each.text for each in proof.needs if each.is_needed is is_needed]
         rows.wrapped(label, ", ".join(texts))
 
 
-def need_text(need: Need) -> str:
+def required_assumption_text(need: AssumptionNecessity) -> str:
     """Give an assumption that a proof needs, with a run that shows it."""
     shown = need.shown_by
     if shown is None:
@@ -191,7 +205,9 @@ def need_text(need: Need) -> str:
     return f"{need.text}: {instead}, {values_text(shown.values)} breaks it in {steps}"
 
 
-def _open(rows: Rows, outcome: Outcome, proofs: Mapping[str, ClaimProof]) -> None:
+def _add_inconclusive(
+    rows: LabeledRows, outcome: Outcome, proofs: Mapping[str, ClaimProof]
+) -> None:
     """Add what could not be told, together where that is for the same reason."""
     reasons: dict[str, list[str]] = {}
     for each in outcome.result.properties:
@@ -200,23 +216,23 @@ def _open(rows: Rows, outcome: Outcome, proofs: Mapping[str, ClaimProof]) -> Non
             why = _why(each.verdict.reason) + (f" ({says})" if says else "")
             reasons.setdefault(why, []).append(each.name)
     for why, names in reasons.items():
-        rows.wrapped("inconclusive", f"{', '.join(names)}: {why}", Tone.OPEN)
+        rows.wrapped("inconclusive", f"{', '.join(names)}: {why}", Style.OPEN)
 
 
 def _why(reason: Reason) -> str:
     if reason is Reason.EVALUATION:
         return "it raises, or there is no state to look at, see `evaluation`"
-    return why_open(reason)
+    return inconclusive_reason_text(reason)
 
 
-def _lemmas(rows: Rows, outcome: Outcome, proved: list[str]) -> None:
+def _lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
     """Add the lemmas: those of the spec, and what is known of all fields without them."""
     used = {name for each in outcome.result.proofs for name in each.lemmas}
     claimed = {each.name for each in outcome.result.properties} - {*proved}
     helped = {*proved, *used} - claimed
     texts = [", ".join(each.name for each in outcome.module.claims if each.name in helped)]
-    if any(name.startswith(BOUNDS) for name in used):
+    if any(name.startswith(BOUNDS_LEMMA_PREFIX) for name in used):
         texts.append("integers keep their bounds")
-    if any(name.startswith(KEYS) for name in used):
+    if any(name.startswith(TOTALITY_LEMMA_PREFIX) for name in used):
         texts.append("dicts have every key")
     rows.wrapped("lemmas", "; ".join(filter(None, texts)))

@@ -4,30 +4,30 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.phrases import steps_text, why_open
-from modelcheck.report.rows import Page, Rows
-from modelcheck.report.style import Tone
+from modelcheck.report.phrases import inconclusive_reason_text, steps_text
+from modelcheck.report.rows import LabeledRows, RenderOptions
+from modelcheck.report.style import Style
 
 if TYPE_CHECKING:
     from modelcheck.semantics.certificate import Certificate
-    from modelcheck.semantics.rechecked import Rechecked
+    from modelcheck.semantics.rechecked import RecheckResult
 
 
-def recheck_report(found: Rechecked, page: Page, *, brief: bool = False) -> str:
+def recheck_report(found: RecheckResult, page: RenderOptions, *, brief: bool = False) -> str:
     """Give what was checked, without an end of line at its end; the sum only, if `brief`."""
-    rows, certificate = Rows(page), found.certificate
+    rows, certificate = LabeledRows(page), found.certificate
     steps = {name: each.k for each in certificate.inductions for name in each.claims}
     for name in () if brief else found.claims:
         how = f"by induction over {steps_text(steps[name])}"
-        rows.headline("rechecked", name, how, Tone.GOOD)
+        rows.headline("rechecked", name, how, Style.GOOD)
     if found.open is not None:
         what = ", ".join(found.open.claims) or "everything"
-        text = f"{what}: {why_open(found.open.reason)} ({found.open.says})"
-        rows.wrapped("inconclusive", text, Tone.OPEN)
+        text = f"{what}: {inconclusive_reason_text(found.open.reason)} ({found.open.says})"
+        rows.wrapped("inconclusive", text, Style.OPEN)
     if certificate.not_proved:
         rows.wrapped("not in it", ", ".join(certificate.not_proved))
     rows.wrapped("model", f"{certificate.spec}, {_model(certificate)}")
-    rows.wrapped("sum", _sum(found))
+    rows.wrapped("sum", _summary_line(found))
     return rows.text()
 
 
@@ -41,7 +41,7 @@ def _model(certificate: Certificate) -> str:
     return f"{under}, {every}" if parameters else every
 
 
-def _sum(found: Rechecked) -> str:
+def _summary_line(found: RecheckResult) -> str:
     claims = f"{len(found.claims)} {'claim' if len(found.claims) == 1 else 'claims'}"
     many = sum(len(each.obligations) for each in found.certificate.inductions)
     many += len(found.certificate.sizes)

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.ir.values import show
-from modelcheck.report.because import named
-from modelcheck.report.changes import Change, changes
-from modelcheck.report.choices import Chooser, choice_lines
-from modelcheck.report.steps import change_text, step_table, step_words
-from modelcheck.report.style import Tone
+from modelcheck.ir.values import format_value
+from modelcheck.report.because import format_binding
+from modelcheck.report.changes import StateChange, diff_states
+from modelcheck.report.choices import ChoiceLabeler, choice_lines
+from modelcheck.report.steps import change_text, format_step, step_table
+from modelcheck.report.style import Style
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.interpret import claim_holds
-from modelcheck.semantics.membership import fits
+from modelcheck.semantics.membership import bounds_violation
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Claim, Module, Typed
     from modelcheck.ir.values import Value
-    from modelcheck.report.rows import Page
+    from modelcheck.report.rows import RenderOptions
     from modelcheck.semantics.trace import Binding, State, Step
 
 
@@ -30,19 +30,19 @@ Differences: TypeAlias = "Sequence[tuple[str, Value, Value]]"
 _INDENT = 15
 
 
-def accepted_text(module: Typed, trace: Trace, page: Page, loop: int | None = None) -> str:
+def accepted_text(module: Typed, trace: Trace, page: RenderOptions, loop: int | None = None) -> str:
     """Give the report on a run all of whose steps are allowed, and which repeats after `loop`."""
-    head = page.paint("allowed", Tone.GOOD)
+    head = page.paint("allowed", Style.GOOD)
     table = step_table(module, trace, page, loop=loop)
-    return f"{head}    {steps_in_words(trace.depth)} of {module.name}\n\n{table}"
+    return f"{head}    {format_step_count(trace.depth)} of {module.name}\n\n{table}"
 
 
-def refused_text(
+def rejected_step_text(
     module: Typed,
     trace: Trace,
     number: int,
     why: str | Differences,
-    page: Page,
+    page: RenderOptions,
     guard: Sequence[str] = (),
 ) -> str:
     """Give the report on a run whose step `number` is the first that is not allowed.
@@ -50,30 +50,30 @@ def refused_text(
     `guard` has the lines on the guard that does not allow it, if one does not.
     """
     before = Trace(tuple(each for each in trace.steps[:number]))
-    head = page.paint("not allowed", Tone.BAD)
+    head = page.paint("not allowed", Style.BAD)
     elsewhere = "it leads to another state; from the saved one to this one:"
     said = why if isinstance(why, str) else elsewhere
     lines = [
-        f"{head}  step {number}, {step_words(module, trace.steps[number])}",
+        f"{head}  step {number}, {format_step(module, trace.steps[number])}",
         f"because      {said}",
         *(f"{' ' * (_INDENT - 2)}{line}" for line in guard),
     ]
     if not isinstance(why, str):
         names, saved, actual = zip(*why, strict=True)
-        lines += _indented(changes(names, saved, actual), page.width)
+        lines += _indented(diff_states(names, saved, actual), page.width)
     if before.steps:
         table = step_table(module, before, page)
         lines += ["", f"The steps before it are allowed:\n\n{table}"]
     return "\n".join(lines)
 
 
-def strayed_text(
+def diverged_text(
     module: Typed,
     before: Trace,
     told: str | None,
     nearest: Step | None,
     differences: Differences,
-    page: Page,
+    page: RenderOptions,
     target: str,
 ) -> str:
     """Give the report on a run that another checker tells, of which a state cannot be reached.
@@ -82,16 +82,16 @@ def strayed_text(
     comes `nearest` to it leads to a state with these differences.  `target` describes the state.
     """
     number = len(before.steps)
-    head = page.paint("not allowed", Tone.BAD)
+    head = page.paint("not allowed", Style.BAD)
     by = "" if told is None else f", {told}"
     what = "no initial state is" if number == 0 else "no step leads from the state before to"
     lines = [f"{head}  step {number}{by}", f"because      {what} {target}"]
     if nearest is not None and differences:
-        lines.append(f"nearest      {step_words(module, nearest)}, which differs in:")
+        lines.append(f"nearest      {format_step(module, nearest)}, which differs in:")
         names, saved, actual = zip(*differences, strict=True)
-        lines += _indented(changes(names, saved, actual), page.width)
+        lines += _indented(diff_states(names, saved, actual), page.width)
     elif nearest is not None:
-        lines.append(f"nearest      {step_words(module, nearest)}, which fails: {nearest.error}")
+        lines.append(f"nearest      {format_step(module, nearest)}, which fails: {nearest.error}")
     if before.steps:
         lines += ["", f"The steps before it are allowed:\n\n{step_table(module, before, page)}"]
     return "\n".join(lines)
@@ -105,29 +105,29 @@ def undecided_text(rounds: int) -> str:
     )
 
 
-def _indented(found: Iterable[Change], width: int) -> list[str]:
+def _indented(found: Iterable[StateChange], width: int) -> list[str]:
     room = width - _INDENT
     return [
         f"{' ' * _INDENT}{line}" for each in found for line in change_text(each, room).split("\n")
     ]
 
 
-def steps_in_words(number: int) -> str:
+def format_step_count(number: int) -> str:
     """Give how many steps there are."""
     return "1 step" if number == 1 else f"{number} steps"
 
 
-def before_text(module: Typed, trace: Trace, number: int, name: str) -> str:
+def debug_step_banner(module: Typed, trace: Trace, number: int, name: str) -> str:
     """Give what a person must know who is about to walk through step `number`."""
-    head = f"step {number} of {trace.depth} for {name}: {step_words(module, trace.steps[number])}"
+    head = f"step {number} of {trace.depth} for {name}: {format_step(module, trace.steps[number])}"
     before = trace.steps[number - 1].state if number else None
-    chosen = choice_lines(Chooser(module).choices(before, trace.steps[number]))
+    chosen = choice_lines(ChoiceLabeler(module).choices(before, trace.steps[number]))
     return "\n".join([head, *chosen, *_state_lines(module, "state before it:", before)])
 
 
-def asked_text(module: Module, trace: Trace, claim: str, binding: Binding) -> str:
+def debug_claim_banner(module: Module, trace: Trace, claim: str, binding: Binding) -> str:
     """Give what a person must know who is about to walk through a claim that raises."""
-    given = f", with {named(binding)}" if binding else ""
+    given = f", with {format_binding(binding)}" if binding else ""
     head = f"{claim}{given}, after step {trace.depth} of {trace.depth}"
     return "\n".join([head, *_state_lines(module, "state:", trace.steps[-1].state)])
 
@@ -137,10 +137,10 @@ def _state_lines(module: Module, head: str, state: State | None) -> list[str]:
         return []
     width = max(len(field.name) for field in module.fields)
     pairs = zip(module.fields, state, strict=True)
-    return [head, *(f"  {field.name:<{width}}  {show(value)}" for field, value in pairs)]
+    return [head, *(f"  {field.name:<{width}}  {format_value(value)}" for field, value in pairs)]
 
 
-def after_text(
+def debug_step_result(
     module: Module, before: State | None, after: State | None, name: str, binding: Binding
 ) -> str:
     """Give what a step did that a person walked through, and what `name` says of it."""
@@ -150,12 +150,12 @@ def after_text(
     if before is None:
         lines += _state_lines(module, "state after it:", after)
     else:
-        found = changes([field.name for field in module.fields], before, after)
+        found = diff_states([field.name for field in module.fields], before, after)
         lines += [f"  {each}" for each in found] or ["nothing changes"]
     lines += [
         f"{fault}: an evaluation error"
         for field, value in zip(module.fields, after, strict=True)
-        for fault in [fits(value, field.type, field.name)]
+        for fault in [bounds_violation(value, field.type, field.name)]
         if fault is not None
     ]
     claim = next((each for each in module.claims if each.name == name), None)
@@ -168,7 +168,7 @@ def _said(
     module: Module, claim: Claim, binding: Binding, before: State | None, after: State
 ) -> str:
     """Give whether a claim is true after a step, for the binding that it is looked at for."""
-    given = f", with {named(binding)}," if binding else ""
+    given = f", with {format_binding(binding)}," if binding else ""
     try:
         held = claim_holds(module, claim, binding, after, before if claim.over_steps else None)
     except EvaluationError as error:

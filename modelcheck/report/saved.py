@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Final, TypeGuard
 from modelcheck.ir.expr import Call, OneOf
 from modelcheck.ir.walk import walk
 from modelcheck.report.errors import (
-    BrokenJson,
+    InvalidJson,
+    InvalidTraceValue,
     NoResult,
     NoSuchTrace,
     NotAReport,
     NoTrace,
-    OtherSchema,
-    OtherSpec,
-    ValueMisfit,
+    ReportSpecMismatch,
+    SchemaMismatch,
 )
 from modelcheck.report.json_report import SCHEMA
-from modelcheck.report.json_values import MisfitError, decode, encode, shown_json
+from modelcheck.report.json_values import DecodeError, decode, describe_json, encode
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError
 
@@ -42,7 +42,7 @@ _SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FIL
 
 
 @dataclass(frozen=True)
-class SavedRun:
+class SavedTrace:
     """A run as it was saved: for which claim or cover, under which parameters; its raw steps."""
 
     path: str
@@ -64,9 +64,9 @@ class SavedRun:
     """The step to whose state the last one returns; of a run that ends, the last itself."""
 
 
-def read_saved(
+def read_saved_trace(
     text: str, path: str, spec: str, name: str | None, *, of_others: bool = False
-) -> SavedRun:
+) -> SavedTrace:
     """Give the run that `text`, the content of the file `path`, shows of the class `spec`.
 
     It is the run of the property or cover `name`; without one, of the first that has a run.  Where
@@ -84,7 +84,7 @@ def read_saved(
                 why = f"`{path}` has no verdict, reason {each.get('reason')}"
                 raise ConfigError(NoResult(why, _SAVE_AGAIN))
         found = ", ".join(sorted(named))
-        raise ConfigError(OtherSpec(path, found, spec))
+        raise ConfigError(ReportSpecMismatch(path, found, spec))
     report = named[spec]
     runs = _runs(report)
     if not runs:
@@ -99,7 +99,7 @@ def read_saved(
         if not _is_object(each):
             raise ConfigError(NotAReport(path, "a step is not an object"))
     spec_hash = report.get("spec_hash")
-    return SavedRun(
+    return SavedTrace(
         path,
         spec,
         str(report["spec"]),
@@ -133,11 +133,13 @@ def _loop(loop: object, path: str, steps: list[object]) -> int | None:
     if loop is None:
         return None
     if not isinstance(loop, int) or isinstance(loop, bool) or not 0 <= loop < len(steps):
-        raise ConfigError(NotAReport(path, f"its run has no step {shown_json(loop)} to return to"))
+        raise ConfigError(
+            NotAReport(path, f"its run has no step {describe_json(loop)} to return to")
+        )
     return loop
 
 
-def other_constants(saved: SavedRun, module: Module) -> tuple[str, str] | None:
+def changed_constants(saved: SavedTrace, module: Module) -> tuple[str, str] | None:
     """Give the constants that cannot be set and have changed: as they were, and as they are."""
     fixed = {name: encode(value) for name, value in module.fixed}
     now = dict(_values({"constants": fixed}, "constants"))
@@ -148,7 +150,7 @@ def other_constants(saved: SavedRun, module: Module) -> tuple[str, str] | None:
     return then, " ".join(f"{name}={now[name]}" for name, _ in changed)
 
 
-def trace_of(saved: SavedRun, module: Module) -> Trace:
+def decode_trace(saved: SavedTrace, module: Module) -> Trace:
     """Give the saved run as values of `module`.
 
     Raises: `ConfigError` (MC334) when a step has names or values that `module` has not.
@@ -157,31 +159,35 @@ def trace_of(saved: SavedRun, module: Module) -> Trace:
     for number, raw in enumerate(saved.steps):
         try:
             steps.append(_step(raw, module))
-        except MisfitError as misfit:
-            raise ConfigError(ValueMisfit(saved.path, number, str(misfit))) from misfit
+        except DecodeError as misfit:
+            raise ConfigError(InvalidTraceValue(saved.path, number, str(misfit))) from misfit
     return Trace(tuple(steps))
 
 
 @dataclass(frozen=True)
-class Shown:
+class TraceSubject:
     """What a run shows: its claim for this binding; `raiser` is the claim, where it raises."""
 
     binding: Binding
     raiser: str | None
 
 
-def shown_by(saved: SavedRun, module: Module) -> Shown:
+def trace_subject(saved: SavedTrace, module: Module) -> TraceSubject:
     """Give what the saved run shows; a claim or binding that `module` has not is left out."""
-    names = module.judged()
+    names = module.evaluated_claims()
     raiser = saved.raiser if saved.raiser in names else None
     function = names.get(raiser or saved.name)
     if function is None:
-        return Shown((), None)
+        return TraceSubject((), None)
     try:
         binding = _arguments(saved.binding, function)
-    except MisfitError:
-        return Shown((), None)
-    return Shown(binding, raiser) if len(binding) == len(function.parameters) else Shown((), None)
+    except DecodeError:
+        return TraceSubject((), None)
+    return (
+        TraceSubject(binding, raiser)
+        if len(binding) == len(function.parameters)
+        else TraceSubject((), None)
+    )
 
 
 def _objects(text: str, path: str) -> list[object]:
@@ -196,7 +202,7 @@ def _objects(text: str, path: str) -> list[object]:
             found = []
         if found:
             return found
-        raise ConfigError(BrokenJson(path, f"{error.msg}, line {error.lineno}")) from error
+        raise ConfigError(InvalidJson(path, f"{error.msg}, line {error.lineno}")) from error
     except ValueError as error:  # `int` takes no more than some thousand digits
         raise ConfigError(NotAReport(path, "it has a number of too many digits")) from error
     except RecursionError as error:
@@ -210,7 +216,7 @@ def _checked(report: object, path: str) -> Mapping[str, object]:
     if not isinstance(schema, str):
         raise ConfigError(NotAReport(path, 'it has no "schema"'))
     if schema != SCHEMA:
-        raise ConfigError(OtherSchema(path, schema, SCHEMA))
+        raise ConfigError(SchemaMismatch(path, schema, SCHEMA))
     if not isinstance(report.get("spec"), str):
         raise ConfigError(NotAReport(path, 'it has no "spec"'))
     if _nesting(report) > _MAX_NESTING:
@@ -268,7 +274,7 @@ def _step(raw: Mapping[str, object], module: Module) -> Step:
     action, error = raw.get("action"), raw.get("error")
     if action is not None and not isinstance(action, str):
         message = "the action is not a name"
-        raise MisfitError(message)
+        raise DecodeError(message)
     function = _function(action, module)
     arguments = raw.get("arguments", {})
     return Step(
@@ -288,7 +294,7 @@ def _function(action: str | None, module: Module) -> Function:
             return each.function
     known = ", ".join(each.name for each in module.actions)
     message = f"{module.name} has no action {action!r}; it has {known}"
-    raise MisfitError(message)
+    raise DecodeError(message)
 
 
 def _arguments(raw: Mapping[str, object], function: Function) -> Binding:
@@ -296,7 +302,7 @@ def _arguments(raw: Mapping[str, object], function: Function) -> Binding:
     for name in raw:
         if name not in types:
             message = f"{function.name} has no parameter {name!r}"
-            raise MisfitError(message)
+            raise DecodeError(message)
     return tuple((name, decode(raw[name], types[name], name)) for name in types if name in raw)
 
 
@@ -306,13 +312,13 @@ def _state(raw: object, module: Module) -> State | None:
         return None
     if not _is_object(raw):
         message = "the state is not an object"
-        raise MisfitError(message)
+        raise DecodeError(message)
     names = [field.name for field in module.fields]
     for name in (*raw, *names):
         if name not in names or name not in raw:
             missing = "lacks" if name in names else "has"
             message = f"the state {missing} the field {name!r}"
-            raise MisfitError(message)
+            raise DecodeError(message)
     return tuple(decode(raw[field.name], field.type, field.name) for field in module.fields)
 
 
@@ -328,11 +334,11 @@ def _choices(raw: object, function: Function) -> tuple[Value, ...]:
         for type_ in types:
             try:
                 found.add(decode(each, type_))
-            except MisfitError:
+            except DecodeError:
                 continue
         if not found:
-            message = f"{function.name} has no choice that may be {shown_json(each)}"
-            raise MisfitError(message)
+            message = f"{function.name} has no choice that may be {describe_json(each)}"
+            raise DecodeError(message)
         if len(found) > 1:
             return ()
         values += found

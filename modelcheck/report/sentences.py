@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
@@ -15,29 +15,29 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import PropertyResult
 
 
-def first_sentence(doc: str) -> str:
+def first_paragraph(doc: str) -> str:
     """Give the first paragraph of a docstring, on one line."""
     return " ".join(re.split(r"\n\s*\n", doc.strip(), maxsplit=1)[0].split())
 
 
-def sentence_of(function: Function | None) -> str:
+def docstring_summary(function: Function | None) -> str:
     """Give what the docstring of a function says first; nothing if there is none."""
-    return "" if function is None else first_sentence(function.doc)
+    return "" if function is None else first_paragraph(function.doc)
 
 
-def own_sentence(module: Module, name: str) -> str:
+def claim_docstring(module: Module, name: str) -> str:
     """Give what the claim or cover `name` says in its docstring, fit to be shown.
 
     There is nothing for what has none, and for a mapping, which claims nothing itself.
     """
     if any(name == each.name for each in module.refinements):
         return ""
-    return visible(sentence_of(module.judged().get(name)))
+    return escape_controls(docstring_summary(module.evaluated_claims().get(name)))
 
 
-def what_is_claimed(outcome: Outcome, found: PropertyResult) -> str:
+def claim_description(outcome: Outcome, found: PropertyResult) -> str:
     """Give in a sentence what a run breaks."""
-    says = sentence_of(outcome.module.judged().get(found.name))
+    says = docstring_summary(outcome.module.evaluated_claims().get(found.name))
     match found.kind:
         case ClaimKind.DEADLOCK:
             return "A step is always possible, but where the run may end."

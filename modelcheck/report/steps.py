@@ -7,18 +7,24 @@ import textwrap
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.values import show
-from modelcheck.report.changes import Change, changes
-from modelcheck.report.choices import Chooser, choice_lines, chosen_fields
-from modelcheck.report.folding import MOST_SHOWN, Fold, Shown, folded, spared_text
-from modelcheck.report.style import Paint, Tone
+from modelcheck.ir.values import format_value
+from modelcheck.report.changes import StateChange, diff_states
+from modelcheck.report.choices import ChoiceLabeler, choice_lines, nondeterministic_init_fields
+from modelcheck.report.folding import (
+    MAX_UNELIDED_STEPS,
+    ElidedSteps,
+    TraceRow,
+    elide_steps,
+    elision_text,
+)
+from modelcheck.report.style import Style, Styler
 from modelcheck.report.table import table_lines
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from modelcheck.ir.module import Module, Typed
-    from modelcheck.report.rows import Page
+    from modelcheck.report.rows import RenderOptions
     from modelcheck.semantics.trace import Step, Trace
 
 _LEAST = 40
@@ -32,7 +38,7 @@ _HEADER = ("step", "who", "action", "what changes")
 def step_table(
     module: Typed,
     trace: Trace,
-    page: Page,
+    page: RenderOptions,
     *,
     first: int = 0,
     loop: int | None = None,
@@ -40,12 +46,13 @@ def step_table(
     """Give the steps of `trace` as a table as wide as the page, where words allow it.
 
     The steps before the `first` one are left out.  Those after step `loop` repeat for ever, and
-    have a line beside them.  Of a long run there is what `folded` keeps, unless the page is full.
+    have a line beside them.  Of a long run there is what `elide_steps` keeps, unless the page is
+    full.
 
     Requires: `trace` is a run of `module`.
     """
     width, paint = page.width, page.paint
-    is_long = trace.depth > MOST_SHOWN and not page.is_full
+    is_long = trace.depth > MAX_UNELIDED_STEPS and not page.is_full
     shown = _folded(module, trace, loop) if is_long else [*range(len(trace.steps))]
     digits = max(len(str(trace.depth)), 3 if is_long else 0)
     numbers = max(4, digits + (0 if loop is None else 2))
@@ -56,41 +63,41 @@ def step_table(
     what = max(6, *(_widest(each) for _, each in heads))
     left = max(_LEAST // 2, width - numbers - who - what - _GAPS)
     head = iter(heads)
-    chooser = Chooser(module)
+    chooser = ChoiceLabeler(module)
     rows: list[tuple[str, ...]] = []
     for each in shown:
-        if isinstance(each, Fold):
-            row = ("...", "", "", paint(_wrapped(spared_text(each), left), Tone.QUIET))
+        if isinstance(each, ElidedSteps):
+            row = ("...", "", "", paint(_wrapped(elision_text(each), left), Style.QUIET))
         else:
             before = trace.steps[each - 1] if each else None
             row = (str(each), *next(head), _cell(chooser, before, trace.steps[each], left, paint))
-        number = each.first if isinstance(each, Fold) else each
+        number = each.first if isinstance(each, ElidedSteps) else each
         if number >= first:
             rows.append(row if loop is None or number <= loop else _repeated(row, digits))
     if loop is not None and loop < trace.depth:
         *others, last_cell = rows[-1]
-        rows[-1] = (*others, f"{last_cell}\n{paint(_back(loop), Tone.BAD)}")
+        rows[-1] = (*others, f"{last_cell}\n{paint(_loop_back_row(loop), Style.BAD)}")
     table = [row if acted else (row[0], *row[2:]) for row in [_HEADER, *rows]]
     sides = ("right", "left", "left", "left")[: None if acted else 3]
     return "\n".join(table_lines(table, sides))
 
 
-def _folded(module: Module, trace: Trace, loop: int | None) -> list[Shown]:
+def _folded(module: Module, trace: Trace, loop: int | None) -> list[TraceRow]:
     """Give the rows of a long run: of its steps up to `loop`, and of those that repeat for ever."""
     names = [field.name for field in module.fields]
-    told = [_told(module, names, before, step) for before, step in pairwise(trace.steps)]
+    told = [_step_summary(module, names, before, step) for before, step in pairwise(trace.steps)]
     told.insert(0, "")
     end = trace.depth if loop is None else loop
-    return [0, *folded(told, 1, end), *folded(told, end + 1, trace.depth)]
+    return [0, *elide_steps(told, 1, end), *elide_steps(told, end + 1, trace.depth)]
 
 
-def _told(module: Module, names: Sequence[str], before: Step, step: Step) -> str:
+def _step_summary(module: Module, names: Sequence[str], before: Step, step: Step) -> str:
     """Give all that the table says of a step, on one line."""
-    found: Iterable[Change] = ()
+    found: Iterable[StateChange] = ()
     if before.state is not None and step.state is not None:
-        found = changes(names, before.state, step.state)
-    parts = (*map(show, step.choices), *map(str, found), str(step.error))
-    return f"{step_words(module, step)}: {'; '.join(parts)}"
+        found = diff_states(names, before.state, step.state)
+    parts = (*map(format_value, step.choices), *map(str, found), str(step.error))
+    return f"{format_step(module, step)}: {'; '.join(parts)}"
 
 
 def _repeated(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
@@ -99,7 +106,7 @@ def _repeated(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
     return (f"| {number:>{digits}}", *others)
 
 
-def _back(loop: int) -> str:
+def _loop_back_row(loop: int) -> str:
     return (
         f"all is as after step {loop}, and so on" if loop else "all is as at the start, and so on"
     )
@@ -107,16 +114,16 @@ def _back(loop: int) -> str:
 
 def _heads(module: Module, steps: Sequence[Step], room: int) -> list[tuple[str, str]]:
     """Give who acts and what it does, per step, on lines that together fit into `room`."""
-    heads = [_who_and_what(module, step) for step in steps]
+    heads = [_actor_and_action(module, step) for step in steps]
     who = max(len(each) for each, _ in heads)
     what = min(_MOST_ACTION, max(len(each) for _, each in heads))
     if who + what > room:
         what = min(what, max(_NARROW_ACTION, room - who))
         who = min(who, max(_NARROW_WHO, room - what))
-    return [(_broken(each, who), _broken(action, what)) for each, action in heads]
+    return [(_wrap_call(each, who), _wrap_call(action, what)) for each, action in heads]
 
 
-def _broken(text: str, width: int) -> str:
+def _wrap_call(text: str, width: int) -> str:
     """Break a call into lines, after spaces and where its arguments begin."""
     lines = [""]
     for piece in re.split(r"(?<=[( ])", text):
@@ -131,12 +138,12 @@ def _widest(text: str) -> int:
     return max(map(len, text.split("\n")))
 
 
-def step_words(module: Module, step: Step) -> str:
+def format_step(module: Module, step: Step) -> str:
     """Give who does what in a step, on one line: `Receiver1 propose(Message1)`."""
-    return " ".join(part for part in _who_and_what(module, step) if part)
+    return " ".join(part for part in _actor_and_action(module, step) if part)
 
 
-def _who_and_what(module: Module, step: Step) -> tuple[str, str]:
+def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
     """Give the element that acts, if any, and the action with the other arguments."""
     if step.action is None:
         return "", module.init.name
@@ -144,40 +151,42 @@ def _who_and_what(module: Module, step: Step) -> tuple[str, str]:
     if action is None:  # The step is from the trace of another class.
         return "", step.action
     acting = action.acting_value(step.arguments)
-    who = "" if acting is None else show(acting)
-    others = ", ".join(show(value) for name, value in step.arguments if name != action.by)
+    who = "" if acting is None else format_value(acting)
+    others = ", ".join(format_value(value) for name, value in step.arguments if name != action.by)
     return action.actor or who, f"{step.action}({others})" if others else step.action
 
 
-def _cell(chooser: Chooser, before: Step | None, step: Step, width: int, paint: Paint) -> str:
+def _cell(
+    chooser: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: Styler
+) -> str:
     module = chooser.module
-    lines = _beginning(module, step, width) if before is None else []
+    lines = _initial_state_fields(module, step, width) if before is None else []
     if not lines:
         chosen = chooser.choices(None if before is None else before.state, step)
         lines = [_wrapped(each, width) for each in choice_lines(chosen)]
     if before is not None and before.state is not None and step.state is not None:
-        found = changes([field.name for field in module.fields], before.state, step.state)
+        found = diff_states([field.name for field in module.fields], before.state, step.state)
         lines += [change_text(each, width) for each in found] or ["nothing"]
     if step.error is not None:
         error = _wrapped(f"error: {step.error}", width)
-        lines += [paint(line, Tone.BAD) for line in error.splitlines()]
+        lines += [paint(line, Style.BAD) for line in error.splitlines()]
     return "\n".join(lines)
 
 
-def _beginning(module: Typed, step: Step, width: int) -> list[str]:
+def _initial_state_fields(module: Typed, step: Step, width: int) -> list[str]:
     """Give the fields of an initial state that are not the same in all of them."""
     if step.state is None or not step.choices:
         return []
-    chosen = chosen_fields(module)
+    chosen = nondeterministic_init_fields(module)
     fields = zip(module.fields, step.state, strict=True)
     return [
-        change_text(Change(each.name, (show(value),)), width)
+        change_text(StateChange(each.name, (format_value(value),)), width)
         for each, value in fields
         if each.name in chosen
     ]
 
 
-def change_text(change: Change, width: int) -> str:
+def change_text(change: StateChange, width: int) -> str:
     """Give the change on one line if it fits; else what went and came stands in a column."""
     line = str(change)
     if len(line) <= width:

@@ -7,7 +7,7 @@ from enum import Enum
 from typing import Final, TypeAlias
 
 
-class Tone(Enum):
+class Style(Enum):
     """What a piece of text means, and the codes of a terminal that say so."""
 
     GOOD = "32"
@@ -16,18 +16,18 @@ class Tone(Enum):
     QUIET = "2"
 
 
-ESCAPES: Final = frozenset(f"\x1b[{each}m" for each in ("0", *(tone.value for tone in Tone)))
+ANSI_ESCAPES: Final = frozenset(f"\x1b[{each}m" for each in ("0", *(tone.value for tone in Style)))
 """What begins a tone on a terminal, and what ends it."""
 
-Paint: TypeAlias = Callable[[str, Tone], str]
+Styler: TypeAlias = Callable[[str, Style], str]
 """Gives a text in a tone."""
 
 
-def plain(text: str, tone: Tone) -> str:  # noqa: ARG001  # one of the two paints
+def no_color(text: str, tone: Style) -> str:  # noqa: ARG001  # one of the two paints
     """Give the text as it is."""
     return text
 
 
-def coloured(text: str, tone: Tone) -> str:
+def ansi_color(text: str, tone: Style) -> str:
     """Give the text in the colour and weight of its tone, for a terminal."""
     return f"\x1b[{tone.value}m{text}\x1b[0m" if text else text

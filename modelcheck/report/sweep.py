@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
-    from modelcheck.semantics.verdict import Figures
+    from modelcheck.semantics.verdict import Statistics
     from modelcheck.source.diagnostic import Diagnostic
 
 Point: TypeAlias = tuple[tuple[str, int], ...]
@@ -24,7 +24,7 @@ class Axis:
     values: range
 
 
-class CellKind(Enum):
+class CellVerdict(Enum):
     """What is known of a cell."""
 
     HOLDS = "holds"
@@ -47,13 +47,13 @@ class Cell:
     """
 
     point: Point
-    kind: CellKind
+    kind: CellVerdict
     exit_code: int
     violated: tuple[tuple[str, int | None], ...] = ()
     unreached: tuple[str, ...] = ()
     outside: tuple[str, ...] = ()
     reason: str | None = None
-    figures: Figures | None = None
+    figures: Statistics | None = None
     seconds: float = 0.0
     findings: tuple[Diagnostic, ...] = ()
 
@@ -64,14 +64,14 @@ class Cell:
         Outside of the assumptions, a run that only ends in an error of evaluation says neither: the
         spec does not speak of such parameters, as with a value that is out of its bounds.
         """
-        if self.kind is CellKind.VIOLATED and self.outside:
+        if self.kind is CellVerdict.VIOLATED and self.outside:
             return not self.raises
-        return self.holds or self.kind is CellKind.VIOLATED
+        return self.holds or self.kind is CellVerdict.VIOLATED
 
     @property
     def holds(self) -> bool:
         """Whether all claims hold, be it within constraints."""
-        return self.kind in {CellKind.HOLDS, CellKind.WITHIN}
+        return self.kind in {CellVerdict.HOLDS, CellVerdict.WITHIN}
 
     @property
     def raises(self) -> bool:

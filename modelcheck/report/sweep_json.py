@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.findings_json import finding_json, json_line
+from modelcheck.report.findings_json import diagnostic_json, json_line
 from modelcheck.report.json_report import SCHEMA
-from modelcheck.report.sweep import CellKind
-from modelcheck.report.unjudged import Unjudged, Why, unjudged_object
+from modelcheck.report.sweep import CellVerdict
+from modelcheck.report.unjudged import NoVerdict, NoVerdictReason, no_verdict_object
 
 if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
@@ -26,16 +26,16 @@ def sweep_json(sweep: Sweep) -> str:
         "cells": [_cell(cell) for cell in sweep.cells],
         "seconds": {"total": round(sweep.seconds, 3)},
     }
-    if all(cell.kind is CellKind.REFUSED for cell in sweep.cells):
+    if all(cell.kind is CellVerdict.REFUSED for cell in sweep.cells):
         findings = tuple(dict.fromkeys(each for cell in sweep.cells for each in cell.findings))
-        refused = Unjudged(sweep.spec, Why.REFUSED, sweep.exit_code, findings)
-        report |= unjudged_object(refused, "sweep")
+        refused = NoVerdict(sweep.spec, NoVerdictReason.REFUSED, sweep.exit_code, findings)
+        report |= no_verdict_object(refused, "sweep")
     return json_line(report)
 
 
-def unjudged_sweep_json(found: Unjudged) -> str:
+def no_verdict_sweep_json(found: NoVerdict) -> str:
     """Give the line of JSON of a sweep without a verdict: it has no cell."""
-    return json_line({**unjudged_object(found, "sweep"), "cells": []})
+    return json_line({**no_verdict_object(found, "sweep"), "cells": []})
 
 
 def _cell(cell: Cell) -> Json:
@@ -51,6 +51,6 @@ def _cell(cell: Cell) -> Json:
         "distinct": None if figures is None else figures.distinct,
         "generated": None if figures is None else figures.generated,
         "depth": None if figures is None else figures.depth,
-        "findings": [finding_json(each) for each in cell.findings],
+        "findings": [diagnostic_json(each) for each in cell.findings],
         "seconds": {"total": round(cell.seconds, 3)},
     }

@@ -6,19 +6,19 @@ import textwrap
 from itertools import groupby
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.report.style import Tone
-from modelcheck.report.sweep import Cell, CellKind, Sweep
+from modelcheck.report.style import Style
+from modelcheck.report.sweep import Cell, CellVerdict, Sweep
 from modelcheck.report.table import table_lines
 
 if TYPE_CHECKING:
-    from modelcheck.report.rows import Page
+    from modelcheck.report.rows import RenderOptions
     from modelcheck.report.sweep import Point
 
 
-def sweep_text(sweep: Sweep, page: Page) -> str:
+def sweep_text(sweep: Sweep, page: RenderOptions) -> str:
     """Give the map, the legend of its marks, and the cells with their figures."""
-    blocks = _maps(sweep, page)
-    legend = [line for text in sweep_lines(sweep) for line in _wrapped(text, page)]
+    blocks = _grids(sweep, page)
+    legend = [line for text in legend_lines(sweep) for line in _wrapped(text, page)]
     rows = [_row(cell, page) for cell in sweep.cells]
     names = [axis.name for axis in sweep.axes]
     table = _aligned(
@@ -28,7 +28,7 @@ def sweep_text(sweep: Sweep, page: Page) -> str:
     return "\n\n".join([*blocks, *(["\n".join(legend)] if legend else []), table])
 
 
-def sweep_lines(sweep: Sweep) -> list[str]:
+def legend_lines(sweep: Sweep) -> list[str]:
     """Give what the marks of the map mean, and whether the assumption is where claims fail."""
     lines: list[str] = []
     names = dict.fromkeys(name for cell in sweep.cells for name in cell.outside)
@@ -36,7 +36,7 @@ def sweep_lines(sweep: Sweep) -> list[str]:
         lines.append(f"* outside of the assumption {', '.join(names)}, and checked all the same")
     if any(cell.unreached for cell in sweep.cells):
         lines.append("- a cover is not reached: the claims may be vacuous")
-    refused = [cell for cell in sweep.undecided if cell.kind is CellKind.REFUSED]
+    refused = [cell for cell in sweep.undecided if cell.kind is CellVerdict.REFUSED]
     if refused:
         points = ", ".join(point_text(cell.point) for cell in refused)
         lines.append(f"refused, so that nothing was checked: {points}")
@@ -47,20 +47,22 @@ def sweep_lines(sweep: Sweep) -> list[str]:
     if len(sweep.undecided) > len(refused) + len(raising):
         lines.append(f".. not decided: {_reasons(sweep)}")
     if sweep.has_bound:
-        lines.append(_bound(sweep))
+        lines.append(_assumption_tightness(sweep))
     return lines
 
 
-def _bound(sweep: Sweep) -> str:
+def _assumption_tightness(sweep: Sweep) -> str:
     if sweep.astray:
-        said = "; ".join(f"{point_text(cell.point)} {_against(cell)}" for cell in sweep.astray)
+        said = "; ".join(
+            f"{point_text(cell.point)} {_describe_exception(cell)}" for cell in sweep.astray
+        )
         return f"The claims do not fail exactly there: {said}."
     if sweep.undecided:
         return "Tight as far as cells are decided: the claims fail exactly there."
     return "Tight: the claims fail exactly there."
 
 
-def _against(cell: Cell) -> str:
+def _describe_exception(cell: Cell) -> str:
     if not cell.outside:
         return "ends in an error inside of it" if cell.raises else "is violated inside of it"
     return f"{cell.kind.value}, perhaps vacuously" if cell.unreached else cell.kind.value
@@ -71,7 +73,7 @@ def point_text(point: Point) -> str:
     return " ".join(f"{name}={value}" for name, value in point)
 
 
-def _maps(sweep: Sweep, page: Page) -> list[str]:
+def _grids(sweep: Sweep, page: RenderOptions) -> list[str]:
     """Give a map of the first two axes for each point of the others."""
     across, *others = sweep.axes
     below = others[0] if others else None
@@ -94,26 +96,26 @@ def _aligned(rows: list[list[str]], sides: list[str]) -> str:
     return "\n".join(f" {line}".rstrip() for line in table_lines(rows, sides))
 
 
-def _verdict(cell: Cell, page: Page) -> str:
+def _verdict(cell: Cell, page: RenderOptions) -> str:
     """Give what the map says of a cell."""
     marks = f"{' *' if cell.outside else ''}{' -' if cell.unreached else ''}"
     match cell.kind:
-        case CellKind.HOLDS | CellKind.WITHIN:
-            return page.paint(f"{cell.kind.value}{marks}", Tone.GOOD)
-        case CellKind.VIOLATED:
+        case CellVerdict.HOLDS | CellVerdict.WITHIN:
+            return page.paint(f"{cell.kind.value}{marks}", Style.GOOD)
+        case CellVerdict.VIOLATED:
             claims = "\n".join(
                 f"{name} {'for ever' if steps is None else steps}" for name, steps in cell.violated
             )
-            return page.paint(f"{claims}{marks}", Tone.QUIET if cell.outside else Tone.BAD)
-        case CellKind.INCONCLUSIVE:
-            return page.paint(f"..{' *' if cell.outside else ''}", Tone.OPEN)
-        case CellKind.REFUSED:
-            return page.paint("refused", Tone.BAD)
+            return page.paint(f"{claims}{marks}", Style.QUIET if cell.outside else Style.BAD)
+        case CellVerdict.INCONCLUSIVE:
+            return page.paint(f"..{' *' if cell.outside else ''}", Style.OPEN)
+        case CellVerdict.REFUSED:
+            return page.paint("refused", Style.BAD)
         case _:
             assert_never(cell.kind)
 
 
-def _row(cell: Cell, page: Page) -> list[str]:
+def _row(cell: Cell, page: RenderOptions) -> list[str]:
     figures = cell.figures
     known = ("", "") if figures is None else (f"{figures.distinct:,}", f"{figures.depth}")
     time = f"{cell.seconds:.2f} s" if cell.seconds else ""
@@ -122,7 +124,7 @@ def _row(cell: Cell, page: Page) -> list[str]:
 
 
 def _note(cell: Cell) -> str:
-    if cell.kind is CellKind.INCONCLUSIVE:
+    if cell.kind is CellVerdict.INCONCLUSIVE:
         return cell.reason or ""
     return f"unreached: {', '.join(cell.unreached)}" if cell.unreached else ""
 
@@ -130,13 +132,13 @@ def _note(cell: Cell) -> str:
 def _reasons(sweep: Sweep) -> str:
     by_reason: dict[str, list[str]] = {}
     for cell in sweep.undecided:
-        if cell.kind is not CellKind.INCONCLUSIVE:
+        if cell.kind is not CellVerdict.INCONCLUSIVE:
             continue
         by_reason.setdefault(cell.reason or "", []).append(point_text(cell.point))
     return "; ".join(f"{reason} in {', '.join(points)}" for reason, points in by_reason.items())
 
 
-def _wrapped(text: str, page: Page) -> list[str]:
+def _wrapped(text: str, page: RenderOptions) -> list[str]:
     return textwrap.wrap(
         text,
         min(page.width, 80),

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-_COLOUR: Final = re.compile(r"\x1b\[[\d;]*m")
+_ANSI_ESCAPE: Final = re.compile(r"\x1b\[[\d;]*m")
 
 
 def table_lines(rows: Iterable[Sequence[str]], sides: Sequence[str]) -> list[str]:
@@ -35,7 +35,7 @@ def _padded(text: str, width: int, side: str) -> str:
 
 def _width(text: str) -> int:
     """Give how many columns a text takes, colours aside."""
-    seen = _COLOUR.sub("", text) if "\x1b" in text else text
+    seen = _ANSI_ESCAPE.sub("", text) if "\x1b" in text else text
     if seen.isascii():
         return len(seen)
     from wcwidth import wcswidth  # slow to load

@@ -6,8 +6,8 @@ import textwrap
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from modelcheck.report.outcome import RunVerdict
-from modelcheck.report.style import Tone
+from modelcheck.report.outcome import OverallVerdict
+from modelcheck.report.style import Style
 from modelcheck.report.table import table_lines
 from modelcheck.semantics.verdict import Violated
 
@@ -15,14 +15,16 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from modelcheck.report.outcome import Outcome
-    from modelcheck.report.rows import Page
+    from modelcheck.report.rows import RenderOptions
 
 _HEAD = ("spec", "declared to break", "found", "states", "")
-_SIDES = ("left", "left", "left", "right", "left")
+_ALIGNMENTS = ("left", "left", "left", "right", "left")
 _STATES = _HEAD.index("states")
 
 
-def twin_table(outcomes: Sequence[Outcome], page: Page, rejected: Mapping[str, bool]) -> str:
+def variant_table(
+    outcomes: Sequence[Outcome], page: RenderOptions, rejected: Mapping[str, bool]
+) -> str:
     """Give a row per outcome: a spec declares to break nothing, a twin what it names.
 
     Specs of several files stand under the paths of those.  On a page that is too narrow for it,
@@ -42,10 +44,10 @@ def twin_table(outcomes: Sequence[Outcome], page: Page, rejected: Mapping[str, b
             break_long_words=False,
             break_on_hyphens=False,
         )
-    return "\n".join([*lines, *_sum(outcomes, page, rejected)])
+    return "\n".join([*lines, *_summary_line(outcomes, page, rejected)])
 
 
-def _table(outcomes: Sequence[Outcome], page: Page, files: list[str] | None) -> list[str]:
+def _table(outcomes: Sequence[Outcome], page: RenderOptions, files: list[str] | None) -> list[str]:
     """Give the lines of the table, those of each file below its path."""
     rows = [(number, row) for number, each in enumerate(outcomes) for row in _rows(each, page)]
     wide = _aligned([row for _, row in rows], range(len(_HEAD)))
@@ -63,10 +65,10 @@ def _table(outcomes: Sequence[Outcome], page: Page, files: list[str] | None) -> 
 
 def _aligned(rows: list[tuple[str, ...]], columns: Sequence[int]) -> list[str]:
     cells = [[row[column] for column in columns] for row in (_HEAD, *rows)]
-    return table_lines(cells, [_SIDES[column] for column in columns])
+    return table_lines(cells, [_ALIGNMENTS[column] for column in columns])
 
 
-def _rows(outcome: Outcome, page: Page) -> list[tuple[str, ...]]:
+def _rows(outcome: Outcome, page: RenderOptions) -> list[tuple[str, ...]]:
     """Give a row per claim that is declared to be broken, or is; the first has the spec."""
     breaks = outcome.declared.breaks if outcome.declared is not None else ()
     found = {
@@ -86,7 +88,7 @@ def _rows(outcome: Outcome, page: Page) -> list[tuple[str, ...]]:
     (claim, steps), *others = pairs or [("nothing", "nothing")]
     result = outcome.result
     states = f"{result.figures.distinct:,}" if result.method.counts_states else ""
-    first = (outcome.module.name, claim, steps, states, _said(outcome, page))
+    first = (outcome.module.name, claim, steps, states, _status(outcome, page))
     return [first, *(("", *pair, "", "") for pair in others)]
 
 
@@ -95,17 +97,19 @@ def _found(violated: Violated) -> str:
     return f"after {violated.trace.depth}" if violated.loop is None else "for ever"
 
 
-def _said(outcome: Outcome, page: Page) -> str:
+def _status(outcome: Outcome, page: RenderOptions) -> str:
     if outcome.exit_code == 0:
-        return page.paint("as declared", Tone.GOOD)
-    if outcome.verdict is RunVerdict.INCONCLUSIVE:
-        return page.paint(f"inconclusive: {outcome.reason}", Tone.OPEN)
-    if outcome.verdict in {RunVerdict.HOLDS, RunVerdict.WITHIN} and not outcome.differs:
-        return page.paint(outcome.reason or "", Tone.BAD)
-    return page.paint("not as declared", Tone.BAD)
+        return page.paint("as declared", Style.GOOD)
+    if outcome.verdict is OverallVerdict.INCONCLUSIVE:
+        return page.paint(f"inconclusive: {outcome.reason}", Style.OPEN)
+    if outcome.verdict in {OverallVerdict.HOLDS, OverallVerdict.WITHIN} and not outcome.differs:
+        return page.paint(outcome.reason or "", Style.BAD)
+    return page.paint("not as declared", Style.BAD)
 
 
-def _sum(outcomes: Sequence[Outcome], page: Page, rejected: Mapping[str, bool]) -> list[str]:
+def _summary_line(
+    outcomes: Sequence[Outcome], page: RenderOptions, rejected: Mapping[str, bool]
+) -> list[str]:
     """Give the line that sums up a long table."""
     red = sum(each.exit_code != 0 for each in outcomes) + len(rejected)
     twins = sum(each.declared is not None for each in outcomes) + sum(rejected.values())
@@ -114,5 +118,5 @@ def _sum(outcomes: Sequence[Outcome], page: Page, rejected: Mapping[str, bool]) 
         return []
     count = f"{specs} specs and {twins} twins"
     if red:
-        return ["", f"{count}: {page.paint(f'{red} not as declared', Tone.BAD)}"]
-    return ["", f"{count}: {page.paint('all as declared', Tone.GOOD)}"]
+        return ["", f"{count}: {page.paint(f'{red} not as declared', Style.BAD)}"]
+    return ["", f"{count}: {page.paint('all as declared', Style.GOOD)}"]

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from modelcheck.report.findings_json import finding_json, json_line
+from modelcheck.report.findings_json import diagnostic_json, json_line
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.source.render import render
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 
-class Why(Enum):
+class NoVerdictReason(Enum):
     """Why there is no verdict."""
 
     REFUSED = "refused"
@@ -34,24 +34,24 @@ class Why(Enum):
 
 
 @dataclass(frozen=True)
-class Unjudged:
+class NoVerdict:
     """What was asked for, why it has no verdict, and what was found instead; at least one.
 
     `subject` is the spec or folder as it was typed; a run that goes on has no exit code yet.
     """
 
     subject: str | None
-    why: Why
+    why: NoVerdictReason
     exit_code: int | None
     findings: tuple[Diagnostic, ...]
 
 
-def unjudged_json(found: Unjudged, kind: str = "spec") -> str:
+def no_verdict_json(found: NoVerdict, kind: str = "spec") -> str:
     """Give one line of JSON, in which the subject stands under `kind`."""
-    return json_line(unjudged_object(found, kind))
+    return json_line(no_verdict_object(found, kind))
 
 
-def unjudged_object(found: Unjudged, kind: str) -> dict[str, Json]:
+def no_verdict_object(found: NoVerdict, kind: str) -> dict[str, Json]:
     """Give the object that stands where the report would: with `"verdict": null`."""
     return {
         "schema": SCHEMA,
@@ -59,11 +59,11 @@ def unjudged_object(found: Unjudged, kind: str) -> dict[str, Json]:
         "verdict": None,
         "reason": found.why.value,
         "exit_code": found.exit_code,
-        "findings": [finding_json(each) for each in found.findings],
+        "findings": [diagnostic_json(each) for each in found.findings],
     }
 
 
-def unjudged_text(found: Unjudged, sources: Mapping[str, SourceFile]) -> str:
+def no_verdict_text(found: NoVerdict, sources: Mapping[str, SourceFile]) -> str:
     """Give the text that stands where the report would: no verdict, and the findings."""
-    what = "" if found.subject is None else f"{visible(found.subject)}: "
+    what = "" if found.subject is None else f"{escape_controls(found.subject)}: "
     return f"{what}no verdict ({found.why.value})\n\n{render(found.findings, sources)}"

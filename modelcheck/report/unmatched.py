@@ -14,33 +14,35 @@ from __future__ import annotations
 import textwrap
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.values import show
-from modelcheck.report.changes import changes
+from modelcheck.ir.values import format_value
+from modelcheck.report.changes import diff_states
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import State
-    from modelcheck.semantics.verdict import Unmatched
+    from modelcheck.semantics.verdict import RefinementViolation
 
-_MOST: Final = 4
+_MAX_SUCCESSORS_SHOWN: Final = 4
 """How many of the states that an action leads to are told."""
 
 
-def unmatched_lines(abstract: Module, unmatched: Unmatched, width: int) -> list[str]:
+def explain_refinement_failure(
+    abstract: Module, unmatched: RefinementViolation, width: int
+) -> list[str]:
     """Give the lines that say why the step is none of `abstract`."""
     names = [each.name for each in abstract.fields]
     after, before = unmatched.after, unmatched.before
     if before is None:
         lead = [f"seen as {abstract.name}, the run begins with"]
-        lead += _row("", 0, _told(names, after), width)
+        lead += _row("", 0, _format_state(names, after), width)
         instead = f"and {abstract.name} begins otherwise:"
         ways = [
-            (name, [", ".join(_told(names, each)) for each in states])
+            (name, [", ".join(_format_state(names, each)) for each in states])
             for name, states in unmatched.ways
         ]
     else:
         lead = [f"seen as {abstract.name}, the step leads"]
-        lead += _row("from", 4, _told(names, before), width)
+        lead += _row("from", 4, _format_state(names, before), width)
         lead += _row("by", 4, _changes(names, before, after), width)
         instead = f"and no action of {abstract.name} does that:"
         ways = [
@@ -52,19 +54,19 @@ def unmatched_lines(abstract: Module, unmatched: Unmatched, width: int) -> list[
     return [*lead, instead, *rows]
 
 
-def _told(names: list[str], state: State) -> list[str]:
-    return [f"{name} = {show(value)}" for name, value in zip(names, state, strict=True)]
+def _format_state(names: list[str], state: State) -> list[str]:
+    return [f"{name} = {format_value(value)}" for name, value in zip(names, state, strict=True)]
 
 
 def _changes(names: list[str], before: State, after: State) -> list[str]:
-    return [str(each) for each in changes(names, before, after)] or ["nothing changes"]
+    return [str(each) for each in diff_states(names, before, after)] or ["nothing changes"]
 
 
 def _shortened(ways: list[str]) -> list[str]:
     if not ways:
         return ["disabled"]
-    more = len(ways) - _MOST
-    return ways if more <= 0 else [*ways[:_MOST], f"and {more} more"]
+    more = len(ways) - _MAX_SUCCESSORS_SHOWN
+    return ways if more <= 0 else [*ways[:_MAX_SUCCESSORS_SHOWN], f"and {more} more"]
 
 
 def _row(label: str, column: int, texts: list[str], width: int) -> list[str]:

@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Final, assert_never
 from modelcheck.ir.expr import Expr, Not
 from modelcheck.report.json_values import Json
 from modelcheck.report.phrases import steps_text
-from modelcheck.report.written import shortened, written
+from modelcheck.report.written import source_text, truncate
 from modelcheck.semantics.untested import (
-    Decided,
+    ConstantGuard,
+    EarlyReturn,
+    EmptyDomain,
     ForcedFault,
-    Hidden,
-    Left,
+    MaskedDeadlock,
     NeverFinal,
     NoFairBehaviour,
     NoStep,
-    Nothing,
     Since,
-    Unasked,
+    UnreachedClause,
     Unread,
     UnsatisfiedPremise,
     Untested,
@@ -42,10 +42,14 @@ _VACUITY_KINDS: Final[Mapping[type, str]] = {
 }
 
 
-def run_to(found: Untested) -> Trace | None:
+def vacuity_trace(found: Untested) -> Trace | None:
     """Give the run that shows it, if one does."""
     why = found.why
-    return why.trace if isinstance(why, Hidden | NoFairBehaviour | UnsatisfiedPremise) else None
+    return (
+        why.trace
+        if isinstance(why, MaskedDeadlock | NoFairBehaviour | UnsatisfiedPremise)
+        else None
+    )
 
 
 def cut_text(trace: Trace) -> str:
@@ -55,28 +59,30 @@ def cut_text(trace: Trace) -> str:
     return f"{steps_text(trace.depth)}, of which the last leaves the constraints"
 
 
-def untested_line(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
+def vacuity_line(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
     """Say what was not put to the test, and why; `sources` has the files of the spec."""
-    span = untested_place(found, module)
+    span = vacuity_span(found, module)
     place = f"line {span.line}" if span.path == module.path else f"{span.path}:{span.line}"
-    return f"{found.name}: {_says(found, sources)} ({place})"
+    return f"{found.name}: {_message(found, sources)} ({place})"
 
 
 def untested_message(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
-    """Return `untested_line` with a lead-in, for reports that have no label column."""
+    """Return `vacuity_line` with a lead-in, for reports that have no label column."""
     lead = "vacuous liveness" if found.is_vacuous_liveness else "no state puts this to the test"
-    return f"{lead}: {untested_line(found, module, sources)}"
+    return f"{lead}: {vacuity_line(found, module, sources)}"
 
 
-def untested_json(
+def vacuity_json(
     found: Untested, module: Module, sources: Mapping[str, SourceFile]
 ) -> dict[str, Json]:
     """Give the same for machines; `clause` is the one that is never asked, if it is that."""
-    span = untested_place(found, module)
-    clause = written(found.why.clause, sources) if isinstance(found.why, Unasked) else None
+    span = vacuity_span(found, module)
+    clause = (
+        source_text(found.why.clause, sources) if isinstance(found.why, UnreachedClause) else None
+    )
     entry: dict[str, Json] = {
         "name": found.name,
-        "says": _says(found, sources),
+        "says": _message(found, sources),
         "clause": clause,
         "place": f"{span.path}:{span.line}",
     }
@@ -87,20 +93,20 @@ def untested_json(
     return entry
 
 
-def untested_place(found: Untested, module: Module) -> Span:
+def vacuity_span(found: Untested, module: Module) -> Span:
     """Give the place of the clause that is never asked, or of what has no such clause."""
-    if isinstance(found.why, Unasked) and found.why.clause.span.line:
+    if isinstance(found.why, UnreachedClause) and found.why.clause.span.line:
         return found.why.clause.span
     if isinstance(found.why, UnsatisfiedPremise) and found.why.condition.span.line:
         return found.why.condition.span
-    if isinstance(found.why, Hidden):
+    if isinstance(found.why, MaskedDeadlock):
         return module.action(found.why.actions[0]).function.span
-    return module.judged()[found.name].span
+    return module.evaluated_claims()[found.name].span
 
 
-def _says(found: Untested, sources: Mapping[str, SourceFile]) -> str:
+def _message(found: Untested, sources: Mapping[str, SourceFile]) -> str:
     match found.why:
-        case Unasked(_, since):
+        case UnreachedClause(_, since):
             return _reason(since, sources)
         case Unread(parameter):
             return f"`{parameter}` makes no difference, as it is never read"
@@ -108,7 +114,7 @@ def _says(found: Untested, sources: Mapping[str, SourceFile]) -> str:
             return "no reachable state is final"
         case NoStep():
             return "no step is in this set, so it makes no difference"
-        case Hidden(_, actions):
+        case MaskedDeadlock(_, actions):
             listed = _quoted(actions, "and")
             one = len(actions) == 1
             verb, them = ("is", "it") if one else ("are", "them")
@@ -143,16 +149,16 @@ def _quoted(names: tuple[str, ...], conjunction: str) -> str:
 
 def _reason(since: Since, sources: Mapping[str, SourceFile]) -> str:
     match since:
-        case Decided(Not(operand) as test, held) if operand.span != test.span:
+        case ConstantGuard(Not(operand) as test, held) if operand.span != test.span:
             return _always(operand, sources, held=not held)
-        case Decided(test, held):
+        case ConstantGuard(test, held):
             return _always(test, sources, held=held)
-        case Nothing(iterable, ()):
+        case EmptyDomain(iterable, ()):
             return f"{_code(iterable, sources)} is always empty"
-        case Nothing(iterable, conditions):
+        case EmptyDomain(iterable, conditions):
             tests = " and ".join(_code(each, sources) for each in conditions)
             return f"{tests} is true of nothing in {_code(iterable, sources)}"
-        case Left():
+        case EarlyReturn():
             return "it always returns before"
         case _:
             assert_never(since)
@@ -163,4 +169,4 @@ def _always(test: Expr, sources: Mapping[str, SourceFile], *, held: bool) -> str
 
 
 def _code(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
-    return f"`{shortened(written(expr, sources))}`"
+    return f"`{truncate(source_text(expr, sources))}`"

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
-class Claimed:
+class ClaimSummary:
     """A claim, what it says, and the models in which it does not hold.
 
     `proof` says for which sizes it is proved, or that it is a lemma for that; "" for neither.
@@ -19,7 +19,7 @@ class Claimed:
 
 
 @dataclass(frozen=True)
-class Looked:
+class ModelSummary:
     """A model that was looked at, in every reachable state: its parameters, as they are typed."""
 
     name: str
@@ -28,7 +28,7 @@ class Looked:
 
 
 @dataclass(frozen=True)
-class Broken:
+class VariantSummary:
     """A twin, what it does otherwise, and what it breaks: the claims can fail."""
 
     name: str
@@ -37,12 +37,12 @@ class Broken:
 
 
 @dataclass(frozen=True)
-class Verified:
+class SpecSummary:
     """A spec of which all is as its manifest declares."""
 
     file: str
     name: str
     says: str
-    claims: tuple[Claimed, ...]
-    models: tuple[Looked, ...]
-    twins: tuple[Broken, ...]
+    claims: tuple[ClaimSummary, ...]
+    models: tuple[ModelSummary, ...]
+    twins: tuple[VariantSummary, ...]

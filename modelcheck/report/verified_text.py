@@ -9,27 +9,27 @@ from modelcheck.report.markdown_syntax import code_span, escape, table
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from modelcheck.report.verified import Claimed, Verified
+    from modelcheck.report.verified import ClaimSummary, SpecSummary
 
 TITLE: Final = "What holds"
 
-ABOUT: Final = (
+INTRODUCTION: Final = (
     "Each claim was looked at in every reachable state of each model, or in all runs of it. "
     "Each twin is the protocol with a mistake: so the claims that it breaks can fail. "
     "What is proved as well, z3 has proved by induction, with the lemmas."
 )
-MADE: Final = (
+GENERATED_NOTICE: Final = (
     "`mc gate` makes this page, and is red when it says something else than what is found."
 )
 
 
-def verified_page(specs: Sequence[Verified]) -> str:
+def summary_page(specs: Sequence[SpecSummary]) -> str:
     """Give the page; the same findings give the same text."""
-    blocks = [f"# {TITLE}", ABOUT, MADE, counted(specs)]
+    blocks = [f"# {TITLE}", INTRODUCTION, GENERATED_NOTICE, totals_text(specs)]
     for each in specs:
         blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.says)}"]
         claims = [
-            (f"`{one.name}`", escape(one.says), escape(where(one)), escape(one.proof))
+            (f"`{one.name}`", escape(one.says), escape(holds_in_text(one)), escape(one.proof))
             for one in each.claims
         ]
         blocks += _table(("holds", "what it says", "where", "proved"), claims)
@@ -50,7 +50,7 @@ def verified_page(specs: Sequence[Verified]) -> str:
     return "\n\n".join(blocks) + "\n"
 
 
-def counted(specs: Sequence[Verified]) -> str:
+def totals_text(specs: Sequence[SpecSummary]) -> str:
     """Say how much there is."""
     claims = sum(len(each.claims) for each in specs)
     models = sum(len(each.models) for each in specs)
@@ -58,7 +58,7 @@ def counted(specs: Sequence[Verified]) -> str:
     return f"{len(specs)} specs, {claims} claims, {models} models, {twins} twins."
 
 
-def where(claim: Claimed) -> str:
+def holds_in_text(claim: ClaimSummary) -> str:
     """Say in which models a claim holds."""
     return f"not in {', '.join(claim.except_in)}" if claim.except_in else "everywhere"
 

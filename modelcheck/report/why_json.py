@@ -10,11 +10,11 @@ from modelcheck.report.json_values import encode
 
 if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
-    from modelcheck.semantics.explained import Explained, Lost
+    from modelcheck.semantics.explained import PointOfNoReturn, TraceAnalysis
     from modelcheck.semantics.trace import Step
 
 
-def why_json(spec: str, explained: Explained, exit_code: int) -> str:
+def why_json(spec: str, explained: TraceAnalysis, exit_code: int) -> str:
     """Give what is known of a run of `spec` as one line of JSON."""
     report: dict[str, Json] = {
         "schema": SCHEMA,
@@ -25,7 +25,7 @@ def why_json(spec: str, explained: Explained, exit_code: int) -> str:
         "complete": explained.is_complete,
         "steps": explained.whole,
         "needed": [{"step": each.number, "missed": each.missed} for each in explained.kept],
-        "lost": None if explained.lost is None else _lost(explained.lost),
+        "lost": None if explained.lost is None else _point_of_no_return(explained.lost),
         "never_taken": [
             {
                 "action": each.action,
@@ -39,7 +39,7 @@ def why_json(spec: str, explained: Explained, exit_code: int) -> str:
     return json_line(report)
 
 
-def _lost(lost: Lost) -> Json:
+def _point_of_no_return(lost: PointOfNoReturn) -> Json:
     ways: list[Json] = [[_call(step) for step in way] for way in lost.instead]
     return {"step": lost.number, "first": lost.is_first, "instead": ways}
 

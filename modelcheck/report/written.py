@@ -12,10 +12,10 @@ if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
     from modelcheck.source.span import SourceFile
 
-_CLAUSE: Final = 48
+_MAX_CLAUSE_WIDTH: Final = 48
 
 
-def written(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
+def source_text(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
     """Give the text of `expr` on one line; `sources` has the files that spans point into."""
     span = expr.span
     source = sources.get(span.path)
@@ -27,6 +27,6 @@ def written(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
     return " ".join(" ".join(lines).split())
 
 
-def shortened(text: str, width: int = _CLAUSE) -> str:
+def truncate(text: str, width: int = _MAX_CLAUSE_WIDTH) -> str:
     """Give a text that is at most `width` wide, with dots for the rest."""
     return text if len(text) <= width else f"{text[: width - 3].rstrip()}..."

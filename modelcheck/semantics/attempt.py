@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Attempt:
+class ProjectedStep:
     """A step that another class took, to be taken by this one; the first is an initial state.
 
     `fields` has those of the state after it that both classes have.  `is_error` says that the other

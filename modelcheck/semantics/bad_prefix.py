@@ -9,7 +9,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeVar, assert_never
 
-from modelcheck.semantics.formula import AllOf, Always, AnyOf, Condition, Eventually, Implies
+from modelcheck.semantics.formula import (
+    Always,
+    Conjunction,
+    Disjunction,
+    Eventually,
+    Implies,
+    Proposition,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -53,7 +60,7 @@ def refuted_positions(
     def forced(part: Formula, value: bool) -> list[_Truth]:
         every, some = (conjoin, disjoin) if value else (disjoin, conjoin)
         match part:
-            case Condition(number=number):
+            case Proposition(number=number):
                 return [*(literal(number, at, value) for at in range(length)), disjoin(())]
             case Always(of=of) | Eventually(of=of):
                 inner, join = forced(of, value), every if isinstance(part, Always) else some
@@ -63,9 +70,9 @@ def refuted_positions(
             case Implies(first=first, then=then):
                 pairs = zip(forced(first, not value), forced(then, value), strict=True)
                 return [some(pair) for pair in pairs]
-            case AllOf(of=operands) | AnyOf(of=operands):
+            case Conjunction(of=operands) | Disjunction(of=operands):
                 rows = [forced(each, value) for each in operands]
-                join = every if isinstance(part, AllOf) else some
+                join = every if isinstance(part, Conjunction) else some
                 return [join(row[at] for row in rows) for at in positions]
             case _:
                 assert_never(part)

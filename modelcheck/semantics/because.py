@@ -28,12 +28,12 @@ from modelcheck.ir.expr import (
     Quantified,
     Quantifier,
 )
-from modelcheck.ir.free import free_locals
+from modelcheck.ir.free import free_variables
 from modelcheck.ir.stmt import For, If, Return, Stmt
 from modelcheck.ir.walk import children, is_expr
 from modelcheck.semantics.env import Env, EvaluationError
-from modelcheck.semantics.evaluate import evaluate, iterate, truth
-from modelcheck.semantics.execute import Ending, Jump, enter, execute
+from modelcheck.semantics.evaluate import evaluate, evaluate_bool, iterate
+from modelcheck.semantics.execute import Completion, Jump, callee_env, execute
 from modelcheck.semantics.interpret import claim_env, claim_holds
 
 if TYPE_CHECKING:
@@ -62,12 +62,12 @@ class Fact:
 
 
 @dataclass(frozen=True, slots=True)
-class Together:
+class AllOperands:
     """An `or` is false, or an `and` true, because all of `parts` are."""
 
     expr: Expr
     held: bool
-    parts: tuple[Because, ...]
+    parts: tuple[Explanation, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class Witness:
     expr: Expr
     held: bool
     names: Binding
-    body: Because
+    body: Explanation
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +85,7 @@ class Element:
     """What `why` is about where `names` have these values."""
 
     names: Binding
-    why: Because
+    why: Explanation
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,24 +111,24 @@ class Branch:
 
     expr: Expr
     held: bool
-    tests: tuple[Because, ...]
-    taken: Because | None
+    tests: tuple[Explanation, ...]
+    taken: Explanation | None
 
 
 @dataclass(frozen=True, slots=True)
-class Inside:
+class CallExplanation:
     """The helper that `expr` calls gives `held` for these arguments because of `body`."""
 
     expr: Call
     held: bool
     arguments: Binding
-    body: Because
+    body: Explanation
 
 
-Because: TypeAlias = Fact | Together | Witness | Elements | Branch | Inside
+Explanation: TypeAlias = Fact | AllOperands | Witness | Elements | Branch | CallExplanation
 
 
-def why(expr: Expr, env: Env) -> Because:
+def explain_expr(expr: Expr, env: Env) -> Explanation:
     """Say why the boolean `expr` is true, or false, in `env`.
 
     Of a negation it is the operand that is explained: what it says may be about the opposite.
@@ -136,20 +136,20 @@ def why(expr: Expr, env: Env) -> Because:
     """
     match expr:
         case Not(operand) | Narrow(operand):
-            return why(operand, env)
+            return explain_expr(operand, env)
         case And(operands) | Or(operands):
             return _connected(expr, operands, env)
         case Conditional(test, then, otherwise):
-            taken = then if truth(test, env) else otherwise
-            held = truth(taken, env)
-            reason = None if isinstance(taken, Literal) else why(taken, env)
-            return Branch(taken, held, (why(test, env),), reason)
+            taken = then if evaluate_bool(test, env) else otherwise
+            held = evaluate_bool(taken, env)
+            reason = None if isinstance(taken, Literal) else explain_expr(taken, env)
+            return Branch(taken, held, (explain_expr(test, env),), reason)
         case Quantified():
             return _quantified(expr, env)
         case Call():
             return _inside(expr, env)
         case Let(name, value, body):
-            return why(body, env.with_local(name, evaluate(value, env)))
+            return explain_expr(body, env.with_local(name, evaluate(value, env)))
         case _:
             return _fact(expr, env)
 
@@ -166,18 +166,20 @@ def _fact(expr: Expr, env: Env) -> Fact:
             named = (operand,)
         case _:
             named = (expr,)
-    return Fact(expr, truth(expr, env), tuple((each, evaluate(each, env)) for each in named))
+    return Fact(
+        expr, evaluate_bool(expr, env), tuple((each, evaluate(each, env)) for each in named)
+    )
 
 
-def _connected(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Because:
+def _connected(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Explanation:
     decides = isinstance(expr, Or)
     for operand in operands:
-        if truth(operand, env) is decides:
-            return why(operand, env)
-    return Together(expr, not decides, tuple(why(operand, env) for operand in operands))
+        if evaluate_bool(operand, env) is decides:
+            return explain_expr(operand, env)
+    return AllOperands(expr, not decides, tuple(explain_expr(operand, env) for operand in operands))
 
 
-def _quantified(expr: Quantified, env: Env) -> Because:
+def _quantified(expr: Quantified, env: Env) -> Explanation:
     decides = expr.quantifier is Quantifier.ANY
     names = tuple(name for each in expr.generators for name in each.targets)
     through: list[Env] = []
@@ -185,12 +187,14 @@ def _quantified(expr: Quantified, env: Env) -> Because:
     for inner, condition in _tries(expr.generators, env):
         if condition is not None:
             rejected.append((inner, condition))
-        elif truth(expr.body, inner) is decides:
-            return Witness(expr, decides, _values(names, inner), why(expr.body, inner))
+        elif evaluate_bool(expr.body, inner) is decides:
+            return Witness(expr, decides, _values(names, inner), explain_expr(expr.body, inner))
         else:
             through.append(inner)
     every = [(inner, expr.body) for inner in through] or rejected
-    shown = tuple(Element(_values(names, at), why(clause, at)) for at, clause in every[:FEW])
+    shown = tuple(
+        Element(_values(names, at), explain_expr(clause, at)) for at, clause in every[:FEW]
+    )
     return Elements(expr, not decides, shown, len(every) - len(shown))
 
 
@@ -199,7 +203,7 @@ def _tries(generators: tuple[Generator, ...], env: Env) -> Iterator[tuple[Env, E
     first, *others = generators
     for element in iterate(first.iterable, env):
         inner = env.bound(first.targets, element, unpack=first.unpack)
-        failed = next((each for each in first.conditions if not truth(each, inner)), None)
+        failed = next((each for each in first.conditions if not evaluate_bool(each, inner)), None)
         if failed is not None or not others:
             yield inner, failed
         else:
@@ -211,9 +215,9 @@ def _values(names: tuple[str, ...], env: Env) -> Binding:
     return tuple((name, env.locals[name]) for name in names if name in env.locals)
 
 
-def because(
+def explain_claim(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None = None
-) -> Because:
+) -> Explanation:
     """Say why `claim` is true, or false, of `state`, after the step from `old` if over steps.
 
     Requires: the claim has a value there; raises as `claim_holds` does otherwise.
@@ -230,10 +234,10 @@ class Raising:
     values: tuple[tuple[Expr, Value], ...]
 
 
-def why_raises(
+def explain_error(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None = None
 ) -> Raising | None:
-    """Say which operation of `claim` raises; takes what `because` does.
+    """Say which operation of `claim` raises; takes what `explain_claim` does.
 
     `None` where nothing raises, or it is not an operation that does: a `fail`, say.
     """
@@ -245,7 +249,7 @@ def why_raises(
 
 
 def _raising(expr: Expr, env: Env) -> Raising:
-    names = _values(tuple(dict.fromkeys(each.name for each in free_locals(expr))), env)
+    names = _values(tuple(dict.fromkeys(each.name for each in free_variables(expr))), env)
     values: list[tuple[Expr, Value]] = []
     for operand in filter(is_expr, children(expr)):
         try:
@@ -255,14 +259,14 @@ def _raising(expr: Expr, env: Env) -> Raising:
     return Raising(expr, names, tuple(values))
 
 
-def _inside(call: Call, env: Env) -> Because:
+def _inside(call: Call, env: Env) -> Explanation:
     arguments = tuple(evaluate(argument, env) for argument in call.arguments)
     names = tuple(parameter.name for parameter in call.function.parameters)
-    body = _why_body(call.function, enter(call, arguments, env))
-    return Inside(call, body.held, tuple(zip(names, arguments, strict=True)), body)
+    body = _why_body(call.function, callee_env(call, arguments, env))
+    return CallExplanation(call, body.held, tuple(zip(names, arguments, strict=True)), body)
 
 
-def _why_body(function: Function, env: Env) -> Because:
+def _why_body(function: Function, env: Env) -> Explanation:
     """Say why the body of a claim or helper returns true, or false."""
     _, tests, end = _walk(function.body, env)
     if not isinstance(end, _Return):
@@ -281,7 +285,7 @@ class _Test:
     `otherwise` is the branch that was not taken; `None` where the body returned in the other.
     """
 
-    why: Because
+    why: Explanation
     otherwise: tuple[Stmt, ...] | None
 
     def decides(self, *, held: bool) -> bool:
@@ -295,10 +299,10 @@ class _Return:
 
     expr: Expr
     held: bool
-    taken: Because | None
+    taken: Explanation | None
 
 
-_Walked: TypeAlias = tuple[Env, tuple[_Test, ...], "Ending | _Return"]
+_Walked: TypeAlias = tuple[Env, tuple[_Test, ...], "Completion | _Return"]
 
 
 def _walk(body: tuple[Stmt, ...], env: Env) -> _Walked:
@@ -315,11 +319,11 @@ def _walk(body: tuple[Stmt, ...], env: Env) -> _Walked:
 def _walk_statement(statement: Stmt, env: Env) -> _Walked:
     match statement:
         case Return(value) if value is not None:
-            reason = None if isinstance(value, Literal) else why(value, env)
-            return env, (), _Return(value, truth(value, env), reason)
+            reason = None if isinstance(value, Literal) else explain_expr(value, env)
+            return env, (), _Return(value, evaluate_bool(value, env), reason)
         case If(test, then, otherwise) if _may_return((statement,), None):
-            taken, left = (then, otherwise) if truth(test, env) else (otherwise, then)
-            reason = why(test, env)
+            taken, left = (then, otherwise) if evaluate_bool(test, env) else (otherwise, then)
+            reason = explain_expr(test, env)
             env, tests, end = _walk(taken, env)
             here = _Test(reason, None if isinstance(end, _Return) else left)
             return env, (here, *tests), end
@@ -345,7 +349,7 @@ def _walk_loop(loop: For, env: Env) -> _Walked:
     return env, tests, Jump.NONE
 
 
-def _witness(reason: Because, names: Binding) -> Because:
+def _witness(reason: Explanation, names: Binding) -> Explanation:
     return Witness(reason.expr, reason.held, names, reason)
 
 

@@ -13,7 +13,7 @@ from enum import Enum
 from typing import NamedTuple
 
 
-class Expected(Enum):
+class ExpectedStatus(Enum):
     """What a solver says of an obligation where the proof is one, in its own word."""
 
     SATISFIABLE = "sat"
@@ -46,13 +46,13 @@ class Obligation:
     """A question to a solver, and the answer that the proof needs."""
 
     name: str
-    answer: Expected
+    answer: ExpectedStatus
     smtlib: str
     hints: Hints = Hints()
 
 
 @dataclass(frozen=True, slots=True)
-class Induction:
+class InductionProof:
     """Claims proved together by an induction over `k` steps, with all those proved before."""
 
     claims: tuple[str, ...]
@@ -79,6 +79,6 @@ class Certificate:
     not_proved: tuple[str, ...]
     sizes: tuple[Obligation, ...]
     """That the assumptions can be true, where constants are unknown, and that every size starts."""
-    inductions: tuple[Induction, ...]
+    inductions: tuple[InductionProof, ...]
     version: int = 2
     """Of the schema: 1 does not say that every size starts, and 3 is for sorts of every size."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.semantics.operations import parts
+from modelcheck.semantics.operations import unpack as parts
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class EvaluationError(Exception):
         return self.message
 
 
-class Disabled(Exception):  # a guard that is false is not an error
+class ActionDisabled(Exception):  # a guard that is false is not an error
     """The step does not exist: a guard is false, or a choice has no option.
 
     `moment` has the guard, and what it looked at.
@@ -47,7 +47,7 @@ class Disabled(Exception):  # a guard that is false is not an error
         self.moment = moment
 
 
-class Choices:
+class ChoiceSequence:
     """The choices of one run of a body: forced ones first, then always the first option.
 
     The one mutable thing of a run.  To follow every choice, depth first, run again with
@@ -75,7 +75,7 @@ class Choices:
         self._taken.append(options[position])
         return options[position]
 
-    def following(self) -> tuple[int, ...] | None:
+    def next_sequence(self) -> tuple[int, ...] | None:
         """Give the forced choices of the next run, `None` if this one was the last."""
         positions = [position for position, _ in self._made]
         for number in reversed(range(len(self._made))):
@@ -96,7 +96,7 @@ class Env:
     fields: Mapping[str, Value]
     locals: Mapping[str, Value]
     before: Mapping[str, Value] | None = None
-    choices: Choices | None = None
+    choices: ChoiceSequence | None = None
     marks: set[int] | None = None
     module: Module | None = None
 
@@ -121,7 +121,7 @@ class Env:
             return self.with_local(targets[0], element)
         return self.with_locals(targets, parts(element))
 
-    def entering(self, names: Sequence[str], arguments: Sequence[Value], *, old: bool) -> Env:
+    def for_call(self, names: Sequence[str], arguments: Sequence[Value], *, old: bool) -> Env:
         """Give the first moment of a helper: locals of its own, the state or the one before."""
         fields = self.before or {} if old else self.fields
         return self._at(fields, dict(zip(names, arguments, strict=True)))

@@ -13,74 +13,82 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.ir.expr import (
     And,
     Arith,
-    At,
     Attribute,
     BagBinary,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
     Extremum,
+    FieldRead,
     Fold,
     Generator,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Quantifier,
     Range,
-    Read,
     Relation,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
-from modelcheck.ir.types import StreamType, Type
-from modelcheck.ir.values import BagValue, MapValue, Record, Value, ordered, part_text, show
+from modelcheck.ir.types import IterableType, Type
+from modelcheck.ir.values import (
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    format_selector,
+    format_value,
+    sorted_canonically,
+)
 from modelcheck.semantics import operations
-from modelcheck.semantics.env import Disabled, Env, EvaluationError
-from modelcheck.semantics.membership import all_values, is_instance
-from modelcheck.semantics.order import OperationError, compare, equal, extreme, sort
+from modelcheck.semantics.env import ActionDisabled, Env, EvaluationError
+from modelcheck.semantics.membership import enumerate_type, is_instance
+from modelcheck.semantics.order import OperationError, compare, equal, min_max, sort
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -90,7 +98,7 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
     """Give the value of `expr` in `env`.
 
     Requires: `expr` is well typed.
-    Raises: `EvaluationError` where CPython raises, `Disabled` where a choice has no option
+    Raises: `EvaluationError` where CPython raises, `ActionDisabled` where a choice has no option
     or the guard of a helper is false.
     """
     try:
@@ -99,13 +107,13 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
         match expr:
             case Local(name):
                 return _named(name, env.locals)
-            case Read(name, old):
+            case FieldRead(name, old):
                 return _named(name, (env.before or {}) if old else env.fields)
             case Literal(value=value) | Constant(value=value):
                 return value
             case Compare(op, left, right):
                 return compare(op, evaluate(left, env), evaluate(right, env))
-            case Lookup(operand, key) | At(operand, key):
+            case Lookup(operand, key) | Index(operand, key):
                 held = evaluate(operand, env)
                 return operations.lookup(held, evaluate(key, env), _name(operand, env))
             case Size(operand):
@@ -117,24 +125,24 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
             case GetOr(operand, key, default):
                 return _map(operand, env).get(evaluate(key, env), evaluate(default, env))
             case Conditional(test, then, otherwise):
-                return evaluate(then if truth(test, env) else otherwise, env)
+                return evaluate(then if evaluate_bool(test, env) else otherwise, env)
             case And(operands):
-                return _every_one(operands, env)
+                return _all_true(operands, env)
             case Domain(of):
-                return all_values(of)
-            case Construct(values, type_):
+                return enumerate_type(of)
+            case MakeRecord(values, type_):
                 names = tuple(name for name, _ in type_.fields)
                 return Record(type_.name, names, _all(values, env))
             case Membership(element, container):
                 return _is_member(element, container, env)
             case Convert(operand, type_):
-                return operations.converted(evaluate(operand, env), type_)
+                return operations.convert(evaluate(operand, env), type_)
             case Not(operand):
-                return not truth(operand, env)
+                return not evaluate_bool(operand, env)
             case Attribute(operand, name):
                 return operations.attribute(evaluate(operand, env), name)
             case Or(operands):
-                return _some_one(operands, env)
+                return _any_true(operands, env)
             case Sum(operand):
                 return _sum(operand, env)
             case Let(name, value, body):
@@ -149,7 +157,7 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
                 return possible(action, _all(arguments, env), env, old=old)
             case Narrow(operand):
                 return evaluate(operand, env)
-            case Marked(operand, number):
+            case CoverageProbe(operand, number):
                 if env.marks is not None:
                     env.marks.add(number)
                 return evaluate(operand, env)
@@ -173,43 +181,43 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
                 return items[low : None if stop is None else _integer(stop, env)]
             case CountOf(operand, element):
                 return operations.count(evaluate(operand, env), evaluate(element, env))
-            case PositionOf(operand, element):
+            case IndexOf(operand, element):
                 items = _items(operand, env)
-                return operations.position(items, evaluate(element, env), _name(operand, env))
-            case SetDisplay(elements):
+                return operations.index_of(items, evaluate(element, env), _name(operand, env))
+            case SetLiteral(elements):
                 return frozenset(_all(elements, env))
-            case ListDisplay(elements) | TupleOf(elements):
+            case ListLiteral(elements) | MakeTuple(elements):
                 return _all(elements, env)
-            case MapDisplay(items):
+            case MapLiteral(items):
                 return MapValue(_pairs(items, env))
-            case SetOf(element, generators):
+            case SetComprehension(element, generators):
                 return frozenset(_collected(element, generators, env))
-            case ListOf():
+            case ListComprehension():
                 return _listed(expr, env)
-            case MapOf():
+            case MapComprehension():
                 return _map_of(expr, env)
             case Quantified():
                 return _quantified(expr, env)
-            case Extreme():
+            case MinMax():
                 return _extreme(expr, env)
-            case The():
-                return _the(expr, env)
+            case UniqueElement():
+                return _unique_element(expr, env)
             case Keys(operand):
                 return tuple(_map(operand, env))
             case MapValues(operand):
-                return tuple(ordered(value for _, value in _map(operand, env).items))
+                return tuple(sorted_canonically(value for _, value in _map(operand, env).items))
             case Items(operand):
                 return _map(operand, env).items
             case Range(start, stop, step):
                 low, high = _integer(start, env), _integer(stop, env)
-                return operations.steps(low, high, _integer(step, env))
+                return operations.range_values(low, high, _integer(step, env))
             case Sorted(operand, descending):
                 return sort(iterate(operand, env), descending=descending)
             case Reversed(operand):
                 return _items(operand, env)[::-1]
-            case Updated(operand, key, value):
+            case Store(operand, key, value):
                 held, under = evaluate(operand, env), evaluate(key, env)
-                return operations.updated(held, under, evaluate(value, env), _name(operand, env))
+                return operations.store(held, under, evaluate(value, env), _name(operand, env))
             case Removed(operand, key):
                 held = evaluate(operand, env)
                 return operations.removed(held, evaluate(key, env), _name(operand, env))
@@ -222,19 +230,19 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
                 return operations.subsets(members, least, most)
             case Fold():
                 return _fold(expr, env)
-            case Component(operand, index):
-                return operations.parts(evaluate(operand, env))[index]
+            case TupleItem(operand, index):
+                return operations.unpack(evaluate(operand, env))[index]
             case _:
                 assert_never(expr)
     except OperationError as error:
         raise EvaluationError(str(error), expr.span, (expr, env)) from None
 
 
-def truth(expr: Expr, env: Env) -> bool:
+def evaluate_bool(expr: Expr, env: Env) -> bool:
     """Give the value of a boolean `expr`; raises as `evaluate` does."""
     value = evaluate(expr, env)
     if not isinstance(value, bool):
-        message = f"{show(value)} is neither True nor False"
+        message = f"{format_value(value)} is neither True nor False"
         raise EvaluationError(message, expr.span)
     return value
 
@@ -245,7 +253,7 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
     As in CPython, a generator expression evaluates its first iterable at once, and all else
     when an element is asked for; anything else is evaluated as a whole.
     """
-    if isinstance(expr, ListOf) and isinstance(expr.type, StreamType):
+    if isinstance(expr, ListComprehension) and isinstance(expr.type, IterableType):
         return _collected(expr.element, expr.generators, env)
     value = evaluate(expr, env)
     try:
@@ -254,7 +262,7 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
         raise EvaluationError(str(error), expr.span) from None
 
 
-def rounds(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
+def comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
     """Give a moment per round of a comprehension; the first iterable is evaluated at once."""
     return _rounds(iterate(generators[0].iterable, env), generators, env)
 
@@ -265,9 +273,9 @@ def _rounds(
     first, *others = generators
     for element in elements:
         inner = env.bound(first.targets, element, unpack=first.unpack)
-        if all(truth(condition, inner) for condition in first.conditions):
+        if all(evaluate_bool(condition, inner) for condition in first.conditions):
             if others:
-                yield from rounds(tuple(others), inner)
+                yield from comprehension_envs(tuple(others), inner)
             else:
                 yield inner
 
@@ -279,15 +287,15 @@ def describe(expr: Expr, env: Env) -> str:
     """
     quiet = replace(env, choices=None)
     match expr:
-        case Read(name, old):
+        case FieldRead(name, old):
             return f"old {name}" if old else name
         case Local(name) | Constant(name):
             return name
         case Narrow(operand):
             return describe(operand, env)
         case Attribute(operand, name):
-            return f"{describe(operand, env)}{part_text(name)}"
-        case Lookup(operand, key) | At(operand, key):
+            return f"{describe(operand, env)}{format_selector(name)}"
+        case Lookup(operand, key) | Index(operand, key):
             return f"{describe(operand, env)}[{_value_text(key, quiet)}]"
         case _:
             return _value_text(expr, quiet)
@@ -296,7 +304,7 @@ def describe(expr: Expr, env: Env) -> str:
 def _value_text(expr: Expr, env: Env) -> str:
     """Show the value of `expr`, or dots where a choice in it cannot be made again."""
     try:
-        return show(evaluate(expr, env))
+        return format_value(evaluate(expr, env))
     except EvaluationError:
         return "..."
 
@@ -316,12 +324,12 @@ def _all(exprs: Sequence[Expr], env: Env) -> tuple[Value, ...]:
     return tuple(evaluate(expr, env) for expr in exprs)
 
 
-def _every_one(operands: Sequence[Expr], env: Env) -> bool:
-    return all(truth(operand, env) for operand in operands)
+def _all_true(operands: Sequence[Expr], env: Env) -> bool:
+    return all(evaluate_bool(operand, env) for operand in operands)
 
 
-def _some_one(operands: Sequence[Expr], env: Env) -> bool:
-    return any(truth(operand, env) for operand in operands)
+def _any_true(operands: Sequence[Expr], env: Env) -> bool:
+    return any(evaluate_bool(operand, env) for operand in operands)
 
 
 def _is_one_of(value: Value, options: Sequence[Type]) -> bool:
@@ -333,16 +341,16 @@ def _pairs(items: Sequence[tuple[Expr, Expr]], env: Env) -> Iterator[tuple[Value
 
 
 def _collected(element: Expr, generators: tuple[Generator, ...], env: Env) -> Iterator[Value]:
-    return (evaluate(element, each) for each in rounds(generators, env))
+    return (evaluate(element, each) for each in comprehension_envs(generators, env))
 
 
-def _map_of(expr: MapOf, env: Env) -> MapValue:
-    envs = rounds(expr.generators, env)
+def _map_of(expr: MapComprehension, env: Env) -> MapValue:
+    envs = comprehension_envs(expr.generators, env)
     return MapValue([(evaluate(expr.key, each), evaluate(expr.value, each)) for each in envs])
 
 
 def _quantified(expr: Quantified, env: Env) -> bool:
-    bodies = (truth(expr.body, each) for each in rounds(expr.generators, env))
+    bodies = (evaluate_bool(expr.body, each) for each in comprehension_envs(expr.generators, env))
     return all(bodies) if expr.quantifier is Quantifier.ALL else any(bodies)
 
 
@@ -350,81 +358,81 @@ def _integer(expr: Expr, env: Env) -> int:
     value = evaluate(expr, env)
     if isinstance(value, int):
         return value
-    raise _unfit(value, "an integer")
+    raise _type_error(value, "an integer")
 
 
 def _set(expr: Expr, env: Env) -> frozenset[Value]:
     value = evaluate(expr, env)
     if isinstance(value, frozenset):
         return value
-    raise _unfit(value, "a set")
+    raise _type_error(value, "a set")
 
 
 def _map(expr: Expr, env: Env) -> MapValue:
     value = evaluate(expr, env)
     if isinstance(value, MapValue):
         return value
-    raise _unfit(value, "a dict")
+    raise _type_error(value, "a dict")
 
 
 def _bag(expr: Expr, env: Env) -> BagValue:
     value = evaluate(expr, env)
     if isinstance(value, BagValue):
         return value
-    raise _unfit(value, "a bag")
+    raise _type_error(value, "a bag")
 
 
 def _items(expr: Expr, env: Env) -> tuple[Value, ...]:
     value = evaluate(expr, env)
     if isinstance(value, tuple):
         return value
-    raise _unfit(value, "a list")
+    raise _type_error(value, "a list")
 
 
-def _unfit(value: Value, wanted: str) -> OperationError:
-    return OperationError(f"{show(value)} is not {wanted}")
+def _type_error(value: Value, wanted: str) -> OperationError:
+    return OperationError(f"{format_value(value)} is not {wanted}")
 
 
 def _is_member(element: Expr, container: Expr, env: Env) -> bool:
     wanted = evaluate(element, env)
-    if isinstance(container.type, StreamType):
+    if isinstance(container.type, IterableType):
         return any(equal(each, wanted) for each in iterate(container, env))
     return operations.contains(evaluate(container, env), wanted)
 
 
-def _listed(expr: ListOf, env: Env) -> Value:
+def _listed(expr: ListComprehension, env: Env) -> Value:
     values = _collected(expr.element, expr.generators, env)
-    unordered = isinstance(expr.type, StreamType) and not expr.type.ordered
-    return tuple(ordered(values) if unordered else values)
+    unordered = isinstance(expr.type, IterableType) and not expr.type.ordered
+    return tuple(sorted_canonically(values) if unordered else values)
 
 
 def _sum(operand: Expr, env: Env) -> int:
     total = 0
     for each in iterate(operand, env):
         if not isinstance(each, int):
-            raise _unfit(each, "an integer")
+            raise _type_error(each, "an integer")
         total += each
     return total
 
 
-def _extreme(expr: Extreme, env: Env) -> Value:
+def _extreme(expr: MinMax, env: Env) -> Value:
     found = iterate(expr.operand, env)
     default = None if expr.default is None else evaluate(expr.default, env)
     values = tuple(found)
     if values:
-        return extreme(Relation.LT if expr.extremum is Extremum.MIN else Relation.GT, values)
+        return min_max(Relation.LT if expr.extremum is Extremum.MIN else Relation.GT, values)
     if expr.default is not None:
         return default
     message = f"{expr.extremum.value}(...) of nothing, and there is no default"
     raise OperationError(message)
 
 
-def _the(expr: The, env: Env) -> Value:
+def _unique_element(expr: UniqueElement, env: Env) -> Value:
     found = iterate(expr.operand, env)
     default = None if expr.default is None else evaluate(expr.default, env)
     distinct = tuple(dict.fromkeys(found))
     if len(distinct) > 1:
-        message = f"the(...) found several elements: {', '.join(map(show, distinct))}"
+        message = f"the(...) found several elements: {', '.join(map(format_value, distinct))}"
         raise OperationError(message)
     if distinct:
         return distinct[0]
@@ -435,9 +443,9 @@ def _the(expr: The, env: Env) -> Value:
 
 
 def _choose(expr: OneOf, env: Env) -> Value:
-    options = ordered(dict.fromkeys(iterate(expr.options, env)))
+    options = sorted_canonically(dict.fromkeys(iterate(expr.options, env)))
     if not options:
-        raise Disabled
+        raise ActionDisabled
     if env.choices is None:
         message = "oneof(...) chooses on behalf of a run, and there is none here"
         raise OperationError(message)
@@ -449,13 +457,13 @@ def _fold(expr: Fold, env: Env) -> Value:
     reached = env.with_locals(expr.names, _all(expr.initial, env))
     remaining = iterate(expr.iterable, env)
     # As in CPython, a loop that is left asks for no further element.
-    while expr.until is None or not truth(expr.until, reached):
+    while expr.until is None or not evaluate_bool(expr.until, reached):
         try:
             element = next(remaining)
         except StopIteration:
             break
         turn = reached.bound(expr.targets, element, unpack=expr.unpack)
-        reached = env.with_locals(expr.names, operations.parts(evaluate(expr.step, turn)))
+        reached = env.with_locals(expr.names, operations.unpack(evaluate(expr.step, turn)))
     return tuple(reached.locals[name] for name in expr.names)
 
 

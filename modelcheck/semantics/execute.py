@@ -9,10 +9,11 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import TYPE_CHECKING, TypeAlias, assert_never
 
-from modelcheck.ir.expr import Local, Read
+from modelcheck.ir.expr import FieldRead, Local
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     FieldPlace,
@@ -20,16 +21,15 @@ from modelcheck.ir.stmt import (
     If,
     KeyPlace,
     LocalPlace,
-    Perform,
     Place,
     Require,
     Return,
     Stmt,
 )
-from modelcheck.ir.values import show
+from modelcheck.ir.values import format_value
 from modelcheck.semantics import operations
-from modelcheck.semantics.env import Disabled, Env, EvaluationError
-from modelcheck.semantics.evaluate import evaluate, iterate, truth
+from modelcheck.semantics.env import ActionDisabled, Env, EvaluationError
+from modelcheck.semantics.evaluate import evaluate, evaluate_bool, iterate
 from modelcheck.semantics.order import OperationError
 
 if TYPE_CHECKING:
@@ -52,14 +52,14 @@ class Returned:
     value: Value
 
 
-Ending: TypeAlias = Jump | Returned
+Completion: TypeAlias = Jump | Returned
 
 
-def execute(body: tuple[Stmt, ...], env: Env) -> tuple[Env, Ending]:
+def execute(body: tuple[Stmt, ...], env: Env) -> tuple[Env, Completion]:
     """Give the moment after `body`, and how it ended.
 
     Requires: `body` is well typed.
-    Raises: `EvaluationError` where CPython raises, `Disabled` where a guard is false.
+    Raises: `EvaluationError` where CPython raises, `ActionDisabled` where a guard is false.
     """
     for statement in body:
         try:
@@ -71,18 +71,18 @@ def execute(body: tuple[Stmt, ...], env: Env) -> tuple[Env, Ending]:
     return env, Jump.NONE
 
 
-def _execute(statement: Stmt, env: Env) -> tuple[Env, Ending]:
+def _execute(statement: Stmt, env: Env) -> tuple[Env, Completion]:
     match statement:
         case Assign(place, value):
             return assign(place, evaluate(value, env), env), Jump.NONE
         case Require(test):
-            if not truth(test, env):
-                raise Disabled((statement, env))
+            if not evaluate_bool(test, env):
+                raise ActionDisabled((statement, env))
             return env, Jump.NONE
         case Fail(why, span=span):
             raise EvaluationError(why, span)
         case If(test, then, otherwise):
-            return execute(then if truth(test, env) else otherwise, env)
+            return execute(then if evaluate_bool(test, env) else otherwise, env)
         case For():
             return _loop(statement, env)
         case Break():
@@ -91,7 +91,7 @@ def _execute(statement: Stmt, env: Env) -> tuple[Env, Ending]:
             return env, Jump.CONTINUE
         case Return(value):
             return env, Returned(None if value is None else evaluate(value, env))
-        case Perform(call, place):
+        case CallStmt(call, place):
             after, result = call_helper(call, env)
             env = replace(env, fields=after.fields)
             return env if place is None else assign(place, result, env), Jump.NONE
@@ -99,7 +99,7 @@ def _execute(statement: Stmt, env: Env) -> tuple[Env, Ending]:
             assert_never(statement)
 
 
-def _loop(loop: For, env: Env) -> tuple[Env, Ending]:
+def _loop(loop: For, env: Env) -> tuple[Env, Completion]:
     for element in iterate(loop.iterable, env):
         bound = env.bound(loop.targets, element, unpack=loop.unpack)
         env, ending = execute(loop.body, bound)
@@ -118,14 +118,14 @@ def _loop(loop: For, env: Env) -> tuple[Env, Ending]:
 def call_helper(call: Call, env: Env) -> tuple[Env, Value]:
     """Give the moment in which the helper ended, its own locals included, and its result."""
     arguments = tuple(evaluate(argument, env) for argument in call.arguments)
-    after, ending = execute(call.function.body, enter(call, arguments, env))
+    after, ending = execute(call.function.body, callee_env(call, arguments, env))
     return after, ending.value if isinstance(ending, Returned) else None
 
 
-def enter(call: Call, arguments: tuple[Value, ...], env: Env) -> Env:
+def callee_env(call: Call, arguments: tuple[Value, ...], env: Env) -> Env:
     """Give the first moment of the helper that `call` runs on these arguments."""
     names = tuple(parameter.name for parameter in call.function.parameters)
-    return env.entering(names, arguments, old=call.old)
+    return env.for_call(names, arguments, old=call.old)
 
 
 def assign(place: Place, value: Value, env: Env) -> Env:
@@ -151,14 +151,14 @@ def _assign_key(place: KeyPlace, value: Value, env: Env) -> Env:
     keys: list[Value] = []
 
     def name() -> str:
-        return root.name + "".join(f"[{show(key)}]" for key in keys[:-1])
+        return root.name + "".join(f"[{format_value(key)}]" for key in keys[:-1])
 
     for step in steps:
         keys.append(evaluate(step, env))
         if len(keys) < len(steps):
             containers.append(operations.lookup(containers[-1], keys[-1], name))
     for container, key in zip(reversed(containers), reversed(keys), strict=True):
-        value = operations.updated(container, key, value, name)
+        value = operations.store(container, key, value, name)
     return assign(root, value, env)
 
 
@@ -173,7 +173,7 @@ def _path(place: KeyPlace) -> tuple[FieldPlace | LocalPlace, tuple[Expr, ...]]:
 def _read(place: FieldPlace | LocalPlace, env: Env) -> Value:
     match place:
         case FieldPlace(name, type_):
-            return evaluate(Read(name, old=False, type=type_, span=place.span), env)
+            return evaluate(FieldRead(name, old=False, type=type_, span=place.span), env)
         case LocalPlace(name, type_):
             return evaluate(Local(name, type_, span=place.span), env)
         case _:

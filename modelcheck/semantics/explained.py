@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class NecessaryStep:
     """A step that is needed: its number in the run, and the first that does not happen without it.
 
     Where that is `None`, all others happen, and the claim is not broken.
@@ -22,7 +22,7 @@ class Kept:
 
 
 @dataclass(frozen=True, slots=True)
-class Lost:
+class PointOfNoReturn:
     """Since which step of the run every way on breaks the claim, 0 being the initial state.
 
     `is_first` says that the claim could be kept before that.  Each of `instead` are steps that were
@@ -35,7 +35,7 @@ class Lost:
 
 
 @dataclass(frozen=True, slots=True)
-class Idle:
+class StarvedAction:
     """Steps that are possible in a loop, after the step `possible`, and never taken in it.
 
     `impossible` is a step of the loop after which they are not possible, if there is one.
@@ -48,7 +48,7 @@ class Idle:
 
 
 @dataclass(frozen=True, slots=True)
-class Explained:
+class TraceAnalysis:
     """What a run shows by the steps that it needs, whose numbers are those of the whole run.
 
     `found` has the run without the others.  `lost` is `None` where the claim can be kept until the
@@ -59,11 +59,11 @@ class Explained:
     found: PropertyResult
     whole: int
     """How many steps the run has."""
-    kept: tuple[Kept, ...]
+    kept: tuple[NecessaryStep, ...]
     is_smallest: bool
-    lost: Lost | None
+    lost: PointOfNoReturn | None
     is_told: bool
-    idle: tuple[Idle, ...]
+    idle: tuple[StarvedAction, ...]
     stopped: Reason | None
 
     @property

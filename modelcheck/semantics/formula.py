@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 
 @dataclass(frozen=True, slots=True)
-class Condition:
+class Proposition:
     """The condition of this number is true now."""
 
     number: int
@@ -40,34 +40,34 @@ class Implies:
 
 
 @dataclass(frozen=True, slots=True)
-class AllOf:
+class Conjunction:
     """All are true now; of none, this is true."""
 
     of: tuple[Formula, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class AnyOf:
+class Disjunction:
     """At least one is true now; of none, this is false."""
 
     of: tuple[Formula, ...]
 
 
-Formula: TypeAlias = Condition | Always | Eventually | Implies | AllOf | AnyOf
+Formula: TypeAlias = Proposition | Always | Eventually | Implies | Conjunction | Disjunction
 
 
-def premises(formula: Formula) -> Iterator[int]:
+def antecedents(formula: Formula) -> Iterator[int]:
     """Give the conditions on which something else depends: "if this is true, ..."."""
     match formula:
-        case Condition():
+        case Proposition():
             return
         case Implies(first=first, then=then):
-            if isinstance(first, Condition):
+            if isinstance(first, Proposition):
                 yield first.number
-            yield from premises(first)
-            yield from premises(then)
+            yield from antecedents(first)
+            yield from antecedents(then)
         case Always(of=of) | Eventually(of=of):
-            yield from premises(of)
-        case AllOf(of=parts) | AnyOf(of=parts):
+            yield from antecedents(of)
+        case Conjunction(of=parts) | Disjunction(of=parts):
             for each in parts:
-                yield from premises(each)
+                yield from antecedents(each)

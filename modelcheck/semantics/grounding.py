@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.ir import temporal as written
 from modelcheck.ir.expr import Quantifier
 from modelcheck.semantics.env import Env
-from modelcheck.semantics.evaluate import evaluate, iterate, truth
+from modelcheck.semantics.evaluate import evaluate, evaluate_bool, iterate
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
 from modelcheck.semantics.interpret import named_fields
-from modelcheck.semantics.lasso import Lasso, Moment
+from modelcheck.semantics.lasso import Lasso, Position
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class GroundAtom:
     """A condition on a moment, and the values of the names that it may read."""
 
     condition: Expr
@@ -42,48 +42,48 @@ class Asked:
 
 
 @dataclass(frozen=True, slots=True)
-class Ground:
+class GroundFormula:
     """A formula about `conditions`, by their numbers."""
 
     formula: Formula
-    conditions: tuple[Asked, ...]
+    conditions: tuple[GroundAtom, ...]
 
 
-def grounded(claim: written.Temporal, binding: Binding) -> Ground:
+def ground(claim: written.Temporal, binding: Binding) -> GroundFormula:
     """Give what a claim says for these values of its parameters."""
-    conditions: dict[Asked, int] = {}
+    conditions: dict[GroundAtom, int] = {}
     formula = _grounded(claim.formula, Env({}, dict(binding)), conditions)
-    return Ground(formula, tuple(conditions))
+    return GroundFormula(formula, tuple(conditions))
 
 
-def _grounded(formula: written.Formula, env: Env, conditions: dict[Asked, int]) -> Formula:
+def _grounded(formula: written.Formula, env: Env, conditions: dict[GroundAtom, int]) -> Formula:
     match formula:
-        case written.Now(condition=condition):
-            asked = Asked(condition, tuple(env.locals.items()))
-            return Condition(conditions.setdefault(asked, len(conditions)))
-        case written.Over(quantifier=quantifier, of=of):
+        case written.StatePredicate(condition=condition):
+            asked = GroundAtom(condition, tuple(env.locals.items()))
+            return Proposition(conditions.setdefault(asked, len(conditions)))
+        case written.TemporalOp(quantifier=quantifier, of=of):
             inner = _grounded(of, env, conditions)
             return Always(inner) if quantifier is Quantifier.ALL else Eventually(inner)
         case written.Implies(first=first, then=then):
             return Implies(_grounded(first, env, conditions), _grounded(then, env, conditions))
-        case written.Joined(quantifier=quantifier, of=parts):
+        case written.Junction(quantifier=quantifier, of=parts):
             return _joined(quantifier, tuple(_grounded(each, env, conditions) for each in parts))
-        case written.Each(quantifier=quantifier, generators=generators, of=of):
-            rounds = _rounds(generators, env)
+        case written.QuantifiedFormula(quantifier=quantifier, generators=generators, of=of):
+            rounds = _comprehension_envs(generators, env)
             return _joined(quantifier, tuple(_grounded(of, each, conditions) for each in rounds))
-        case written.Applied(parameters=parameters, arguments=arguments, of=of):
+        case written.FormulaCall(parameters=parameters, arguments=arguments, of=of):
             names = [each.name for each in parameters]
-            inner = env.entering(names, [evaluate(each, env) for each in arguments], old=False)
+            inner = env.for_call(names, [evaluate(each, env) for each in arguments], old=False)
             return _grounded(of, inner, conditions)
         case _:
             assert_never(formula)
 
 
 def _joined(quantifier: Quantifier, parts: tuple[Formula, ...]) -> Formula:
-    return AllOf(parts) if quantifier is Quantifier.ALL else AnyOf(parts)
+    return Conjunction(parts) if quantifier is Quantifier.ALL else Disjunction(parts)
 
 
-def _rounds(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
+def _comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
     """Give the moments of the rounds of a comprehension, whose conditions let them through."""
     if not generators:
         yield env
@@ -91,11 +91,11 @@ def _rounds(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
     first, *others = generators
     for element in iterate(first.iterable, env):
         inner = env.bound(first.targets, element, unpack=first.unpack)
-        if all(truth(each, inner) for each in first.conditions):
-            yield from _rounds(tuple(others), inner)
+        if all(evaluate_bool(each, inner) for each in first.conditions):
+            yield from _comprehension_envs(tuple(others), inner)
 
 
-def holds_at(module: Module, asked: Asked, before: State | None, state: State) -> bool:
+def holds_at(module: Module, asked: GroundAtom, before: State | None, state: State) -> bool:
     """Tell whether a condition is true at the moment of `state`, to which a step from `before` led.
 
     Where a run begins, and after its end, there is none: `None`.
@@ -103,10 +103,10 @@ def holds_at(module: Module, asked: Asked, before: State | None, state: State) -
     """
     here = named_fields(module, state)
     old = here if before is None else named_fields(module, before)
-    return truth(asked.condition, Env(here, dict(asked.names), old, module=module))
+    return evaluate_bool(asked.condition, Env(here, dict(asked.names), old, module=module))
 
 
-def lasso_of(module: Module, ground: Ground, trace: Trace, loop: int) -> Lasso:
+def lasso_of(module: Module, ground: GroundFormula, trace: Trace, loop: int) -> Lasso:
     """Give the moments of a run that repeats what comes after step `loop`, for its conditions.
 
     A run whose last step that is has ended.  Requires: every step of the trace completes.
@@ -120,4 +120,4 @@ def lasso_of(module: Module, ground: Ground, trace: Trace, loop: int) -> Lasso:
         sum(1 << n for n, each in enumerate(ground.conditions) if holds_at(module, each, *pair))
         for pair in pairs
     )
-    return Lasso(tuple(map(Moment, moments)), loop + 1)
+    return Lasso(tuple(map(Position, moments)), loop + 1)

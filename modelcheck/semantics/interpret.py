@@ -9,11 +9,11 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.values import ordered
-from modelcheck.semantics.env import Choices, Disabled, Env, EvaluationError
+from modelcheck.ir.values import sorted_canonically
+from modelcheck.semantics.env import ActionDisabled, ChoiceSequence, Env, EvaluationError
 from modelcheck.semantics.evaluate import iterate
 from modelcheck.semantics.execute import Returned, execute
-from modelcheck.semantics.membership import all_values, fits, is_instance
+from modelcheck.semantics.membership import bounds_violation, enumerate_type, is_instance
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step
 
 if TYPE_CHECKING:
@@ -34,10 +34,10 @@ def initial_states(module: Module) -> Iterator[Step]:
     def run(start: Env) -> Env:
         return execute(module.init.body, start)[0]
 
-    return at_least_one(outcomes(module, None, (), Env({}, {}), run))
+    return require_initial_state(enumerate_choices(module, None, (), Env({}, {}), run))
 
 
-def at_least_one(initial: Iterator[Step]) -> Iterator[Step]:
+def require_initial_state(initial: Iterator[Step]) -> Iterator[Step]:
     """Give the outcomes of `@init`, and if there is none, that this is an error."""
     first = next(initial, NO_INITIAL_STATE)
     yield first
@@ -57,25 +57,25 @@ def successors(module: Module, state: State) -> Iterator[Step]:
         def run(start: Env, function: Function = action.function) -> Env:
             return execute(function.body, start)[0]
 
-        yield from steps(module, action.name, action.function.parameters, fields, run)
+        yield from action_successors(module, action.name, action.function.parameters, fields, run)
 
 
-def steps(
+def action_successors(
     module: Module,
     action: str,
     parameters: tuple[Parameter, ...],
     fields: Mapping[str, Value],
     run: Callable[[Env], Env],
 ) -> Iterator[Step]:
-    """Give the steps of one action out of the state `fields`; `run` as for `outcomes`."""
+    """Give the steps of one action out of the state `fields`; `run` as for `enumerate_choices`."""
     for binding in bindings(parameters, Env(fields, {})):
-        if isinstance(binding, Unbounded):
+        if isinstance(binding, DomainError):
             yield Step(action, binding.before, (), None, binding.message)
         else:
-            yield from outcomes(module, action, binding, Env(fields, dict(binding)), run)
+            yield from enumerate_choices(module, action, binding, Env(fields, dict(binding)), run)
 
 
-def outcomes(
+def enumerate_choices(
     module: Module, action: str | None, binding: Binding, start: Env, run: Callable[[Env], Env]
 ) -> Iterator[Step]:
     """Give what `run` makes of `start` under every sequence of choices, depth first.
@@ -85,19 +85,19 @@ def outcomes(
     """
     forced: tuple[int, ...] | None = ()
     while forced is not None:
-        choices = Choices(forced)
+        choices = ChoiceSequence(forced)
         try:
             end = run(replace(start, choices=choices))
-        except Disabled:
+        except ActionDisabled:
             pass
         except EvaluationError as error:
             yield Step(action, binding, choices.taken, None, str(error))
         else:
-            yield Step(action, binding, choices.taken, *_ended(module, start, end))
-        forced = choices.following()
+            yield Step(action, binding, choices.taken, *_finish_step(module, start, end))
+        forced = choices.next_sequence()
 
 
-def _ended(module: Module, start: Env, end: Env) -> tuple[State | None, str | None]:
+def _finish_step(module: Module, start: Env, end: Env) -> tuple[State | None, str | None]:
     """Give the state at the end of a step, and which of its values has left its bound.
 
     A field that the step has not touched is as good as it was at its start.
@@ -111,19 +111,19 @@ def _ended(module: Module, start: Env, end: Env) -> tuple[State | None, str | No
         for each, value in zip(module.fields, state, strict=True)
         if each.name not in start.fields or start.fields[each.name] is not value
     )
-    faults = (fits(value, each.type, each.name) for each, value in new)
+    faults = (bounds_violation(value, each.type, each.name) for each, value in new)
     return state, next((fault for fault in faults if fault is not None), None)
 
 
 @dataclass(frozen=True, slots=True)
-class Unbounded:
+class DomainError:
     """The container of the parameter after those in `before` cannot be evaluated: `message`."""
 
     before: Binding
     message: str
 
 
-def bindings(parameters: tuple[Parameter, ...], env: Env) -> Iterator[Binding | Unbounded]:
+def bindings(parameters: tuple[Parameter, ...], env: Env) -> Iterator[Binding | DomainError]:
     """Give the bindings of `parameters` in canonical order; the first changes slowest.
 
     A parameter with a `domain` ranges over the members of its type that this container has
@@ -134,7 +134,7 @@ def bindings(parameters: tuple[Parameter, ...], env: Env) -> Iterator[Binding | 
 
 def _extended(
     before: Binding, parameters: tuple[Parameter, ...], env: Env
-) -> Iterator[Binding | Unbounded]:
+) -> Iterator[Binding | DomainError]:
     if not parameters:
         yield before
         return
@@ -142,7 +142,7 @@ def _extended(
     try:
         values = _range_of(first, env)
     except EvaluationError as error:
-        yield Unbounded(before, str(error))
+        yield DomainError(before, str(error))
         return
     for value in values:
         inner = env.with_local(first.name, value)
@@ -151,9 +151,9 @@ def _extended(
 
 def _range_of(parameter: Parameter, env: Env) -> tuple[Value, ...]:
     if parameter.domain is None:
-        return all_values(parameter.type)
+        return enumerate_type(parameter.type)
     members = dict.fromkeys(iterate(parameter.domain, env))
-    return tuple(ordered(each for each in members if is_instance(each, parameter.type)))
+    return tuple(sorted_canonically(each for each in members if is_instance(each, parameter.type)))
 
 
 def claim_holds(

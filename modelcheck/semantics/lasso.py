@@ -9,13 +9,13 @@ from dataclasses import dataclass
 from typing import Literal, TypeAlias, assert_never
 
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
 
 Fairness: TypeAlias = tuple[Literal["weak", "strong"], ...]
@@ -23,7 +23,7 @@ Fairness: TypeAlias = tuple[Literal["weak", "strong"], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class Position:
     """A state of a run, together with the step that led to it.
 
     Bit n of `truths` says that condition n is true, bit n of `taken` that the step is in fair set
@@ -42,38 +42,38 @@ class Lasso:
     Requires: `loop` is the number of a moment.
     """
 
-    moments: tuple[Moment, ...]
+    moments: tuple[Position, ...]
     loop: int
 
 
-def is_true(formula: Formula, lasso: Lasso, at: int = 0) -> bool:
+def satisfies(formula: Formula, lasso: Lasso, at: int = 0) -> bool:
     """Say whether a formula is true at a moment of a run."""
-    return where_true(formula, lasso)[at]
+    return truth_by_position(formula, lasso)[at]
 
 
-def where_true(formula: Formula, lasso: Lasso) -> list[bool]:
+def truth_by_position(formula: Formula, lasso: Lasso) -> list[bool]:
     """Say of each moment whether a formula is true at it.
 
     Cost: the length of the formula, times the square of the number of moments.
     """
     moments = range(len(lasso.moments))
     match formula:
-        case Condition(number=number):
+        case Proposition(number=number):
             return [bool(moment.truths >> number & 1) for moment in lasso.moments]
         case Always(of=of):
-            inner = where_true(of, lasso)
-            return [all(inner[j] for j in _from(i, lasso)) for i in moments]
+            inner = truth_by_position(of, lasso)
+            return [all(inner[j] for j in _suffix_positions(i, lasso)) for i in moments]
         case Eventually(of=of):
-            inner = where_true(of, lasso)
-            return [any(inner[j] for j in _from(i, lasso)) for i in moments]
+            inner = truth_by_position(of, lasso)
+            return [any(inner[j] for j in _suffix_positions(i, lasso)) for i in moments]
         case Implies(first=first, then=then):
-            premise, conclusion = where_true(first, lasso), where_true(then, lasso)
+            premise, conclusion = truth_by_position(first, lasso), truth_by_position(then, lasso)
             return [not premise[i] or conclusion[i] for i in moments]
-        case AllOf(of=parts):
-            each = [where_true(part, lasso) for part in parts]
+        case Conjunction(of=parts):
+            each = [truth_by_position(part, lasso) for part in parts]
             return [all(part[i] for part in each) for i in moments]
-        case AnyOf(of=parts):
-            each = [where_true(part, lasso) for part in parts]
+        case Disjunction(of=parts):
+            each = [truth_by_position(part, lasso) for part in parts]
             return [any(part[i] for part in each) for i in moments]
         case _:
             assert_never(formula)
@@ -81,15 +81,15 @@ def where_true(formula: Formula, lasso: Lasso) -> list[bool]:
 
 def is_fair(kinds: Fairness, lasso: Lasso) -> bool:
     """Say whether a run is fair to every set."""
-    return not objections(kinds, lasso)
+    return not violated_fairness(kinds, lasso)
 
 
-def objections(kinds: Fairness, lasso: Lasso) -> tuple[int, ...]:
+def violated_fairness(kinds: Fairness, lasso: Lasso) -> tuple[int, ...]:
     """Give the numbers of the sets to which a run is not fair."""
     return tuple(number for number, kind in enumerate(kinds) if _is_unfair(number, kind, lasso))
 
 
-def _from(moment: int, lasso: Lasso) -> range:
+def _suffix_positions(moment: int, lasso: Lasso) -> range:
     """Give the moments that are still to come, and this one: in the loop, that is all of it."""
     return range(min(moment, lasso.loop), len(lasso.moments))
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from modelcheck.semantics.env import Env, EvaluationError
 from modelcheck.semantics.execute import execute
-from modelcheck.semantics.interpret import steps
-from modelcheck.source.span import NOWHERE
+from modelcheck.semantics.interpret import action_successors
+from modelcheck.source.span import NO_SPAN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -24,10 +24,10 @@ def happened(action: str | None, first: Sequence[Value], env: Env) -> bool:
     """
     if env.before is None:
         message = "happened(...) speaks of a step: there is none"
-        raise EvaluationError(message, NOWHERE)
+        raise EvaluationError(message, NO_SPAN)
     if action is None or env.before is env.fields:
         return env.before is not env.fields
-    return _state(env.fields) in _reached(action, first, env.before, env)
+    return _state(env.fields) in _successor_states(action, first, env.before, env)
 
 
 def possible(action: str | None, first: Sequence[Value], env: Env, *, old: bool) -> bool:
@@ -37,18 +37,18 @@ def possible(action: str | None, first: Sequence[Value], env: Env, *, old: bool)
     """
     fields = (env.before or {}) if old else env.fields
     here = _state(fields)
-    return any(after != here for after in _reached(action, first, fields, env))
+    return any(after != here for after in _successor_states(action, first, fields, env))
 
 
-def _reached(
+def _successor_states(
     action: str | None, first: Sequence[Value], fields: Mapping[str, Value], env: Env
 ) -> Iterator[State]:
     """Give the states that the action leads to; an evaluation error leads to none."""
     if env.module is None or action is None:
         message = "no actions are known where this is asked"
-        raise EvaluationError(message, NOWHERE)
+        raise EvaluationError(message, NO_SPAN)
     function = env.module.action(action).function
-    taken = steps(
+    taken = action_successors(
         env.module,
         action,
         function.parameters,

@@ -8,40 +8,48 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.ir.module import Bind, Clause, Forbid, Guard
-from modelcheck.semantics.env import Disabled, Env, EvaluationError
-from modelcheck.semantics.evaluate import evaluate, truth
-from modelcheck.semantics.interpret import at_least_one, claim_env, named_fields, outcomes, steps
+from modelcheck.ir.module import Bind, Clause, FailIf, Guard
+from modelcheck.semantics.env import ActionDisabled, Env, EvaluationError
+from modelcheck.semantics.evaluate import evaluate, evaluate_bool
+from modelcheck.semantics.interpret import (
+    action_successors,
+    claim_env,
+    enumerate_choices,
+    named_fields,
+    require_initial_state,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.ir.module import Normal, NormalClaim, NormalStep
+    from modelcheck.ir.module import GuardedCommand, NormalClaim, NormalModule
     from modelcheck.semantics.trace import Binding, State, Step
 
 
-def normal_initial_states(normal: Normal) -> Iterator[Step]:
+def normal_initial_states(normal: NormalModule) -> Iterator[Step]:
     """Give the outcomes of `@init`; as `interpret.initial_states` does."""
-    initial = outcomes(normal.module, None, (), Env({}, {}), lambda start: take(normal.init, start))
-    return at_least_one(initial)
+    initial = enumerate_choices(
+        normal.module, None, (), Env({}, {}), lambda start: apply_command(normal.init, start)
+    )
+    return require_initial_state(initial)
 
 
-def normal_successors(normal: Normal, state: State) -> Iterator[Step]:
+def normal_successors(normal: NormalModule, state: State) -> Iterator[Step]:
     """Give the steps out of `state`; as `interpret.successors` does."""
     fields = named_fields(normal.module, state)
     for action in normal.actions:
 
-        def run(moment: Env, action: NormalStep = action) -> Env:
-            return take(action, moment)
+        def run(moment: Env, action: GuardedCommand = action) -> Env:
+            return apply_command(action, moment)
 
-        yield from steps(normal.module, action.name, action.parameters, fields, run)
+        yield from action_successors(normal.module, action.name, action.parameters, fields, run)
 
 
-def take(step: NormalStep, env: Env) -> Env:
+def apply_command(step: GuardedCommand, env: Env) -> Env:
     """Give the moment after `step`.
 
-    Raises: `Disabled` where a guard is false or a choice has no option, `EvaluationError`
-    where a `Forbid` is true or CPython raises.
+    Raises: `ActionDisabled` where a guard is false or a choice has no option, `EvaluationError`
+    where a `FailIf` is true or CPython raises.
     """
     for clause in step.clauses:
         env = _clause(clause, env)
@@ -54,11 +62,11 @@ def _clause(clause: Clause, env: Env) -> Env:
         case Bind(name, value):
             return env.with_local(name, evaluate(value, env))
         case Guard(test):
-            if not truth(test, env):
-                raise Disabled
+            if not evaluate_bool(test, env):
+                raise ActionDisabled
             return env
-        case Forbid(test, why):
-            if truth(test, env):
+        case FailIf(test, why):
+            if evaluate_bool(test, env):
                 raise EvaluationError(why, clause.span)
             return env
         case _:
@@ -66,7 +74,11 @@ def _clause(clause: Clause, env: Env) -> Env:
 
 
 def normal_claim_holds(
-    normal: Normal, claim: NormalClaim, binding: Binding, state: State, old: State | None = None
+    normal: NormalModule,
+    claim: NormalClaim,
+    binding: Binding,
+    state: State,
+    old: State | None = None,
 ) -> bool:
     """Tell whether `claim` is true of `state`; as `interpret.claim_holds` does."""
-    return truth(claim.condition, claim_env(normal.module, binding, state, old))
+    return evaluate_bool(claim.condition, claim_env(normal.module, binding, state, old))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import ArithOp, BagOp, SetOp
 from modelcheck.ir.types import BagType, ListType, MapType, SetType
-from modelcheck.ir.values import BagValue, MapValue, Record, Value, ordered, show
+from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value, sorted_canonically
 from modelcheck.semantics.order import OperationError, equal
 
 if TYPE_CHECKING:
@@ -85,17 +85,17 @@ def elements(value: Value) -> tuple[Value, ...]:
         case tuple():
             return value
         case frozenset():
-            return tuple(ordered(value))
+            return tuple(sorted_canonically(value))
         case MapValue():
             return tuple(value)
         case BagValue(counts):
             return tuple(element for element, _ in counts)
         case _:
-            message = f"{show(value)} has no elements"
+            message = f"{format_value(value)} has no elements"
             raise OperationError(message)
 
 
-def parts(value: Value) -> tuple[Value, ...]:
+def unpack(value: Value) -> tuple[Value, ...]:
     """Give what unpacking takes a tuple or record apart into.
 
     Raises: `OperationError` for anything else.
@@ -106,7 +106,7 @@ def parts(value: Value) -> tuple[Value, ...]:
         case tuple():
             return value
         case _:
-            message = f"{show(value)} cannot be taken apart"
+            message = f"{format_value(value)} cannot be taken apart"
             raise OperationError(message)
 
 
@@ -133,7 +133,7 @@ def count(container: Value, element: Value) -> int:
     return sum(equal(each, element) for each in elements(container))
 
 
-def position(items: tuple[Value, ...], element: Value, name: Callable[[], str]) -> int:
+def index_of(items: tuple[Value, ...], element: Value, name: Callable[[], str]) -> int:
     """Give `items.index(element)`; `name` says what the list is called.
 
     Raises: `OperationError` when it is not there.
@@ -141,7 +141,7 @@ def position(items: tuple[Value, ...], element: Value, name: Callable[[], str]) 
     for index, each in enumerate(items):
         if equal(each, element):
             return index
-    message = f"{show(element)} is not in {name()}"
+    message = f"{format_value(element)} is not in {name()}"
     raise OperationError(message)
 
 
@@ -152,7 +152,7 @@ def attribute(value: Value, name: str) -> Value:
     """
     if isinstance(value, Record) and name in value.names:
         return value.get(name)
-    message = f"{show(value)} has no field {name}"
+    message = f"{format_value(value)} has no field {name}"
     raise OperationError(message)
 
 
@@ -165,18 +165,18 @@ def lookup(container: Value, key: Value, name: Callable[[], str]) -> Value:
         case MapValue():
             if key in container:
                 return container[key]
-            message = f"{show(key)} is not a key of {name()}"
+            message = f"{format_value(key)} is not a key of {name()}"
             raise OperationError(message)
         case BagValue():
             return container.count(key)
         case tuple():
             return container[_index(container, key, name)]
         case _:
-            message = f"{show(container)} has no elements to look up"
+            message = f"{format_value(container)} has no elements to look up"
             raise OperationError(message)
 
 
-def updated(container: Value, key: Value, value: Value, name: Callable[[], str]) -> Value:
+def store(container: Value, key: Value, value: Value, name: Callable[[], str]) -> Value:
     """Give what `container[key] = value` makes of a map, list or bag.
 
     Raises: `OperationError` when a list has no such index.
@@ -190,7 +190,10 @@ def updated(container: Value, key: Value, value: Value, name: Callable[[], str])
             index = _index(container, key, name)
             return (*container[:index], value, *container[index + 1 :])
         case _:
-            message = f"{show(container)} cannot take {show(value)} under {show(key)}"
+            message = (
+                f"{format_value(container)} cannot take "
+                f"{format_value(value)} under {format_value(key)}"
+            )
             raise OperationError(message)
 
 
@@ -203,7 +206,7 @@ def removed(container: Value, key: Value, name: Callable[[], str]) -> Value:
         case frozenset() if key in container:
             return container - {key}
         case frozenset():
-            message = f"{show(key)} is not in {name()}"
+            message = f"{format_value(key)} is not in {name()}"
             raise OperationError(message)
         case MapValue():
             lookup(container, key, name)
@@ -212,7 +215,7 @@ def removed(container: Value, key: Value, name: Callable[[], str]) -> Value:
             index = _index(container, key, name)
             return container[:index] + container[index + 1 :]
         case _:
-            message = f"nothing can be removed from {show(container)}"
+            message = f"nothing can be removed from {format_value(container)}"
             raise OperationError(message)
 
 
@@ -220,7 +223,7 @@ def _index(items: tuple[Value, ...], index: Value, name: Callable[[], str]) -> i
     """Give `index` counted from the start."""
     if isinstance(index, int) and -len(items) <= index < len(items):
         return index % len(items)
-    message = f"{show(index)} is not an index of {name()}, which has {len(items)} elements"
+    message = f"{format_value(index)} is not an index of {name()}, which has {len(items)} elements"
     raise OperationError(message)
 
 
@@ -238,7 +241,7 @@ def subsets(
     )
 
 
-def steps(start: int, stop: int, step: int) -> tuple[int, ...]:
+def range_values(start: int, stop: int, step: int) -> tuple[int, ...]:
     """Give `range(start, stop, step)`.
 
     Raises: `OperationError` for a step of 0.
@@ -249,7 +252,7 @@ def steps(start: int, stop: int, step: int) -> tuple[int, ...]:
     return tuple(range(start, stop, step))
 
 
-def converted(value: Value, type_: SetType | ListType | MapType | BagType) -> Value:
+def convert(value: Value, type_: SetType | ListType | MapType | BagType) -> Value:
     """Give `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, as `type_` says.
 
     Raises: `OperationError` when the elements of what becomes a map are not pairs.
@@ -268,11 +271,11 @@ def converted(value: Value, type_: SetType | ListType | MapType | BagType) -> Va
 
 
 def _pair(value: Value) -> tuple[Value, Value]:
-    match parts(value):
+    match unpack(value):
         case (key, item):
             return key, item
         case _:
-            message = f"{show(value)} is not a pair of a key and its value"
+            message = f"{format_value(value)} is not a pair of a key and its value"
             raise OperationError(message)
 
 

@@ -6,7 +6,7 @@ from functools import cmp_to_key
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import Relation
-from modelcheck.ir.values import Atom, BagValue, Record, Value, show
+from modelcheck.ir.values import Atom, BagValue, Record, Value, format_value
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -45,12 +45,12 @@ def compare(relation: Relation, left: Value, right: Value) -> bool:
         case Relation.NE:
             return not equal(left, right)
         case Relation.LT | Relation.LE | Relation.GT | Relation.GE:
-            return _in_order(relation, left, right)
+            return _is_less(relation, left, right)
         case _:
             assert_never(relation)
 
 
-def _in_order(relation: Relation, left: Value, right: Value) -> bool:
+def _is_less(relation: Relation, left: Value, right: Value) -> bool:
     match left, right:
         case (int(), int()):
             return _numbers(relation, left, right)
@@ -61,11 +61,11 @@ def _in_order(relation: Relation, left: Value, right: Value) -> bool:
         case (tuple(), tuple()):
             return _first_difference(relation, left, right)
         case (frozenset(), frozenset()):
-            return _included(relation, left, right)
+            return _is_subset(relation, left, right)
         case (BagValue(), BagValue()):
-            return _included(relation, left, right)
+            return _is_subset(relation, left, right)
         case _:
-            message = f"{show(left)} and {show(right)} have no order"
+            message = f"{format_value(left)} and {format_value(right)} have no order"
             raise OperationError(message)
 
 
@@ -94,7 +94,7 @@ def _first_difference(relation: Relation, left: Sequence[Value], right: Sequence
     return _numbers(relation, len(left), len(right))
 
 
-def _included(
+def _is_subset(
     relation: Relation, left: frozenset[Value] | BagValue, right: frozenset[Value] | BagValue
 ) -> bool:
     if relation in (Relation.GT, Relation.GE):
@@ -114,7 +114,7 @@ def _all_in(left: frozenset[Value] | BagValue, right: frozenset[Value] | BagValu
             return False
 
 
-def extreme(relation: Relation, values: Iterable[Value]) -> Value:
+def min_max(relation: Relation, values: Iterable[Value]) -> Value:
     """Give the first of `values` that no other is before under `relation`, `<` or `>`.
 
     Requires: at least one value.

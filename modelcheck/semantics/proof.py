@@ -8,9 +8,9 @@ from typing import Final
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.trace import Binding, Trace
 
-BOUNDS: Final = "bounds of "
+BOUNDS_LEMMA_PREFIX: Final = "bounds of "
 """Begins the names of lemmas that nobody writes: that the integers of a field keep their bounds."""
-KEYS: Final = "every key of "
+TOTALITY_LEMMA_PREFIX: Final = "every key of "
 """Begins the names of lemmas that nobody writes: that a dict has all keys, always."""
 
 
@@ -30,7 +30,7 @@ class CounterexampleToInduction:
 
 
 @dataclass(frozen=True, slots=True)
-class Numbers:
+class ParameterCounterexample:
     """Values of the unknown constants, and a run under them that breaks the claim.
 
     All assumptions are true of them but one: `instead` is what was assumed in its place, `None`
@@ -43,7 +43,7 @@ class Numbers:
 
 
 @dataclass(frozen=True, slots=True)
-class Need:
+class AssumptionNecessity:
     """Whether a claim's proof needs an assumption, found by leaving it out.
 
     `shown_by` is a run that breaks the claim without it, `None` where none was found: then the
@@ -53,11 +53,11 @@ class Need:
     assumption: str
     text: str
     is_needed: bool | None
-    shown_by: Numbers | None = None
+    shown_by: ParameterCounterexample | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class FoundLemma:
+class InferredLemma:
     """A lemma that was found, as a method that can be pasted into the spec.
 
     `condition` says the same as one expression.  It is needed for `claim`: without it, a step of
@@ -85,7 +85,7 @@ class ClaimProof:
     obstacle: CounterexampleToInduction | None = None
     says: str = ""
     """What z3 says where it cannot tell."""
-    needs: tuple[Need, ...] = ()
+    needs: tuple[AssumptionNecessity, ...] = ()
     found: tuple[str, ...] = ()
     values: Binding = ()
     """The sizes of the run that breaks the claim, where constants stood for any integer."""

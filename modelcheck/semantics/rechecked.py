@@ -9,7 +9,7 @@ from modelcheck.semantics.verdict import Reason
 
 
 @dataclass(frozen=True, slots=True)
-class Unanswered:
+class UnknownObligation:
     """An obligation that a solver cannot tell of, and what it says of why."""
 
     claims: tuple[str, ...]
@@ -19,7 +19,7 @@ class Unanswered:
 
 
 @dataclass(frozen=True, slots=True)
-class Rechecked:
+class RecheckResult:
     """A certificate that is one of its spec, and how far its obligations were answered.
 
     The first `answered` ones are as the proof needs them; then comes the one that is `open`,
@@ -29,4 +29,4 @@ class Rechecked:
     certificate: Certificate
     claims: tuple[str, ...]
     answered: int
-    open: Unanswered | None
+    open: UnknownObligation | None

@@ -48,7 +48,7 @@ class Trace:
         return len(self.steps) - 1
 
 
-def differing(
+def state_diff(
     names: Iterable[str], one: State, other: State
 ) -> tuple[tuple[str, Value, Value], ...]:
     """Give the fields in which two states differ, with the value in each.

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Decided:
+class ConstantGuard:
     """`test` is `held` whenever it is asked, and so the clause after it is not."""
 
     test: Expr
@@ -23,7 +23,7 @@ class Decided:
 
 
 @dataclass(frozen=True, slots=True)
-class Nothing:
+class EmptyDomain:
     """There is never an element of `iterable` that passes the `conditions`."""
 
     iterable: Expr
@@ -31,15 +31,15 @@ class Nothing:
 
 
 @dataclass(frozen=True, slots=True)
-class Left:
+class EarlyReturn:
     """What stands before the clause always returns."""
 
 
-Since: TypeAlias = Decided | Nothing | Left
+Since: TypeAlias = ConstantGuard | EmptyDomain | EarlyReturn
 
 
 @dataclass(frozen=True, slots=True)
-class Unasked:
+class UnreachedClause:
     """`clause`, on which the claim rests, is asked in no reachable state, or step."""
 
     clause: Expr
@@ -64,7 +64,7 @@ class NoStep:
 
 
 @dataclass(frozen=True, slots=True)
-class Hidden:
+class MaskedDeadlock:
     """After the run, only steps of `actions` are left for ever, and no final state is reached.
 
     They are possible in every state that is not final, or change nothing: without them, the last
@@ -105,7 +105,7 @@ class ForcedFault:
 
 Vacuity: TypeAlias = NoFairBehaviour | UnsatisfiedPremise | ForcedFault
 
-Why: TypeAlias = Unasked | Unread | NeverFinal | NoStep | Hidden | Vacuity
+Why: TypeAlias = UnreachedClause | Unread | NeverFinal | NoStep | MaskedDeadlock | Vacuity
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimKind
     from modelcheck.ir.temporal import FairKind
     from modelcheck.semantics.certificate import Certificate
-    from modelcheck.semantics.proof import ClaimProof, FoundLemma
+    from modelcheck.semantics.proof import ClaimProof, InferredLemma
     from modelcheck.semantics.trace import Binding, State, Trace
     from modelcheck.semantics.untested import Untested
 
@@ -78,7 +78,7 @@ class Completeness:
     cutoff: Reason | None
 
     def verdict(
-        self, fair: tuple[tuple[str, FairKind], ...] = (), needs: tuple[FairNeed, ...] = ()
+        self, fair: tuple[tuple[str, FairKind], ...] = (), needs: tuple[RequiredFairness, ...] = ()
     ) -> Holds | Inconclusive:
         """Return the verdict on a claim for which no counterexample was found."""
         if self.cutoff is Reason.CONSTRAINT:
@@ -98,7 +98,7 @@ class Holds:
 
     completeness: Completeness
     fair: tuple[tuple[str, FairKind], ...] = ()
-    needs: tuple[FairNeed, ...] = ()
+    needs: tuple[RequiredFairness, ...] = ()
     within: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
@@ -115,7 +115,7 @@ class Holds:
 
 
 @dataclass(frozen=True, slots=True)
-class FairNeed:
+class RequiredFairness:
     """Without fairness to the steps of `name`, which must be of this kind, `broken` is a run."""
 
     name: str
@@ -124,7 +124,7 @@ class FairNeed:
 
 
 @dataclass(frozen=True, slots=True)
-class Unmatched:
+class RefinementViolation:
     """A step that is none of the abstract spec, as states of that: `before` is `None` for a start.
 
     `ways` has what the abstract spec does instead: by action, the states that it leads to; by
@@ -137,7 +137,7 @@ class Unmatched:
 
 
 @dataclass(frozen=True, slots=True)
-class FairTo:
+class FairnessWitness:
     """Why a run is fair to a set of steps: that of the method or action `name`, for `binding`.
 
     Step `taken` is one of them, and is taken again and again; or, where that is `None`, none is
@@ -151,7 +151,7 @@ class FairTo:
 
 
 @dataclass(frozen=True, slots=True)
-class Loop:
+class LassoLoop:
     """How a run goes on for ever: its last state is that after step `start`, and all repeats.
 
     Where that is the last step itself, the run has ended.  `fair` has the sets of steps that
@@ -161,7 +161,7 @@ class Loop:
     """
 
     start: int
-    fair: tuple[FairTo, ...] = ()
+    fair: tuple[FairnessWitness, ...] = ()
     missing: tuple[tuple[str, FairKind], ...] = ()
     is_lost: bool = False
     is_missing_vacuous: bool = False
@@ -182,8 +182,8 @@ class Violated:
     binding: Binding
     message: str | None = None
     raiser: str | None = None
-    unmatched: Unmatched | None = None
-    loop: Loop | None = None
+    unmatched: RefinementViolation | None = None
+    loop: LassoLoop | None = None
     lost: int | None = None
 
 
@@ -196,7 +196,7 @@ class Inconclusive:
 
     reason: Reason
     fair: tuple[tuple[str, FairKind], ...] = field(default=(), compare=False)
-    needs: tuple[FairNeed, ...] = field(default=(), compare=False)
+    needs: tuple[RequiredFairness, ...] = field(default=(), compare=False)
 
 
 Verdict: TypeAlias = Holds | Violated | Inconclusive
@@ -237,7 +237,7 @@ class ActionCount:
 
 
 @dataclass(frozen=True, slots=True)
-class Matched:
+class AbstractActionCoverage:
     """Which actions of the spec `abstract` some step was, by the mapping `name`; and which not.
 
     Steps that leave the abstract state as it is are none of its actions.
@@ -250,7 +250,7 @@ class Matched:
 
 
 @dataclass(frozen=True, slots=True)
-class Figures:
+class Statistics:
     """How much was seen.  `generated` counts as TLC does; `depth` counts steps."""
 
     distinct: int
@@ -302,7 +302,7 @@ class Result:
     """
 
     method: Method
-    figures: Figures
+    figures: Statistics
     complete: bool
     stopped: Reason | None
     properties: tuple[PropertyResult, ...]
@@ -315,7 +315,7 @@ class Result:
     """What a person should know of how it was found out."""
     lengths: tuple[tuple[int, int], ...] = ()
     """Of a simulation: the lengths of its runs, and how many runs had each."""
-    matched: tuple[Matched, ...] = ()
+    matched: tuple[AbstractActionCoverage, ...] = ()
     """What of the abstract specs was seen, for each refinement that was asked for."""
     proofs: tuple[ClaimProof, ...] = ()
     """Of proofs: how each claim was proved, or what stands in the way."""
@@ -332,7 +332,7 @@ class Result:
     """Of an exhaustive search: how many states outside of a constraint were met, and left alone."""
     unread: tuple[str, ...] = ()
     """Of an exhaustive search: ghosts that make states, and that no claim reads."""
-    lemmas: tuple[FoundLemma, ...] = ()
+    lemmas: tuple[InferredLemma, ...] = ()
     """Of proofs: what was found to make the claims inductive."""
     liveness_cutoff: Reason | None = None
     """The limit that ended the liveness check, which follows the search for safety violations."""

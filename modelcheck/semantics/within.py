@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import Result
 
 
-def answered_within(result: Result, module: Module, asked: Iterable[str]) -> Result:
+def relative_to_constraints(result: Result, module: Module, asked: Iterable[str]) -> Result:
     """Give what a result says if constraints are asked for: these, and those that the spec marks.
 
     It is the result itself where something else cut it off, or a constraint that nobody named.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from pathlib import Path
 
-_MARKS: Final = (
+_BOMS: Final = (
     (codecs.BOM_UTF8, "utf-8"),
     (codecs.BOM_UTF32_LE, "utf-32-le"),  # before UTF-16, whose mark it begins with
     (codecs.BOM_UTF32_BE, "utf-32-be"),
@@ -17,7 +17,7 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 
-_LARGEST: Final = 256 << 20
+_MAX_FILE_BYTES: Final = 256 << 20
 """How many bytes of a file are read: more than any manifest, report or certificate has."""
 
 
@@ -27,8 +27,8 @@ def read_text(path: Path) -> str:
     Raises: `OSError` when it cannot be read, `ValueError` when it is not text, or endless.
     """
     with path.open("rb") as file:
-        data = file.read(_LARGEST + 1)
-    if len(data) > _LARGEST:  # as a device may be, that never ends
+        data = file.read(_MAX_FILE_BYTES + 1)
+    if len(data) > _MAX_FILE_BYTES:  # as a device may be, that never ends
         message = "it is larger than any such file is"
         raise ValueError(message)
     return decode_text(data)
@@ -65,4 +65,4 @@ def encode_like(text: str, old: bytes) -> bytes:
 
 def _encoding_of(data: bytes) -> tuple[bytes, str]:
     """Return the byte-order mark, if any, and the encoding."""
-    return next((each for each in _MARKS if data.startswith(each[0])), (b"", "utf-8"))
+    return next((each for each in _BOMS if data.startswith(each[0])), (b"", "utf-8"))

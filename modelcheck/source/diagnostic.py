@@ -5,15 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field, fields
 from typing import ClassVar, Self, dataclass_transform
 
-from modelcheck.source.shell import filled
-from modelcheck.source.span import NOWHERE, Span
-from modelcheck.source.visible import visible
+from modelcheck.source.shell import format_template
+from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.source.visible import escape_controls
 
 
 # NOTE(made-late): Python takes a good half of a millisecond to make a frozen dataclass, there are
 # two hundred kinds of findings, and most runs find nothing.
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-class _MadeLate:
+class _LazyDataclass:
     """A subclass becomes a frozen dataclass when its first instance is made."""
 
     def __new__(cls, *_: object, **__: object) -> Self:
@@ -24,7 +24,7 @@ class _MadeLate:
 
 
 @dataclass(frozen=True)
-class Diagnostic(_MadeLate):
+class Diagnostic(_LazyDataclass):
     """One finding.  Subclasses say what was found, once, as templates over their fields."""
 
     code: ClassVar[str]
@@ -35,17 +35,17 @@ class Diagnostic(_MadeLate):
     advises: ClassVar[str]
     """One sentence on what to write instead; `{name!t}` is a field as a shell takes it."""
 
-    span: Span = field(default=NOWHERE, kw_only=True)
+    span: Span = field(default=NO_SPAN, kw_only=True)
 
     @property
     def message(self) -> str:
         """What is wrong, in the user's words, on one line."""
-        return visible(self.says.format(**self._words()))
+        return escape_controls(self.says.format(**self._words()))
 
     @property
     def help(self) -> str:
         """What to write instead, on one line."""
-        return visible(filled(self.advises, self._words()))
+        return escape_controls(format_template(self.advises, self._words()))
 
     def _words(self) -> dict[str, object]:
         return {each.name: getattr(self, each.name) for each in fields(self)}

@@ -16,14 +16,14 @@ def text_at(source: SourceFile, span: Span) -> str:
     return "\n".join([first[span.column - 1 :], *others[:-1], others[-1][: span.end_column - 1]])
 
 
-def replaced_lines(source: SourceFile, span: Span, text: str) -> tuple[list[str], list[str]]:
+def diff_lines(source: SourceFile, span: Span, text: str) -> tuple[list[str], list[str]]:
     """Give the lines that `span` is in, as they are and with `text` in its place."""
     lines = list(source.lines[span.line - 1 : span.end_line])
     before, after = lines[0][: span.column - 1], lines[-1][span.end_column - 1 :]
     return lines, f"{before}{text}{after}".split("\n")
 
 
-def replaced(source: SourceFile, span: Span, text: str) -> str:
+def apply_edit(source: SourceFile, span: Span, text: str) -> str:
     """Give the whole text with `text` in place of what is at `span`."""
-    _, lines = replaced_lines(source, span, text)
+    _, lines = diff_lines(source, span, text)
     return "\n".join([*source.lines[: span.line - 1], *lines, *source.lines[span.end_line :]])

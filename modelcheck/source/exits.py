@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 
 
-class Exit(IntEnum):
+class ExitCode(IntEnum):
     """The exit codes; TLC's numbers where the meaning is TLC's.  The worst comes first."""
 
     BUG = 255

@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from typing import TYPE_CHECKING
 
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -27,23 +27,25 @@ def render(
     without a place, is shown without a source line.  With a `width`, help has lines of it.
     """
     ordered = sorted(diagnostics, key=lambda each: (each.span, each.code, each.message))
-    return "\n\n".join(_finding(each, sources.get(each.span.path), width) for each in ordered)
+    return "\n\n".join(
+        _render_diagnostic(each, sources.get(each.span.path), width) for each in ordered
+    )
 
 
-def _finding(diagnostic: Diagnostic, source: SourceFile | None, width: int | None) -> str:
+def _render_diagnostic(diagnostic: Diagnostic, source: SourceFile | None, width: int | None) -> str:
     span = diagnostic.span
     head = f"{diagnostic.severity}[{diagnostic.code}]: {diagnostic.message}"
     gutter = " " * len(str(span.line))
     rows = [head]
     if span.line:
-        rows.append(f"{gutter}--> {visible(span.path)}:{span.line}:{span.column}")
+        rows.append(f"{gutter}--> {escape_controls(span.path)}:{span.line}:{span.column}")
     elif span.path:
-        rows.append(f" --> {visible(span.path)}")
+        rows.append(f" --> {escape_controls(span.path)}")
     if span.line and source is not None:
         before, under = _columns(source.line(span.line), span)
         rows += [
             f"{gutter} |",
-            f"{span.line} | {_expanded(source.line(span.line))}".rstrip(),
+            f"{span.line} | {_expand_tabs(source.line(span.line))}".rstrip(),
             f"{gutter} | {' ' * before}{'^' * max(under, 1)}",
         ]
     if diagnostic.help:
@@ -66,20 +68,20 @@ def _wrapped(text: str, lead: str, width: int) -> str:
 def _columns(line: str, span: Span) -> tuple[int, int]:
     """Give how many terminal cells stand before the span, and how many under its first line."""
     end = span.end_column - 1 if span.end_line == span.line else len(line.rstrip())
-    start = _cells(line[: span.column - 1])
-    return start, _cells(line[:end]) - start
+    start = _display_width(line[: span.column - 1])
+    return start, _display_width(line[:end]) - start
 
 
-def _expanded(line: str) -> str:
+def _expand_tabs(line: str) -> str:
     """Replace tabs by spaces, up to stops of four cells, as the carets below count them."""
     text = ""
     for character in line:
-        text += " " * (_TAB - _cells(text) % _TAB) if character == "\t" else character
+        text += " " * (_TAB - _display_width(text) % _TAB) if character == "\t" else character
     return text
 
 
-def _cells(line: str) -> int:
-    text = line if "\t" not in line else _expanded(line)
+def _display_width(line: str) -> int:
+    text = line if "\t" not in line else _expand_tabs(line)
     if text.isascii():
         return len(text)
     from wcwidth import wcswidth  # slow to load

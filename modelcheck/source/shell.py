@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 
-def typed(word: str) -> str:
+def shell_quote(word: str) -> str:
     """Give a word as a shell takes it: in quotes, where it has blanks or signs of the shell."""
     from shlex import quote  # slow to load
 
     return quote(word)
 
 
-def filled(template: str, words: dict[str, object]) -> str:
+def format_template(template: str, words: dict[str, object]) -> str:
     """Fill in a template as `str.format` does; `{name!t}` stands for a word as it is typed."""
     if "!t}" not in template:
         return template.format(**words)
@@ -21,7 +21,7 @@ def filled(template: str, words: dict[str, object]) -> str:
 
         def convert_field(self, value: object, conversion: str | None) -> object:
             if conversion == "t":
-                return typed(str(value))
+                return shell_quote(str(value))
             return super().convert_field(value, conversion)
 
     return Typing().format(template, **words)

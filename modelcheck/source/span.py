@@ -26,11 +26,11 @@ class Span:
         return Span, (self.path, self.line, self.column, self.end_line, self.end_column)
 
 
-NOWHERE = Span("", 0, 0, 0, 0)
+NO_SPAN = Span("", 0, 0, 0, 0)
 """The span of nodes that stand for no text: the engines' own, and those of tests."""
 
 
-class Located(Protocol):
+class HasLocation(Protocol):
     """What Python's `ast` says about where a node stands."""
 
     @property
@@ -81,7 +81,7 @@ class SourceFile:
         """Give line `number`, counted from 1; empty outside of the file."""
         return self.lines[number - 1] if 0 < number <= len(self.lines) else ""
 
-    def span(self, node: Located) -> Span:
+    def span(self, node: HasLocation) -> Span:
         """Give the span of an AST node; the same one each time, as most are asked for again."""
         place = node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
         found = self._spans.get(place)

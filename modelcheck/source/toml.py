@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import date, datetime, time
 from typing import TypeAlias
 
-Toml: TypeAlias = (
-    bool | int | float | str | datetime | date | time | list["Toml"] | dict[str, "Toml"]
+TomlValue: TypeAlias = (
+    bool | int | float | str | datetime | date | time | list["TomlValue"] | dict[str, "TomlValue"]
 )
 """What `tomllib` gives."""

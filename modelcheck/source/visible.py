@@ -8,29 +8,31 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-_TURNS: Final = "\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069"
+_BIDI_CONTROLS: Final = "\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069"
 """Marks that change the direction of a text, and so the order in which one reads it."""
-_UNSEEN: Final = re.compile(f"[\0-\x1f\x7f-\x9f\u2028\u2029{_TURNS}\ud800-\udfff\ufffe\uffff]")
+_UNPRINTABLE: Final = re.compile(
+    f"[\0-\x1f\x7f-\x9f\u2028\u2029{_BIDI_CONTROLS}\ud800-\udfff\ufffe\uffff]"
+)
 """Controls, ends of lines, halves of pairs, and other non-characters: XML has none of the last."""
-_UNSEEN_IN_LINES: Final = re.compile(f"\x1b\\[[\\d;]*m|(?![\t\n]){_UNSEEN.pattern}")
+_UNPRINTABLE_MULTILINE: Final = re.compile(f"\x1b\\[[\\d;]*m|(?![\t\n]){_UNPRINTABLE.pattern}")
 """The same for a text of several lines; a change of a terminal's colour is one piece."""
 
 
-def visible(text: str) -> str:
+def escape_controls(text: str) -> str:
     r"""Give `text` with what cannot be seen as Python writes it: `\n` for an end of line.
 
     So a name stays on its line, and moves no cursor.  The result is text in every encoding of
     Unicode, and in XML.
     """
-    return _UNSEEN.sub(_written, text)
+    return _UNPRINTABLE.sub(_escape, text)
 
 
-def visible_lines(text: str, colours: Collection[str] = ()) -> str:
+def escape_controls_multiline(text: str, colours: Collection[str] = ()) -> str:
     """Give a text as `visible` does, but for its lines, its tabs, and these changes of colour."""
-    return _UNSEEN_IN_LINES.sub(
-        lambda found: found[0] if found[0] in colours else _written(found), text
+    return _UNPRINTABLE_MULTILINE.sub(
+        lambda found: found[0] if found[0] in colours else _escape(found), text
     )
 
 
-def _written(found: re.Match[str]) -> str:
+def _escape(found: re.Match[str]) -> str:
     return found[0].encode("unicode_escape").decode("ascii")

@@ -9,34 +9,34 @@ from typing import Final
 
 from modelcheck.ir.types import EnumType, SortType
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.semantics.membership import all_values
-from modelcheck.symbolic.numbers import Number, Numbers, count, known, truth_as_number
-from modelcheck.symbolic.pace import Tick, no_hurry
-from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, either, neg, same
+from modelcheck.semantics.membership import enumerate_type
+from modelcheck.symbolic.numbers import IntEncoding, SymbolicInt, concrete, count, truth_as_number
+from modelcheck.symbolic.pace import CancellationCheck, never_cancel
+from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, iff, ite, neg
 from modelcheck.symbolic.values import (
     Counts,
+    GuardedUnion,
     Interval,
-    Members,
     Nothing,
-    OneKind,
     Parts,
-    Pick,
-    Row,
     Stream,
     Struct,
     Symbolic,
-    Table,
+    SymbolicEnum,
+    SymbolicList,
+    SymbolicMap,
+    SymbolicSet,
     Truth,
     in_order,
     kind,
     lift,
 )
 
-MOST_CASES: Final = 4096
+MAX_CASES: Final = 4096
 """Of how many values the cases of one are listed."""
 
 
-class BeyondError(Exception):
+class EncodingError(Exception):
     """What no formula is made of here: `why` says what it is."""
 
     def __init__(self, why: str) -> None:
@@ -49,27 +49,31 @@ class BeyondError(Exception):
 class Algebra:
     """Operations on symbolic values, over a way to write numbers and the sorts and enums."""
 
-    numbers: Numbers
+    numbers: IntEncoding
     atoms: Mapping[str, tuple[Atom, ...]]
-    tick: Tick = field(default=no_hurry, compare=False)
+    tick: CancellationCheck = field(default=never_cancel, compare=False)
     """Called between operations: those on one large value may take long."""
-    _sizes: dict[Symbolic, Number] = field(default_factory=dict[Symbolic, Number], compare=False)
+    _sizes: dict[Symbolic, SymbolicInt] = field(
+        default_factory=dict[Symbolic, SymbolicInt], compare=False
+    )
     """Of values that are themselves only: a loop may ask for the size of one in every round."""
 
     @staticmethod
     def over(
-        numbers: Numbers, named: Iterable[SortType | EnumType], tick: Tick = no_hurry
+        numbers: IntEncoding,
+        named: Iterable[SortType | EnumType],
+        tick: CancellationCheck = never_cancel,
     ) -> Algebra:
         """Give the operations for these sorts and enums."""
         atoms = {
-            each.name: tuple(atom for atom in all_values(each) if isinstance(atom, Atom))
+            each.name: tuple(atom for atom in enumerate_type(each) if isinstance(atom, Atom))
             for each in named
         }
         return Algebra(numbers, atoms, tick)
 
     # Choosing
 
-    def either(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
+    def ite(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
         """Give `then` where `test` is true, and else `otherwise`."""
         self.tick()
         if isinstance(test, bool):
@@ -78,29 +82,29 @@ class Algebra:
             return then
         match [then, otherwise]:  # see NOTE(pairs-in-lists)
             case Truth(a), Truth(b):
-                return Truth(either(test, a, b))
-            case Number() as a, Number() as b:
+                return Truth(ite(test, a, b))
+            case SymbolicInt() as a, SymbolicInt() as b:
                 return self.numbers.either(test, a, b)
-            case Pick(name, a), Pick(other, b) if name == other:
-                return Pick(name, self.numbers.either(test, a, b))
+            case SymbolicEnum(name, a), SymbolicEnum(other, b) if name == other:
+                return SymbolicEnum(name, self.numbers.either(test, a, b))
             case Nothing(), Nothing():
                 return then
             case Struct(name, names, a), Struct(_, _, b) if kind(then) == kind(otherwise):
                 return Struct(name, names, self._each(test, a, b))
             case Parts(a), Parts(b) if len(a) == len(b):
                 return Parts(self._each(test, a, b))
-            case Members(a), Members(b):
+            case SymbolicSet(a), SymbolicSet(b):
                 keys = dict.fromkeys((*a, *b))
-                return Members(
-                    {key: either(test, a.get(key, False), b.get(key, False)) for key in keys}
+                return SymbolicSet(
+                    {key: ite(test, a.get(key, False), b.get(key, False)) for key in keys}
                 )
-            case Table(a), Table(b):
+            case SymbolicMap(a), SymbolicMap(b):
                 return self._tables(test, a, b)
-            case Row(a), Row(b):
+            case SymbolicList(a), SymbolicList(b):
                 return self._rows(test, a, b)
             case Counts(a), Counts(b):
                 keys = dict.fromkeys((*a, *b))
-                zero = known(0)
+                zero = concrete(0)
                 pairs = {key: (a.get(key, zero), b.get(key, zero)) for key in keys}
                 return Counts({key: self.numbers.either(test, *pairs[key]) for key in keys})
             case Stream(a), Stream(b):
@@ -114,30 +118,30 @@ class Algebra:
         self, test: Formula, then: tuple[Symbolic, ...], otherwise: tuple[Symbolic, ...]
     ) -> tuple[Symbolic, ...]:
         pairs = zip(then, otherwise, strict=True)
-        return tuple(self.either(test, one, other) for one, other in pairs)
+        return tuple(self.ite(test, one, other) for one, other in pairs)
 
     def _tables(
         self,
         test: Formula,
         then: Mapping[Value, tuple[Formula, Symbolic]],
         otherwise: Mapping[Value, tuple[Formula, Symbolic]],
-    ) -> Table:
+    ) -> SymbolicMap:
         absent: tuple[Formula, Symbolic] = (False, Nothing())
         merged: dict[Value, tuple[Formula, Symbolic]] = {}
         for key in dict.fromkeys((*then, *otherwise)):
             (one, mine), (other, theirs) = then.get(key, absent), otherwise.get(key, absent)
             if one is False or other is False:
-                merged[key] = (either(test, one, other), theirs if one is False else mine)
+                merged[key] = (ite(test, one, other), theirs if one is False else mine)
             else:
-                merged[key] = (either(test, one, other), self.either(test, mine, theirs))
-        return Table(merged)
+                merged[key] = (ite(test, one, other), self.ite(test, mine, theirs))
+        return SymbolicMap(merged)
 
     def _rows(
         self,
         test: Formula,
         then: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]],
         otherwise: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]],
-    ) -> Row:
+    ) -> SymbolicList:
         merged: dict[int, tuple[Formula, tuple[Symbolic, ...]]] = {}
         for length in sorted({*then, *otherwise}):
             if length not in otherwise:
@@ -148,13 +152,13 @@ class Algebra:
                 merged[length] = (conj(neg(test), is_it), items)
             else:
                 (one, mine), (other, theirs) = then[length], otherwise[length]
-                merged[length] = (either(test, one, other), self._each(test, mine, theirs))
-        return Row(merged)
+                merged[length] = (ite(test, one, other), self._each(test, mine, theirs))
+        return SymbolicList(merged)
 
     def _kinds(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
         merged: dict[tuple[str, ...], tuple[Formula, Symbolic]] = {}
         for way, value in ((test, then), (neg(test), otherwise)):
-            for guard, option in options(value):
+            for guard, option in guarded_alternatives(value):
                 under = conj(way, guard)
                 if under is False:
                     continue
@@ -163,14 +167,14 @@ class Algebra:
                     merged[kind(option)] = (under, option)
                 else:
                     guards = disj(before[0], under)
-                    merged[kind(option)] = (guards, self.either(before[0], before[1], option))
-        return OneKind(tuple(merged.values()))
+                    merged[kind(option)] = (guards, self.ite(before[0], before[1], option))
+        return GuardedUnion(tuple(merged.values()))
 
     def first(self, cases: Iterable[tuple[Formula, Symbolic]], otherwise: Symbolic) -> Symbolic:
         """Give the value of the first case that is true, and `otherwise` where none is."""
         result = otherwise
         for test, value in reversed(list(cases)):
-            result = self.either(test, value, result)
+            result = self.ite(test, value, result)
         return result
 
     # Comparing
@@ -181,15 +185,15 @@ class Algebra:
         if left is right:
             return True
         match [left, right]:
-            case OneKind(some), _:
+            case GuardedUnion(some), _:
                 return disj_all(conj(guard, self.equal(each, right)) for guard, each in some)
-            case _, OneKind():
+            case _, GuardedUnion():
                 return self.equal(right, left)
             case Truth(a), Truth(b):
-                return same(a, b)
-            case (Number() | Truth(), Number() | Truth()):
+                return iff(a, b)
+            case (SymbolicInt() | Truth(), SymbolicInt() | Truth()):
                 return self.numbers.equal(self.number(left), self.number(right))
-            case Pick(name, a), Pick(other, b):
+            case SymbolicEnum(name, a), SymbolicEnum(other, b):
                 return name == other and self.numbers.equal(a, b)
             case Nothing(), Nothing():
                 return True
@@ -197,12 +201,12 @@ class Algebra:
                 return False
             case (Struct(parts=a) | Parts(a), Struct(parts=b) | Parts(b)):
                 return len(a) == len(b) and conj_all(map(self.equal, a, b))
-            case Members(a), Members(b):
+            case SymbolicSet(a), SymbolicSet(b):
                 keys = dict.fromkeys((*a, *b))
-                return conj_all(same(a.get(key, False), b.get(key, False)) for key in keys)
-            case Table(a), Table(b):
+                return conj_all(iff(a.get(key, False), b.get(key, False)) for key in keys)
+            case SymbolicMap(a), SymbolicMap(b):
                 return self._tables_equal(a, b)
-            case Row(a), Row(b):
+            case SymbolicList(a), SymbolicList(b):
                 return disj_all(
                     conj(one, other, conj_all(map(self.equal, mine, b[length][1])))
                     for length, (one, mine) in a.items()
@@ -210,7 +214,7 @@ class Algebra:
                     for other in (b[length][0],)
                 )
             case Counts(a), Counts(b):
-                keys, zero = dict.fromkeys((*a, *b)), known(0)
+                keys, zero = dict.fromkeys((*a, *b)), concrete(0)
                 return conj_all(
                     self.numbers.equal(a.get(key, zero), b.get(key, zero)) for key in keys
                 )
@@ -227,7 +231,7 @@ class Algebra:
             one, other = left.get(key), right.get(key)
             mine = False if one is None else one[0]
             theirs = False if other is None else other[0]
-            alike.append(same(mine, theirs))
+            alike.append(iff(mine, theirs))
             if one is not None and other is not None:
                 alike.append(disj(neg(mine), neg(theirs), self.equal(one[1], other[1])))
         return conj_all(alike)
@@ -239,39 +243,39 @@ class Algebra:
     def less(self, left: Symbolic, right: Symbolic, *, or_equal: bool) -> Formula:
         """Give `left < right` or `left <= right`.
 
-        Raises: `BeyondError` for kinds that have no order.
+        Raises: `EncodingError` for kinds that have no order.
         """
         match [left, right]:
-            case OneKind(some), _:
+            case GuardedUnion(some), _:
                 return disj_all(
                     conj(guard, self.less(each, right, or_equal=or_equal)) for guard, each in some
                 )
-            case _, OneKind(some):
+            case _, GuardedUnion(some):
                 return disj_all(
                     conj(guard, self.less(left, each, or_equal=or_equal)) for guard, each in some
                 )
-            case (Number() | Truth(), Number() | Truth()):
+            case (SymbolicInt() | Truth(), SymbolicInt() | Truth()):
                 return self._before(self.number(left), self.number(right), or_equal=or_equal)
-            case Pick(_, a), Pick(_, b):
+            case SymbolicEnum(_, a), SymbolicEnum(_, b):
                 return self._before(a, b, or_equal=or_equal)
             case (Struct(parts=a) | Parts(a), Struct(parts=b) | Parts(b)):
                 return self._items_before(a, b, or_equal=or_equal)
-            case Row() as a, Row() as b:
+            case SymbolicList() as a, SymbolicList() as b:
                 return self._rows_before(a, b, or_equal=or_equal)
-            case Members(a), Members(b):
+            case SymbolicSet(a), SymbolicSet(b):
                 inside = conj_all(disj(neg(a[key]), b.get(key, False)) for key in a)
                 return inside if or_equal else conj(inside, neg(self.equal(left, right)))
             case Counts(a), Counts(b):
-                keys, zero = dict.fromkeys((*a, *b)), known(0)
+                keys, zero = dict.fromkeys((*a, *b)), concrete(0)
                 inside = conj_all(
                     neg(self.numbers.less(b.get(key, zero), a.get(key, zero))) for key in keys
                 )
                 return inside if or_equal else conj(inside, neg(self.equal(left, right)))
             case _:
                 message = f"an order of {kind(left)[0]} and {kind(right)[0]}"
-                raise BeyondError(message)
+                raise EncodingError(message)
 
-    def _before(self, left: Number, right: Number, *, or_equal: bool) -> Formula:
+    def _before(self, left: SymbolicInt, right: SymbolicInt, *, or_equal: bool) -> Formula:
         if or_equal:
             return neg(self.numbers.less(right, left))
         return self.numbers.less(left, right)
@@ -289,7 +293,7 @@ class Algebra:
             result = disj(conj(neg(alike), ahead), conj(alike, result))
         return result
 
-    def _rows_before(self, left: Row, right: Row, *, or_equal: bool) -> Formula:
+    def _rows_before(self, left: SymbolicList, right: SymbolicList, *, or_equal: bool) -> Formula:
         nowhere: tuple[Formula, Symbolic] = (False, Nothing())
         places = zip_longest(self.elements(left), self.elements(right), fillvalue=nowhere)
         result: Formula = or_equal
@@ -305,57 +309,57 @@ class Algebra:
 
     # Numbers and truth
 
-    def number(self, value: Symbolic) -> Number:
+    def number(self, value: Symbolic) -> SymbolicInt:
         """Give the value as a number, `True` being 1."""
         match value:
-            case Number():
+            case SymbolicInt():
                 return value
             case Truth(formula):
                 return truth_as_number(self.numbers, formula)
-            case OneKind(some):
+            case GuardedUnion(some):
                 result = self.number(some[-1][1])
                 for guard, each in reversed(some[:-1]):
                     result = self.numbers.either(guard, self.number(each), result)
                 return result
             case _:
                 message = f"{kind(value)[0]} as a number"
-                raise BeyondError(message)
+                raise EncodingError(message)
 
     def truth(self, value: Symbolic) -> Formula:
         """Give the value as a formula."""
         match value:
             case Truth(formula):
                 return formula
-            case OneKind(some):
+            case GuardedUnion(some):
                 return disj_all(conj(guard, self.truth(each)) for guard, each in some)
             case _:
                 message = f"{kind(value)[0]} as True or False"
-                raise BeyondError(message)
+                raise EncodingError(message)
 
     # Containers
 
     def elements(self, value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
         """Give what iterating over the value gives, in order, each with whether it is there.
 
-        Raises: `BeyondError` for a range without bounds.
+        Raises: `EncodingError` for a range without bounds.
         """
         match value:
             case Stream(items):
                 return items
-            case Members(of):
+            case SymbolicSet(of):
                 return tuple((of[key], lift(key)) for key in in_order(of) if of[key] is not False)
-            case Table(of):
+            case SymbolicMap(of):
                 return tuple(
                     (of[key][0], lift(key)) for key in in_order(of) if of[key][0] is not False
                 )
             case Counts(of):
-                zero = known(0)
+                zero = concrete(0)
                 return tuple(
                     (neg(self.numbers.equal(of[key], zero)), lift(key)) for key in in_order(of)
                 )
-            case Row(of):
+            case SymbolicList(of):
                 return self._row_elements(of)
-            case OneKind(some):
+            case GuardedUnion(some):
                 return tuple(
                     (conj(guard, given), each)
                     for guard, option in some
@@ -365,7 +369,7 @@ class Algebra:
                 return self._interval(start, stop)
             case _:
                 message = f"the elements of {kind(value)[0]}"
-                raise BeyondError(message)
+                raise EncodingError(message)
 
     def _row_elements(
         self, of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
@@ -377,54 +381,56 @@ class Algebra:
             found.append((disj_all(is_it for is_it, _ in longer), self.first(others, last)))
         return tuple(found)
 
-    def _interval(self, start: Number, stop: Number) -> tuple[tuple[Formula, Symbolic], ...]:
+    def _interval(
+        self, start: SymbolicInt, stop: SymbolicInt
+    ) -> tuple[tuple[Formula, Symbolic], ...]:
         if start.low is None or stop.high is None:
             message = "a loop over a range that has no bounds"
-            raise BeyondError(message)
-        if stop.high - start.low > MOST_CASES:
-            message = f"a range of more than {MOST_CASES} numbers"
-            raise BeyondError(message)
+            raise EncodingError(message)
+        if stop.high - start.low > MAX_CASES:
+            message = f"a range of more than {MAX_CASES} numbers"
+            raise EncodingError(message)
         return tuple(
             (
                 conj(
-                    neg(self.numbers.less(known(each), start)),
-                    self.numbers.less(known(each), stop),
+                    neg(self.numbers.less(concrete(each), start)),
+                    self.numbers.less(concrete(each), stop),
                 ),
-                known(each),
+                concrete(each),
             )
             for each in range(start.low, stop.high)
         )
 
-    def size(self, value: Symbolic) -> Number:
+    def size(self, value: Symbolic) -> SymbolicInt:
         """Give `len(value)`."""
         known_size = self._sizes.get(value)
         if known_size is None:
             known_size = self._sizes[value] = self._counted(value)
         # A number of its own: a certificate has the text of formulas, in which `len(x) == len(x)`
         # is not decided.
-        return Number(known_size.term, known_size.low, known_size.high)
+        return SymbolicInt(known_size.term, known_size.low, known_size.high)
 
-    def _counted(self, value: Symbolic) -> Number:
+    def _counted(self, value: Symbolic) -> SymbolicInt:
         match value:
-            case Row(of):
+            case SymbolicList(of):
                 *others, last = of.items()
-                result = known(last[0])
+                result = concrete(last[0])
                 for length, (is_it, _) in reversed(others):
-                    result = self.numbers.either(is_it, known(length), result)
+                    result = self.numbers.either(is_it, concrete(length), result)
                 return result
             case _:
                 return count(self.numbers, [given for given, _ in self.elements(value)])
 
-    def has(self, container: Symbolic, element: Symbolic) -> Formula:
+    def contains(self, container: Symbolic, element: Symbolic) -> Formula:
         """Give `element in container`."""
         match container:
-            case Members(of):
+            case SymbolicSet(of):
                 return self._under(element, lambda key: of.get(key, False), of)
-            case Table(entries):
+            case SymbolicMap(entries):
                 absent: tuple[Formula, Symbolic] = (False, Nothing())
                 return self._under(element, lambda key: entries.get(key, absent)[0], entries)
             case Counts(counts):
-                zero = known(0)
+                zero = concrete(0)
                 return self._under(
                     element,
                     lambda key: neg(self.numbers.equal(counts.get(key, zero), zero)),
@@ -433,8 +439,8 @@ class Algebra:
             case Interval(start, stop):
                 number = self.number(element)
                 return conj(neg(self.numbers.less(number, start)), self.numbers.less(number, stop))
-            case OneKind(some):
-                return disj_all(conj(guard, self.has(each, element)) for guard, each in some)
+            case GuardedUnion(some):
+                return disj_all(conj(guard, self.contains(each, element)) for guard, each in some)
             case _:
                 return disj_all(
                     conj(given, self.equal(each, element))
@@ -457,9 +463,9 @@ class Algebra:
         match value:
             case Truth(bool() as formula):
                 return (formula,)
-            case Number():
+            case SymbolicInt():
                 return None if value.known is None else (value.known,)
-            case Pick(type_name, index):
+            case SymbolicEnum(type_name, index):
                 return None if index.known is None else (self.atoms[type_name][index.known],)
             case Nothing():
                 return (None,)
@@ -467,24 +473,26 @@ class Algebra:
                 found = [self.constant(part) for part in parts]
                 values = tuple(each[0] for each in found if each is not None)
                 return (Record(type_name, names, values),) if len(values) == len(found) else None
-            case Members() | Table() | Row() | Counts():
+            case SymbolicSet() | SymbolicMap() | SymbolicList() | Counts():
                 return self._known_container(value)
             case _:
                 return None
 
-    def _known_container(self, value: Members | Table | Row | Counts) -> tuple[Value] | None:
+    def _known_container(
+        self, value: SymbolicSet | SymbolicMap | SymbolicList | Counts
+    ) -> tuple[Value] | None:
         match value:
-            case Members(of):
+            case SymbolicSet(of):
                 if all(isinstance(each, bool) for each in of.values()):
                     return (frozenset(key for key, there in of.items() if there),)
-            case Table(of):
+            case SymbolicMap(of):
                 items = {
                     key: self.constant(each) for key, (there, each) in of.items() if there is True
                 }
                 if all(isinstance(there, bool) for there, _ in of.values()):
                     known_items = [(key, each[0]) for key, each in items.items() if each]
                     return (MapValue(known_items),) if len(known_items) == len(items) else None
-            case Row(of):
+            case SymbolicList(of):
                 certain = [items for is_it, items in of.values() if is_it is True]
                 if certain:
                     found = [self.constant(each) for each in certain[0]]
@@ -496,6 +504,6 @@ class Algebra:
         return None
 
 
-def options(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
+def guarded_alternatives(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
     """Give the kinds that the value may be of, each with whether it is."""
-    return value.options if isinstance(value, OneKind) else ((True, value),)
+    return value.options if isinstance(value, GuardedUnion) else ((True, value),)

@@ -1,6 +1,6 @@
 """What claims ask about the steps to and from a moment, as formulas of states alone.
 
-The arguments and choices of these steps are taken away: see `exists`.
+The arguments and choices of these steps are taken away: see `expand_exists`.
 """
 
 from __future__ import annotations
@@ -9,14 +9,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.exists import exists
-from modelcheck.symbolic.system import Transition, Variable, leading
+from modelcheck.symbolic.exists import expand_exists
+from modelcheck.symbolic.system import Transition, Variable, transition_formula
 from modelcheck.symbolic.terms import Formula, Substitution, conj, conj_all, disj_all, neg
 from modelcheck.symbolic.values import Symbolic
 
 
 @dataclass(frozen=True, eq=False)
-class Steps:
+class ActionPredicates:
     """The steps of a spec, as claims ask about them.
 
     Raises: `BeyondError` where these have too many arguments and choices to tell.  Below, too.
@@ -34,24 +34,30 @@ class Steps:
         if action is None:
             return True
         return disj_all(
-            exists(conj(fits, leading(self.variables, each)), each.inputs, self.algebra.numbers)
+            expand_exists(
+                conj(fits, transition_formula(self.variables, each)),
+                each.inputs,
+                self.algebra.numbers,
+            )
             for each, fits in self._of(action, first)
         )
 
     def possible(self, action: str, first: Sequence[Symbolic], *, is_after: bool) -> Formula:
         """Give that such a step leads from `now`, or from `then`, to another state."""
         found = disj_all(
-            exists(conj(fits, each.enabled, self.changes(each)), each.inputs, self.algebra.numbers)
+            expand_exists(
+                conj(fits, each.enabled, self.changes(each)), each.inputs, self.algebra.numbers
+            )
             for each, fits in self._of(action, first)
         )
         if isinstance(found, bool) or not is_after:
             return found
         return Substitution([(each.now, each.then) for each in self.variables])(found)
 
-    def begins(self, steps: Formula) -> Formula:
+    def is_enabled(self, steps: Formula) -> Formula:
         """Give that a step for which `steps` is true leads from `now` to another state."""
         return disj_all(
-            exists(
+            expand_exists(
                 conj(each.enabled, self.changes(each), self._after(each, steps)),
                 each.inputs,
                 self.algebra.numbers,

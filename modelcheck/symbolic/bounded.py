@@ -14,11 +14,16 @@ from functools import cached_property
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step, Trace
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.pace import StoppedError, Tick, at_work, no_hurry
-from modelcheck.symbolic.reordering import in_order
-from modelcheck.symbolic.solving import Clock, Satisfied, Solver, Unknown, Unsatisfiable
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.pace import (
+    CancellationCheck,
+    CancelledError,
+    never_cancel,
+    translate_z3_errors,
+)
+from modelcheck.symbolic.reordering import peephole_constraint
+from modelcheck.symbolic.solving import Deadline, Sat, Solver, Unknown, Unsat
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Formula, Term, conj, disj, disj_all, is_true_in, neg
 from modelcheck.symbolic.unrolling import Unrolling
 
@@ -28,7 +33,7 @@ _ERROR = "an evaluation error"
 
 
 @dataclass(frozen=True, slots=True)
-class Bounds:
+class BmcOptions:
     """How far to look: at runs of up to `depth` steps, for what `names` say (`None`: for all).
 
     Without `keep_going` the first run that breaks something is the last that is looked at.
@@ -40,7 +45,7 @@ class Bounds:
 
 
 @dataclass(frozen=True, slots=True)
-class Broken:
+class Counterexample:
     """A shortest run that breaks a claim, for this binding of its parameters."""
 
     name: str
@@ -52,7 +57,7 @@ class Broken:
 
 
 @dataclass(frozen=True, slots=True)
-class Reached:
+class CoverWitness:
     """A shortest run that reaches a cover."""
 
     name: str
@@ -61,7 +66,7 @@ class Reached:
 
 
 @dataclass(frozen=True, slots=True)
-class Explored:
+class BmcResult:
     """What was found out about all runs of up to `depth` steps.
 
     `complete` says that no run is longer, `is_empty` that there is none at all.  `stopped` says
@@ -74,13 +79,13 @@ class Explored:
     is_empty: bool
     stopped: Reason | None
     says: str
-    broken: tuple[Broken, ...]
-    reached: tuple[Reached, ...]
+    broken: tuple[Counterexample, ...]
+    reached: tuple[CoverWitness, ...]
     unasked: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Question:
+class _Query:
     """Something that may be true of a state, or (`over_steps`) of the step that leads to it."""
 
     name: str
@@ -97,13 +102,13 @@ class _Question:
 class _Search:
     """A search and what it has found so far."""
 
-    system: System
+    system: TransitionSystem
     unrolling: Unrolling
     solver: Solver
-    open: list[_Question]
+    open: list[_Query]
     keep_going: bool
-    broken: list[Broken] = field(default_factory=list[Broken])
-    reached: list[Reached] = field(default_factory=list[Reached])
+    broken: list[Counterexample] = field(default_factory=list[Counterexample])
+    reached: list[CoverWitness] = field(default_factory=list[CoverWitness])
     depth: int = 0
     """Up to which length of runs all was asked."""
     is_empty: bool = False
@@ -126,14 +131,14 @@ class _Search:
         while not self.is_over:
             asked = [each for each in self.open if not each.over_steps]
             some = disj_all(self._formula(each, length) for each in asked)
-            match self.solver.ask(disj(some, self._raises(length))):
-                case Unsatisfiable():
+            match self.solver.check(disj(some, self._raises(length))):
+                case Unsat():
                     self.solver.add(neg(some))
                     self.quiet = length
                     return None
                 case Unknown() as unknown:
                     return unknown
-                case Satisfied(model):
+                case Sat(model):
                     if not self._keep_all(asked, model, length):
                         return self._ask(length, over_steps=False)  # it is a step that raises
         return None
@@ -146,7 +151,7 @@ class _Search:
     @cached_property
     def order(self) -> Formula:
         """Give that a step and the next one keep to one order, where any would do."""
-        return in_order(self.system)
+        return peephole_constraint(self.system)
 
     def _ask(self, length: int, *, over_steps: bool) -> Unknown | None:
         while not self.is_over and (
@@ -154,13 +159,13 @@ class _Search:
         ):
             # All at once: mostly the answer is that there is nothing.
             some = disj_all(self._formula(each, length) for each in asked)
-            match self.solver.ask(some):
+            match self.solver.check(some):
                 case Unknown() as unknown:
                     return unknown
-                case Unsatisfiable():
+                case Unsat():
                     self.solver.add(neg(some))
                     return None
-                case Satisfied(model):
+                case Sat(model):
                     self._keep_all(asked, model, length)
         return None
 
@@ -168,12 +173,12 @@ class _Search:
         """Look for an evaluation error in a step after `length` others."""
         if self.quiet == length:
             return None
-        match self.solver.ask(self._raises(length)):
-            case Satisfied(model):
+        match self.solver.check(self._raises(length)):
+            case Sat(model):
                 self._keep_error(self.unrolling.trace(model, length + 1, _ERROR), None)
             case Unknown() as unknown:
                 return unknown
-            case Unsatisfiable():
+            case Unsat():
                 pass
         return None
 
@@ -181,16 +186,16 @@ class _Search:
         """Look for an evaluation error in `@init`, then for an initial state."""
         raises = self.unrolling.at(self.system.start.raises, 0)
         error = Trace((Step(None, (), (), None, _ERROR),))
-        match self.solver.ask(raises):
-            case Satisfied():
+        match self.solver.check(raises):
+            case Sat():
                 self._keep_error(error, None)
             case Unknown() as unknown:
                 return unknown
-            case Unsatisfiable():
+            case Unsat():
                 pass
-        self.solver.add(self.unrolling.at(self.system.begins, 0))
-        match self.solver.ask():
-            case Unsatisfiable():
+        self.solver.add(self.unrolling.at(self.system.init, 0))
+        match self.solver.check():
+            case Unsat():
                 self.is_empty = True
                 if not self.broken:
                     self._keep_error(Trace((NO_INITIAL_STATE,)), None)
@@ -200,16 +205,16 @@ class _Search:
                 pass
         return None
 
-    def _formula(self, question: _Question, length: int) -> Formula:
+    def _formula(self, question: _Query, length: int) -> Formula:
         return disj_all(formula for _, formula in self._ways(question, length))
 
-    def _ways(self, question: _Question, length: int) -> list[tuple[Binding, Formula]]:
+    def _ways(self, question: _Query, length: int) -> list[tuple[Binding, Formula]]:
         place = length - 1 if question.over_steps else length
         within = self.unrolling.within(length) if question.is_end else True
         ways = ((binding, self.unrolling.at(way, place)) for binding, way in question.ways)
         return [(binding, conj(within, way)) for binding, way in ways]
 
-    def _keep_all(self, asked: list[_Question], model: Term, length: int) -> bool:
+    def _keep_all(self, asked: list[_Query], model: Term, length: int) -> bool:
         """Keep all that a model shows; tell whether it is anything."""
         many = len(self.open)
         for each in asked:
@@ -218,14 +223,14 @@ class _Search:
                 self._keep(each, self.unrolling.trace(model, length), true[0])
         return len(self.open) < many
 
-    def _keep(self, question: _Question, trace: Trace, binding: Binding) -> None:
+    def _keep(self, question: _Query, trace: Trace, binding: Binding) -> None:
         self.open.remove(question)
         if question.kind is ClaimKind.COVER:
-            self.reached.append(Reached(question.name, trace, binding))
+            self.reached.append(CoverWitness(question.name, trace, binding))
             # A cover that was reached is asked no more, so what it raises is nowhere seen.
             self.open = [each for each in self.open if each.raiser != question.name]
         elif question.raiser is None:
-            self.broken.append(Broken(question.name, question.kind, trace, binding))
+            self.broken.append(Counterexample(question.name, question.kind, trace, binding))
         else:
             self._keep_error(trace, question.raiser, binding)
 
@@ -233,7 +238,7 @@ class _Search:
         """Keep one error of each claim that raises, and one of all steps."""
         if not any(each.kind is _EVALUATION and each.raiser == raiser for each in self.broken):
             name = _EVALUATION.value
-            self.broken.append(Broken(name, _EVALUATION, trace, binding, raiser))
+            self.broken.append(Counterexample(name, _EVALUATION, trace, binding, raiser))
 
     @property
     def is_over(self) -> bool:
@@ -247,12 +252,12 @@ class _Search:
 
 
 def explore(
-    system: System,
-    bounds: Bounds,
-    clock: Clock,
+    system: TransitionSystem,
+    bounds: BmcOptions,
+    clock: Deadline,
     observe: Callable[[int], None] = lambda _: None,
-    tick: Tick = no_hurry,
-) -> Explored:
+    tick: CancellationCheck = never_cancel,
+) -> BmcResult:
     """Look at the runs of a system, the short ones first.
 
     `observe` is told each length before runs of it are looked at; `tick` may end the work.
@@ -262,9 +267,9 @@ def explore(
     solver = Solver(clock, finite=True)
     search = _Search(system, unrolling, solver, questions, bounds.keep_going)
     try:
-        with at_work(clock.is_full):
+        with translate_z3_errors(clock.is_full):
             unknown, complete = _deepen(search, bounds, observe, tick)
-    except StoppedError as error:
+    except CancelledError as error:
         unknown, complete = Unknown(error.reason, ""), False
     except MemoryError:
         unknown, complete = Unknown(Reason.MEMORY, ""), False
@@ -275,7 +280,7 @@ def explore(
         stopped = unknown.reason
     elif not complete:
         stopped = Reason.STOPPED if search.is_over else Reason.DEPTH
-    return Explored(
+    return BmcResult(
         depth=search.depth,
         complete=complete,
         is_empty=search.is_empty,
@@ -288,7 +293,7 @@ def explore(
 
 
 def _deepen(
-    search: _Search, bounds: Bounds, observe: Callable[[int], None], tick: Tick
+    search: _Search, bounds: BmcOptions, observe: Callable[[int], None], tick: CancellationCheck
 ) -> tuple[Unknown | None, bool]:
     """Give why not all was asked, if it was not, and whether no run is longer."""
     system, unrolling = search.system, search.unrolling
@@ -307,56 +312,56 @@ def _deepen(
         if length == bounds.depth:
             break
         tick()
-        outside = search.solver.ask(neg(unrolling.within(length)))
+        outside = search.solver.check(neg(unrolling.within(length)))
         if isinstance(outside, Unknown):
             return outside, False
-        is_cut = is_cut or isinstance(outside, Satisfied)
+        is_cut = is_cut or isinstance(outside, Sat)
         unknown = search.ask_of_steps(length)
         if search.is_over:
             break
         tick()
         search.solver.add(conj(unrolling.within(length), unrolling.at(system.step, length)))
         tick()
-        found = unknown or search.solver.ask()
+        found = unknown or search.solver.check()
         if isinstance(found, Unknown):
             return found, False
-        if isinstance(found, Unsatisfiable):
+        if isinstance(found, Unsat):
             return Unknown(Reason.CONSTRAINT, "") if is_cut else None, not is_cut
     return None, False
 
 
 def _questions(
-    system: System, names: frozenset[str] | None
-) -> tuple[list[_Question], tuple[str, ...]]:
+    system: TransitionSystem, names: frozenset[str] | None
+) -> tuple[list[_Query], tuple[str, ...]]:
     """Give what is asked of every state and step, and implied claims that no formula is made of."""
-    found: list[_Question] = []
+    found: list[_Query] = []
     for each in system.claims:
         claim, instances = each.claim, each.instances
         everywhere = claim.kind is ClaimKind.CONSTRAINT
-        if not everywhere and not claim.kind.is_asked_for:
+        if not everywhere and not claim.kind.is_selectable:
             continue
         if not everywhere and names is not None and claim.name not in names:
             continue
         is_cover = claim.kind is ClaimKind.COVER
         if raises := each.raising:
             name = _EVALUATION.value
-            found.append(_Question(name, _EVALUATION, raises, claim.over_steps, claim.name))
+            found.append(_Query(name, _EVALUATION, raises, claim.over_steps, claim.name))
         if not everywhere:
             ways = tuple(
                 (one.binding, conj(one.holds if is_cover else neg(one.holds), neg(one.raises)))
                 for one in instances
             )
-            found.append(_Question(claim.name, claim.kind, ways, claim.over_steps))
+            found.append(_Query(claim.name, claim.kind, ways, claim.over_steps))
     try:
-        return found + _stuck(system, names), ()
-    except BeyondError:
+        return found + _deadlock_query(system, names), ()
+    except EncodingError:
         return found, (ClaimKind.DEADLOCK.value,)
 
 
-def _stuck(system: System, names: frozenset[str] | None) -> list[_Question]:
+def _deadlock_query(system: TransitionSystem, names: frozenset[str] | None) -> list[_Query]:
     """Give what is asked of states without a step, not even one that raises, that are not final.
 
-    Raises: `BeyondError` where steps have too many arguments and choices to tell.
+    Raises: `EncodingError` where steps have too many arguments and choices to tell.
     """
     finals = system.of_kind(ClaimKind.FINAL)
     raising = [(each, each.raising) for each in finals]
@@ -364,9 +369,9 @@ def _stuck(system: System, names: frozenset[str] | None) -> list[_Question]:
     if not is_asked and not any(ways for _, ways in raising):
         return []
     final = disj_all(each.everywhere for each in finals)
-    stuck = conj(neg(final), system.is_stuck)
+    stuck = conj(neg(final), system.is_deadlocked)
     found = [
-        _Question(
+        _Query(
             _EVALUATION.value,
             _EVALUATION,
             tuple((binding, conj(stuck, way)) for binding, way in ways),
@@ -380,5 +385,5 @@ def _stuck(system: System, names: frozenset[str] | None) -> list[_Question]:
         raised = disj_all(way for _, ways in raising for _, way in ways)
         deadlock = conj(stuck, neg(raised))
         kind = ClaimKind.DEADLOCK
-        found.append(_Question(kind.value, kind, (((), deadlock),), is_end=True))
+        found.append(_Query(kind.value, kind, (((), deadlock),), is_end=True))
     return found

@@ -6,47 +6,47 @@ from collections.abc import Iterable, Mapping
 from itertools import product
 
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
-from modelcheck.symbolic.algebra import MOST_CASES, Algebra, BeyondError
-from modelcheck.symbolic.numbers import Number, known
+from modelcheck.symbolic.algebra import MAX_CASES, Algebra, EncodingError
+from modelcheck.symbolic.numbers import SymbolicInt, concrete
 from modelcheck.symbolic.terms import Formula, conj, conj_all, neg
 from modelcheck.symbolic.values import (
     Counts,
-    Members,
+    GuardedUnion,
     Nothing,
-    OneKind,
     Parts,
-    Pick,
-    Row,
     Struct,
     Symbolic,
-    Table,
+    SymbolicEnum,
+    SymbolicList,
+    SymbolicMap,
+    SymbolicSet,
     Truth,
     kind,
 )
 
 
-def cases(value: Symbolic, algebra: Algebra) -> list[tuple[Formula, Value]]:
+def case_split(value: Symbolic, algebra: Algebra) -> list[tuple[Formula, Value]]:
     """Give all that the value can be, each with the formula that it is this.
 
-    Raises: `BeyondError` where these are too many.
+    Raises: `EncodingError` where these are too many.
     """
     found = list(_cases(value, algebra))
-    if len(found) > MOST_CASES:
-        message = f"a value with more than {MOST_CASES} cases"
-        raise BeyondError(message)
+    if len(found) > MAX_CASES:
+        message = f"a value with more than {MAX_CASES} cases"
+        raise EncodingError(message)
     return found
 
 
 def _cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
     match value:
         case Truth(formula):
-            every = _truths(formula)
-        case Number(low=int() as low, high=int() as high) if high - low <= MOST_CASES:
+            every = _bool_cases(formula)
+        case SymbolicInt(low=int() as low, high=int() as high) if high - low <= MAX_CASES:
             numbers = range(low, high + 1)
-            every = [(algebra.numbers.equal(value, known(each)), each) for each in numbers]
-        case Pick(type_name, index):
+            every = [(algebra.numbers.equal(value, concrete(each)), each) for each in numbers]
+        case SymbolicEnum(type_name, index):
             every = [
-                (algebra.numbers.equal(index, known(at)), atom)
+                (algebra.numbers.equal(index, concrete(at)), atom)
                 for at, atom in enumerate(algebra.atoms[type_name])
             ]
         case Nothing():
@@ -58,17 +58,17 @@ def _cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]
             ]
         case Parts(items):
             every = [(guard, values) for guard, values in _products(items, algebra)]
-        case OneKind(some):
+        case GuardedUnion(some):
             every = [
                 (conj(guard, inner), each)
                 for guard, option in some
                 for inner, each in _cases(option, algebra)
             ]
-        case Members(of):
+        case SymbolicSet(of):
             every = _sets(of)
-        case Table(of):
+        case SymbolicMap(of):
             every = _maps(of, algebra)
-        case Row(of):
+        case SymbolicList(of):
             every = [
                 (conj(is_it, guard), values)
                 for is_it, items in of.values()
@@ -84,19 +84,19 @@ def _cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]
             ]
         case _:
             message = f"the cases of {kind(value)[0]}"
-            raise BeyondError(message)
+            raise EncodingError(message)
     return [(guard, each) for guard, each in every if guard is not False]
 
 
-def _truths(formula: Formula) -> list[tuple[Formula, Value]]:
+def _bool_cases(formula: Formula) -> list[tuple[Formula, Value]]:
     return [(neg(formula), False), (formula, True)]
 
 
 def _products(
     parts: tuple[Symbolic, ...], algebra: Algebra
 ) -> Iterable[tuple[Formula, tuple[Value, ...]]]:
-    each = [cases(part, algebra) for part in parts]
-    _limit(map(len, each))
+    each = [case_split(part, algebra) for part in parts]
+    _check_case_limit(map(len, each))
     for chosen in product(*each):
         guard = conj_all(formula for formula, _ in chosen)
         if guard is not False:
@@ -104,9 +104,9 @@ def _products(
 
 
 def _sets(of: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
-    ways = [_truths(each) for each in of.values()]
+    ways = [_bool_cases(each) for each in of.values()]
     lists = [list(way) for way in ways]
-    _limit(map(len, lists))
+    _check_case_limit(map(len, lists))
     return [
         (
             conj_all(formula for formula, _ in chosen),
@@ -121,11 +121,11 @@ def _maps(
 ) -> list[tuple[Formula, Value]]:
     lists: list[list[tuple[Formula, tuple[tuple[Value, Value], ...]]]] = []
     for key, (there, value) in of.items():
-        ways = [(conj(there, guard), ((key, each),)) for guard, each in cases(value, algebra)]
+        ways = [(conj(there, guard), ((key, each),)) for guard, each in case_split(value, algebra)]
         absent: tuple[tuple[Value, Value], ...] = ()
         every = [(neg(there), absent), *ways]
         lists.append([way for way in every if way[0] is not False])
-    _limit(map(len, lists))
+    _check_case_limit(map(len, lists))
     return [
         (
             conj_all(formula for formula, _ in chosen),
@@ -135,10 +135,10 @@ def _maps(
     ]
 
 
-def _limit(sizes: Iterable[int]) -> None:
+def _check_case_limit(sizes: Iterable[int]) -> None:
     cases = 1
     for size in sizes:
         cases *= max(size, 1)
-        if cases > MOST_CASES:
-            message = f"a value with more than {MOST_CASES} cases"
-            raise BeyondError(message)
+        if cases > MAX_CASES:
+            message = f"a value with more than {MAX_CASES} cases"
+            raise EncodingError(message)

@@ -8,37 +8,37 @@ from itertools import combinations
 from modelcheck.ir.expr import BagOp, SetOp
 from modelcheck.ir.types import BagType, ListType, MapType, SetType
 from modelcheck.ir.values import Value
-from modelcheck.symbolic.algebra import MOST_CASES, Algebra, BeyondError, options
-from modelcheck.symbolic.cases import cases
-from modelcheck.symbolic.numbers import Number, count, known
-from modelcheck.symbolic.rows import item, row_of, with_item, without_item
-from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, either, neg
+from modelcheck.symbolic.algebra import MAX_CASES, Algebra, EncodingError, guarded_alternatives
+from modelcheck.symbolic.cases import case_split
+from modelcheck.symbolic.numbers import SymbolicInt, concrete, count
+from modelcheck.symbolic.rows import item, make_list, with_item, without_item
+from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, ite, neg
 from modelcheck.symbolic.values import (
     Counts,
-    Found,
-    Members,
+    PartialValue,
     Parts,
-    Row,
     Stream,
     Struct,
     Symbolic,
-    Table,
+    SymbolicList,
+    SymbolicMap,
+    SymbolicSet,
     kind,
     lift,
 )
 
 
-def part_values(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
+def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
     """Give what unpacking takes a tuple or record apart into."""
     match value:
         case Struct(parts=parts) | Parts(parts):
             return parts
         case _:
-            found = options(value)
-            every = [(guard, part_values(each, algebra)) for guard, each in found if len(found) > 1]
+            found = guarded_alternatives(value)
+            every = [(guard, unpack(each, algebra)) for guard, each in found if len(found) > 1]
             if len({len(parts) for _, parts in every}) != 1:
                 message = f"taking {kind(value)[0]} apart"
-                raise BeyondError(message)
+                raise EncodingError(message)
             columns = zip(*(parts for _, parts in every), strict=True)
             guards = [guard for guard, _ in every]
             return tuple(
@@ -47,50 +47,59 @@ def part_values(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
             )
 
 
-def attribute(value: Symbolic, name: str, algebra: Algebra) -> Found:
+def attribute(value: Symbolic, name: str, algebra: Algebra) -> PartialValue:
     """Give `value.name` of a record."""
     having = [
         (guard, each.parts[each.names.index(name)])
-        for guard, each in options(value)
+        for guard, each in guarded_alternatives(value)
         if isinstance(each, Struct) and name in each.names
     ]
     if not having:
         message = f"{kind(value)[0]}.{name}"
-        raise BeyondError(message)
+        raise EncodingError(message)
     *others, (_, last) = having
-    return Found(algebra.first(others, last), neg(disj_all(guard for guard, _ in having)))
+    return PartialValue(algebra.first(others, last), neg(disj_all(guard for guard, _ in having)))
 
 
-def lookup(container: Symbolic, key: Symbolic, algebra: Algebra) -> Found:
+def lookup(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
     """Give `container[key]` of a map, list or bag."""
     match container:
-        case Table(of):
+        case SymbolicMap(of):
             return _entry(of, key, algebra)
         case Counts(of):
-            return Found(_count_under(of, key, algebra))
-        case Row(of):
+            return PartialValue(_count_under(of, key, algebra))
+        case SymbolicList(of):
             return item(of, algebra.number(key), algebra)
         case _:
-            found = [(guard, lookup(each, key, algebra)) for guard, each in _several(container)]
+            found = [
+                (guard, lookup(each, key, algebra))
+                for guard, each in _union_alternatives(container)
+            ]
             fault = disj_all(conj(guard, each.fault) for guard, each in found)
             *others, (_, last) = [each for each in found if each[1].fault is not True] or found
-            return Found(algebra.first([(g, each.value) for g, each in others], last.value), fault)
+            return PartialValue(
+                algebra.first([(g, each.value) for g, each in others], last.value), fault
+            )
 
 
 def get(container: Symbolic, key: Symbolic, default: Symbolic, algebra: Algebra) -> Symbolic:
     """Give `container.get(key, default)` of a map."""
-    if isinstance(container, Table):
+    if isinstance(container, SymbolicMap):
         return algebra.first(_entries(container.of, key, algebra), default)
-    cases = [(guard, get(each, key, default, algebra)) for guard, each in _several(container)]
+    cases = [
+        (guard, get(each, key, default, algebra)) for guard, each in _union_alternatives(container)
+    ]
     return algebra.first(cases[:-1], cases[-1][1])
 
 
-def _entry(of: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra) -> Found:
+def _entry(
+    of: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
+) -> PartialValue:
     entries = _entries(of, key, algebra)
     if not entries:
-        return Found(Parts(()), fault=True)
+        return PartialValue(Parts(()), fault=True)
     *others, (_, last) = entries
-    return Found(algebra.first(others, last), neg(disj_all(test for test, _ in entries)))
+    return PartialValue(algebra.first(others, last), neg(disj_all(test for test, _ in entries)))
 
 
 def _entries(
@@ -103,29 +112,29 @@ def _entries(
     return [(test, value) for test, value in found if test is not False]
 
 
-def _count_under(of: Mapping[Value, Number], key: Symbolic, algebra: Algebra) -> Number:
-    result = known(0)
+def _count_under(of: Mapping[Value, SymbolicInt], key: Symbolic, algebra: Algebra) -> SymbolicInt:
+    result = concrete(0)
     for each, number in of.items():
         result = algebra.numbers.either(algebra.is_value(key, each), number, result)
     return result
 
 
-def updated(container: Symbolic, key: Symbolic, value: Symbolic, algebra: Algebra) -> Found:
+def store(container: Symbolic, key: Symbolic, value: Symbolic, algebra: Algebra) -> PartialValue:
     """Give what `container[key] = value` makes of a map, list or bag."""
     match container:
-        case Table(of):
-            return Found(_with_entry(of, key, value, algebra, under=True))
+        case SymbolicMap(of):
+            return PartialValue(_with_entry(of, key, value, algebra, under=True))
         case Counts(of):
             counts = dict(of)
             number = algebra.number(value)
-            for test, each in cases(key, algebra):
-                before = counts.get(each, known(0))
+            for test, each in case_split(key, algebra):
+                before = counts.get(each, concrete(0))
                 counts[each] = algebra.numbers.either(test, number, before)
-            return Found(Counts(counts))
-        case Row(of):
+            return PartialValue(Counts(counts))
+        case SymbolicList(of):
             return with_item(of, algebra.number(key), value, algebra)
         case _:
-            return _of_each(container, lambda each: updated(each, key, value, algebra), algebra)
+            return _of_each(container, lambda each: store(each, key, value, algebra), algebra)
 
 
 def _with_entry(
@@ -135,41 +144,41 @@ def _with_entry(
     algebra: Algebra,
     *,
     under: Formula,
-) -> Table:
+) -> SymbolicMap:
     """Give the map with `value` under `key` where `under` is true, and otherwise as it is."""
     merged = dict(of)
-    for is_key, each in cases(key, algebra):
+    for is_key, each in case_split(key, algebra):
         test = conj(under, is_key)
         there, before = merged.get(each, (False, value))
-        now = value if there is False else algebra.either(test, value, before)
+        now = value if there is False else algebra.ite(test, value, before)
         if test is not False:
             merged[each] = (disj(test, there), now)
-    return Table(merged)
+    return SymbolicMap(merged)
 
 
-def removed(container: Symbolic, key: Symbolic, algebra: Algebra) -> Found:
+def removed(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
     """Give the container without a member, key or index."""
     match container:
-        case Members(of):
-            fault = neg(algebra.has(container, key))
+        case SymbolicSet(of):
+            fault = neg(algebra.contains(container, key))
             kept = {
                 each: conj(there, neg(algebra.is_value(key, each))) for each, there in of.items()
             }
-            return Found(Members(kept), fault)
-        case Table(of):
-            fault = neg(algebra.has(container, key))
+            return PartialValue(SymbolicSet(kept), fault)
+        case SymbolicMap(of):
+            fault = neg(algebra.contains(container, key))
             entries = {
                 each: (conj(there, neg(algebra.is_value(key, each))), value)
                 for each, (there, value) in of.items()
             }
-            return Found(Table(entries), fault)
-        case Row(of):
+            return PartialValue(SymbolicMap(entries), fault)
+        case SymbolicList(of):
             return without_item(of, algebra.number(key), algebra)
         case _:
             return _of_each(container, lambda each: removed(each, key, algebra), algebra)
 
 
-def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> Members:
+def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> SymbolicSet:
     """Give `left op right` of two sets."""
     mine, theirs = _members(left), _members(right)
     result: dict[Value, Formula] = {}
@@ -183,15 +192,15 @@ def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> Members:
             case SetOp.DIFFERENCE:
                 result[key] = conj(a, neg(b))
             case SetOp.SYMMETRIC:
-                result[key] = either(a, neg(b), b)
-    return Members({key: there for key, there in result.items() if there is not False})
+                result[key] = ite(a, neg(b), b)
+    return SymbolicSet({key: there for key, there in result.items() if there is not False})
 
 
 def _members(value: Symbolic) -> Mapping[Value, Formula]:
-    if isinstance(value, Members):
+    if isinstance(value, SymbolicSet):
         return value.of
     merged: dict[Value, Formula] = {}
-    for guard, each in _several(value):
+    for guard, each in _union_alternatives(value):
         for key, there in _members(each).items():
             merged[key] = disj(merged.get(key, False), conj(guard, there))
     return merged
@@ -200,8 +209,8 @@ def _members(value: Symbolic) -> Mapping[Value, Formula]:
 def bag_operation(op: BagOp, left: Symbolic, right: Symbolic, algebra: Algebra) -> Counts:
     """Give `left op right` of two bags; only `update` keeps counts below zero."""
     mine, theirs = _counts(left), _counts(right)
-    numbers, zero = algebra.numbers, known(0)
-    result: dict[Value, Number] = {}
+    numbers, zero = algebra.numbers, concrete(0)
+    result: dict[Value, SymbolicInt] = {}
     for key in dict.fromkeys((*mine, *theirs)):
         a, b = mine.get(key, zero), theirs.get(key, zero)
         match op:
@@ -219,60 +228,60 @@ def bag_operation(op: BagOp, left: Symbolic, right: Symbolic, algebra: Algebra) 
     return Counts(result)
 
 
-def _counts(value: Symbolic) -> Mapping[Value, Number]:
+def _counts(value: Symbolic) -> Mapping[Value, SymbolicInt]:
     if isinstance(value, Counts):
         return value.of
     message = f"{kind(value)[0]} as a bag"
-    raise BeyondError(message)
+    raise EncodingError(message)
 
 
-def merged_tables(left: Symbolic, right: Symbolic, algebra: Algebra) -> Table:
+def merge_maps(left: Symbolic, right: Symbolic, algebra: Algebra) -> SymbolicMap:
     """Give `left | right` of two maps."""
-    result = table(left)
-    for key, (there, value) in table(right).of.items():
+    result = as_map(left)
+    for key, (there, value) in as_map(right).of.items():
         result = _with_entry(result.of, lift(key), value, algebra, under=there)
     return result
 
 
-def table(value: Symbolic) -> Table:
+def as_map(value: Symbolic) -> SymbolicMap:
     """Give a value that is a map as one.
 
-    Raises: `BeyondError` for any other.
+    Raises: `EncodingError` for any other.
     """
-    if isinstance(value, Table):
+    if isinstance(value, SymbolicMap):
         return value
     message = f"{kind(value)[0]} as a dict"
-    raise BeyondError(message)
+    raise EncodingError(message)
 
 
-def table_of(entries: list[tuple[Formula, Symbolic, Symbolic]], algebra: Algebra) -> Table:
+def make_map(entries: list[tuple[Formula, Symbolic, Symbolic]], algebra: Algebra) -> SymbolicMap:
     """Give the map of these keys and values, each there or not; of one key the last counts."""
-    result = Table({})
+    result = SymbolicMap({})
     for given, key, value in entries:
         result = _with_entry(result.of, key, value, algebra, under=given)
     return result
 
 
-def set_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Members:
+def set_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> SymbolicSet:
     """Give the set of these elements, each there or not."""
     found: dict[Value, list[Formula]] = {}
     for given, element in elements:
-        for test, value in cases(element, algebra):
+        for test, value in case_split(element, algebra):
             found.setdefault(value, []).append(conj(given, test))
     merged = {value: disj_all(tests) for value, tests in found.items()}
-    return Members({value: test for value, test in merged.items() if test is not False})
+    return SymbolicSet({value: test for value, test in merged.items() if test is not False})
 
 
 def bag_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Counts:
     """Give the bag of these elements, each there or not."""
     found: dict[Value, list[Formula]] = {}
     for given, element in elements:
-        for test, value in cases(element, algebra):
+        for test, value in case_split(element, algebra):
             found.setdefault(value, []).append(conj(given, test))
     return Counts({value: count(algebra.numbers, tests) for value, tests in found.items()})
 
 
-def count_of(container: Symbolic, element: Symbolic, algebra: Algebra) -> Number:
+def count_of(container: Symbolic, element: Symbolic, algebra: Algebra) -> SymbolicInt:
     """Give how often the element is in a list or bag."""
     if isinstance(container, Counts):
         return _count_under(container.of, element, algebra)
@@ -283,19 +292,19 @@ def count_of(container: Symbolic, element: Symbolic, algebra: Algebra) -> Number
 
 def subsets(
     elements: tuple[tuple[Formula, Symbolic], ...],
-    minimum: Number,
-    maximum: Number | None,
+    minimum: SymbolicInt,
+    maximum: SymbolicInt | None,
     algebra: Algebra,
 ) -> Stream:
     """Give the subsets of elements that are known, each with whether it is one."""
     members = _distinct(elements, algebra)
-    if (1 << min(len(members), 64)) > MOST_CASES:
+    if (1 << min(len(members), 64)) > MAX_CASES:
         message = f"the subsets of {len(members)} elements"
-        raise BeyondError(message)
+        raise EncodingError(message)
     found: list[tuple[Formula, Symbolic]] = []
     for size in range(len(members) + 1):
-        enough = neg(algebra.numbers.less(known(size), minimum))
-        few = True if maximum is None else neg(algebra.numbers.less(maximum, known(size)))
+        enough = neg(algebra.numbers.less(concrete(size), minimum))
+        few = True if maximum is None else neg(algebra.numbers.less(maximum, concrete(size)))
         for chosen in combinations(members, size):
             given = conj(enough, few, conj_all(members[each] for each in chosen))
             found.append((given, lift(frozenset(chosen))))
@@ -307,14 +316,14 @@ def _distinct(
 ) -> Mapping[Value, Formula]:
     """Give whether each of the elements is there, in the order of their first places.
 
-    Raises: `BeyondError` where that order is not known.
+    Raises: `EncodingError` where that order is not known.
     """
     found: dict[Value, Formula] = {}
     for given, element in elements:
         value = algebra.constant(element)
         if value is None or found.get(value[0], True) is not True:
             message = "the subsets of elements that are not known"
-            raise BeyondError(message)
+            raise EncodingError(message)
         found.setdefault(value[0], given)
     return found
 
@@ -325,18 +334,18 @@ def converted(
     """Give `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, as `type_` says."""
     match type_:
         case SetType():
-            if isinstance(value, Members):
+            if isinstance(value, SymbolicSet):
                 return value
             return set_of(list(algebra.elements(value)), algebra)
         case ListType():
-            if isinstance(value, Row):
+            if isinstance(value, SymbolicList):
                 return value
-            return row_of(list(algebra.elements(value)), algebra)
+            return make_list(list(algebra.elements(value)), algebra)
         case BagType():
             if isinstance(value, Counts):
                 return value
-            if isinstance(value, Table):
-                zero = known(0)
+            if isinstance(value, SymbolicMap):
+                zero = concrete(0)
                 return Counts(
                     {
                         key: algebra.numbers.either(there, algebra.number(each), zero)
@@ -345,29 +354,33 @@ def converted(
                 )
             return bag_of(list(algebra.elements(value)), algebra)
         case MapType():
-            if isinstance(value, Table):
+            if isinstance(value, SymbolicMap):
                 return value
             entries: list[tuple[Formula, Symbolic, Symbolic]] = []
             for given, pair in algebra.elements(value):
-                key, held = part_values(pair, algebra)
+                key, held = unpack(pair, algebra)
                 entries.append((given, key, held))
-            return table_of(entries, algebra)
+            return make_map(entries, algebra)
 
 
-def _several(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
+def _union_alternatives(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
     """Give the kinds of a value that is of several.
 
-    Raises: `BeyondError` for any other.
+    Raises: `EncodingError` for any other.
     """
-    found = options(value)
+    found = guarded_alternatives(value)
     if len(found) == 1:
         message = f"{kind(value)[0]} as a container"
-        raise BeyondError(message)
+        raise EncodingError(message)
     return found
 
 
-def _of_each(value: Symbolic, make: Callable[[Symbolic], Found], algebra: Algebra) -> Found:
-    found = [(guard, make(each)) for guard, each in _several(value)]
+def _of_each(
+    value: Symbolic, make: Callable[[Symbolic], PartialValue], algebra: Algebra
+) -> PartialValue:
+    found = [(guard, make(each)) for guard, each in _union_alternatives(value)]
     *others, (_, last) = found
     fault = disj_all(conj(guard, each.fault) for guard, each in found)
-    return Found(algebra.first([(guard, each.value) for guard, each in others], last.value), fault)
+    return PartialValue(
+        algebra.first([(guard, each.value) for guard, each in others], last.value), fault
+    )

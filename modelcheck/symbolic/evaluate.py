@@ -13,88 +13,88 @@ from typing import TypeAlias, assert_never
 from modelcheck.ir.expr import (
     And,
     Arith,
-    At,
     Attribute,
     BagBinary,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
     Extremum,
+    FieldRead,
     Fold,
     Generator,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Quantifier,
     Range,
-    Read,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
 from modelcheck.ir.types import (
+    IterableType,
     ListType,
-    StreamType,
     Type,
 )
-from modelcheck.semantics.membership import all_values
+from modelcheck.semantics.membership import enumerate_type
 from modelcheck.symbolic import containers, operators, rows
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.numbers import Number, known, total
-from modelcheck.symbolic.scope import Asking, Chosen, Scope
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.numbers import SymbolicInt, concrete, total
+from modelcheck.symbolic.scope import ActionOracle, GuardedChoice, SymbolicEnv
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, neg
 from modelcheck.symbolic.values import (
     Counts,
-    Found,
     Interval,
-    Members,
+    PartialValue,
     Parts,
-    Row,
     Stream,
     Struct,
     Symbolic,
+    SymbolicList,
+    SymbolicSet,
     Truth,
     kind,
     lift,
@@ -105,11 +105,11 @@ Entry: TypeAlias = tuple[Formula, Symbolic, Symbolic]
 """Whether there is something in a map, its key, and what is under that."""
 
 
-def evaluate(expr: Expr, scope: Scope) -> Symbolic:  # noqa: PLR0915  # a case per node
+def evaluate(expr: Expr, scope: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a case per node
     """Give the value of `expr` in `scope`; what raises and is chosen goes to its notes.
 
     Requires: `expr` is well typed, and of a normal form.
-    Raises: `BeyondError` for what no formula is made of.
+    Raises: `EncodingError` for what no formula is made of.
     """
     algebra = scope.algebra
     algebra.tick()
@@ -124,43 +124,45 @@ def evaluate(expr: Expr, scope: Scope) -> Symbolic:  # noqa: PLR0915  # a case p
                 operators.compare(op, evaluate(left, scope), evaluate(right, scope), scope)
             )
         case Attribute(operand, name):
-            return _found(
+            return _unwrap_partial(
                 containers.attribute(evaluate(operand, scope), name, algebra), expr, scope
             )
         case Narrow(operand, type_):
-            return operators.narrowed(evaluate(operand, scope), type_, scope)
+            return operators.narrow(evaluate(operand, scope), type_, scope)
         case And(operands):
             return Truth(_and(operands, scope))
-        case Read(name, old):
+        case FieldRead(name, old):
             return ((scope.before or {}) if old else scope.fields)[name]
         case IsInstance(operand, kinds):
             return Truth(operators.is_instance(evaluate(operand, scope), kinds))
         case Literal(value):
             return lift(value)
-        case Lookup(operand, key) | At(operand, key):
+        case Lookup(operand, key) | Index(operand, key):
             held = evaluate(operand, scope)
-            return _found(containers.lookup(held, evaluate(key, scope), algebra), expr, scope)
+            return _unwrap_partial(
+                containers.lookup(held, evaluate(key, scope), algebra), expr, scope
+            )
         case Constant(name, value):
             return scope.constants[name] if name in scope.constants else lift(value)
         case Domain(of):
-            return Stream(tuple((True, lift(each)) for each in all_values(of)))
-        case Construct(values, type_):
+            return Stream(tuple((True, lift(each)) for each in enumerate_type(of)))
+        case MakeRecord(values, type_):
             names = tuple(name for name, _ in type_.fields)
             return Struct(type_.name, names, _all(values, scope))
         case Not(operand):
-            return Truth(neg(truth(operand, scope)))
+            return Truth(neg(evaluate_bool(operand, scope)))
         case Or(operands):
             return Truth(_or(operands, scope))
         case Conditional(test, then, otherwise):
-            return _conditional(truth(test, scope), then, otherwise, scope)
+            return _conditional(evaluate_bool(test, scope), then, otherwise, scope)
         case Membership(element, container):
             return Truth(_membership(element, container, scope))
-        case Marked(operand):
+        case CoverageProbe(operand):
             return evaluate(operand, scope)
         case Arith(op, left, right):
-            return operators.arith(op, number(left, scope), number(right, scope), scope)
+            return operators.arith(op, evaluate_int(left, scope), evaluate_int(right, scope), scope)
         case Negate(operand):
-            return numbers.minus(known(0), number(operand, scope))
+            return numbers.minus(concrete(0), evaluate_int(operand, scope))
         case SetBinary(op, left, right):
             return containers.set_operation(op, evaluate(left, scope), evaluate(right, scope))
         case BagBinary(op, left, right):
@@ -168,7 +170,7 @@ def evaluate(expr: Expr, scope: Scope) -> Symbolic:  # noqa: PLR0915  # a case p
             return containers.bag_operation(op, mine, theirs, algebra)
         case Merge(left, right):
             mine, theirs = evaluate(left, scope), evaluate(right, scope)
-            return containers.merged_tables(mine, theirs, algebra)
+            return containers.merge_maps(mine, theirs, algebra)
         case Concat(left, right):
             mine, theirs = evaluate(left, scope), evaluate(right, scope)
             return rows.concatenated(mine, theirs, algebra)
@@ -177,244 +179,253 @@ def evaluate(expr: Expr, scope: Scope) -> Symbolic:  # noqa: PLR0915  # a case p
         case Total(operand):
             bag = evaluate(operand, scope)
             if not isinstance(bag, Counts):
-                raise BeyondError(f"the total of {kind(bag)[0]}")  # noqa: EM102, TRY003  # short
+                raise EncodingError(f"the total of {kind(bag)[0]}")  # noqa: EM102, TRY003  # short
             return total(numbers, list(bag.of.values()))
         case GetOr(operand, key, default):
             held, under = evaluate(operand, scope), evaluate(key, scope)
             return containers.get(held, under, evaluate(default, scope), algebra)
         case Slice(operand, start, stop):
             held = evaluate(operand, scope)
-            low = None if start is None else number(start, scope)
-            return rows.sliced(held, low, None if stop is None else number(stop, scope), algebra)
+            low = None if start is None else evaluate_int(start, scope)
+            return rows.sliced(
+                held, low, None if stop is None else evaluate_int(stop, scope), algebra
+            )
         case CountOf(operand, element):
             held = evaluate(operand, scope)
             return containers.count_of(held, evaluate(element, scope), algebra)
-        case PositionOf(operand, element):
+        case IndexOf(operand, element):
             held = evaluate(operand, scope)
-            return _found(rows.position(held, evaluate(element, scope), algebra), expr, scope)
-        case SetDisplay(elements):
+            return _unwrap_partial(
+                rows.index_of(held, evaluate(element, scope), algebra), expr, scope
+            )
+        case SetLiteral(elements):
             return containers.set_of([(True, each) for each in _all(elements, scope)], algebra)
-        case ListDisplay(elements):
-            return Row({len(elements): (True, _all(elements, scope))})
-        case TupleOf(elements):
+        case ListLiteral(elements):
+            return SymbolicList({len(elements): (True, _all(elements, scope))})
+        case MakeTuple(elements):
             return Parts(_all(elements, scope))
-        case MapDisplay(items):
-            return containers.table_of(_pairs(items, scope), algebra)
-        case SetOf(element, generators):
+        case MapLiteral(items):
+            return containers.make_map(_pairs(items, scope), algebra)
+        case SetComprehension(element, generators):
             return containers.set_of(_collected(element, generators, scope), algebra)
-        case ListOf(element, generators, type_):
+        case ListComprehension(element, generators, type_):
             given = _collected(element, generators, scope)
             return (
                 Stream(tuple(given))
-                if isinstance(type_, StreamType)
-                else rows.row_of(given, algebra)
+                if isinstance(type_, IterableType)
+                else rows.make_list(given, algebra)
             )
-        case MapOf():
-            return containers.table_of(_entries(expr, scope), algebra)
+        case MapComprehension():
+            return containers.make_map(_entries(expr, scope), algebra)
         case Quantified(quantifier, body, generators):
             return Truth(_quantified(quantifier, body, generators, scope))
         case Sum(operand):
             return operators.sum_of(iterated(operand, scope), scope)
-        case Extreme():
+        case MinMax():
             return _extreme(expr, scope)
-        case The():
+        case UniqueElement():
             return _the(expr, scope)
         case Keys(operand):
             return Stream(algebra.elements(evaluate(operand, scope)))
         case MapValues(operand):
-            return Stream(tuple(containers.table(evaluate(operand, scope)).of.values()))
+            return Stream(tuple(containers.as_map(evaluate(operand, scope)).of.values()))
         case Items(operand):
-            entered = containers.table(evaluate(operand, scope)).of.items()
+            entered = containers.as_map(evaluate(operand, scope)).of.items()
             return Stream(tuple((there, Parts((lift(k), held))) for k, (there, held) in entered))
         case Range(start, stop, step):
             return operators.range_of(
-                number(start, scope), number(stop, scope), number(step, scope), scope
+                evaluate_int(start, scope),
+                evaluate_int(stop, scope),
+                evaluate_int(step, scope),
+                scope,
             )
         case Sorted(operand, descending):
             unordered = list(algebra.elements(iterated(operand, scope)))
-            return rows.ordered_row(unordered, algebra, descending=descending)
+            return rows.sort_list(unordered, algebra, descending=descending)
         case Reversed(operand):
-            return rows.reversed_row(evaluate(operand, scope))
+            return rows.reverse_list(evaluate(operand, scope))
         case Convert(operand, type_):
             return containers.converted(evaluate(operand, scope), type_, algebra)
-        case Updated(operand, key, value):
+        case Store(operand, key, value):
             held, under = evaluate(operand, scope), evaluate(key, scope)
-            return _found(
-                containers.updated(held, under, evaluate(value, scope), algebra), expr, scope
+            return _unwrap_partial(
+                containers.store(held, under, evaluate(value, scope), algebra), expr, scope
             )
         case Removed(operand, key):
             held = evaluate(operand, scope)
-            return _found(containers.removed(held, evaluate(key, scope), algebra), expr, scope)
+            return _unwrap_partial(
+                containers.removed(held, evaluate(key, scope), algebra), expr, scope
+            )
         case OneOf(options_):
             chosen = _choose(options_, expr.type, scope)
-            scope.notes.chosen.append(Chosen(scope.path, chosen))
+            scope.notes.chosen.append(GuardedChoice(scope.path, chosen))
             return chosen
         case Subsets(operand, minimum, maximum):
             members = algebra.elements(iterated(operand, scope))
-            least = number(minimum, scope)
-            most = None if maximum is None else number(maximum, scope)
+            least = evaluate_int(minimum, scope)
+            most = None if maximum is None else evaluate_int(maximum, scope)
             return containers.subsets(members, least, most, algebra)
         case Let(name, value, body):
             return evaluate(body, scope.with_local(name, evaluate(value, scope)))
         case Fold():
             return _fold(expr, scope)
-        case Component(operand, index):
-            return containers.part_values(evaluate(operand, scope), algebra)[index]
+        case TupleItem(operand, index):
+            return containers.unpack(evaluate(operand, scope), algebra)[index]
         case Happened(action, arguments):
             given = tuple(evaluate(each, scope) for each in arguments)
-            return Truth(_asking(scope).happened(action, given))
+            return Truth(_action_predicates(scope).happened(action, given))
         case Possible(action, arguments, old):
             given = tuple(evaluate(each, scope) for each in arguments)
             is_after = scope.before is not None and not old
-            return Truth(_asking(scope).possible(action, given, is_after=is_after))
+            return Truth(_action_predicates(scope).possible(action, given, is_after=is_after))
         case Call(function):
             message = f"the helper {function.name}, which is not unfolded"
-            raise BeyondError(message)
+            raise EncodingError(message)
         case _:
             assert_never(expr)
 
 
-def _found(result: Found, expr: Expr, scope: Scope) -> Symbolic:
+def _unwrap_partial(result: PartialValue, expr: Expr, scope: SymbolicEnv) -> Symbolic:
     """Give the value of `expr`, and note where there is none."""
     scope.raises(result.fault)
     return some_value(expr.type) if result.fault is True else result.value
 
 
-def _asking(scope: Scope) -> Asking:
+def _action_predicates(scope: SymbolicEnv) -> ActionOracle:
     if scope.asking is None:
         message = "a question about steps where there are none"
-        raise BeyondError(message)
+        raise EncodingError(message)
     return scope.asking
 
 
-def truth(expr: Expr, scope: Scope) -> Formula:
+def evaluate_bool(expr: Expr, scope: SymbolicEnv) -> Formula:
     """Give the value of a boolean `expr`."""
     return scope.algebra.truth(evaluate(expr, scope))
 
 
-def number(expr: Expr, scope: Scope) -> Number:
+def evaluate_int(expr: Expr, scope: SymbolicEnv) -> SymbolicInt:
     """Give the value of an integer `expr`."""
     return scope.algebra.number(evaluate(expr, scope))
 
 
-def iterated(expr: Expr, scope: Scope) -> Symbolic:
+def iterated(expr: Expr, scope: SymbolicEnv) -> Symbolic:
     """Give a value that has the elements of `expr`, in order: of `list(messages)`, `messages`."""
     while isinstance(expr, Convert) and isinstance(expr.type, ListType):
         expr = expr.operand
     return evaluate(expr, scope)
 
 
-def _all(exprs: tuple[Expr, ...], scope: Scope) -> tuple[Symbolic, ...]:
+def _all(exprs: tuple[Expr, ...], scope: SymbolicEnv) -> tuple[Symbolic, ...]:
     return tuple(evaluate(each, scope) for each in exprs)
 
 
-def _pairs(items: tuple[tuple[Expr, Expr], ...], scope: Scope) -> list[Entry]:
+def _pairs(items: tuple[tuple[Expr, Expr], ...], scope: SymbolicEnv) -> list[Entry]:
     return [(True, evaluate(key, scope), evaluate(value, scope)) for key, value in items]
 
 
 # Conditions
 
 
-def _and(operands: tuple[Expr, ...], scope: Scope) -> Formula:
+def _and(operands: tuple[Expr, ...], scope: SymbolicEnv) -> Formula:
     result: Formula = True
     for each in operands:
-        result = conj(result, truth(each, scope.under(result)))
+        result = conj(result, evaluate_bool(each, scope.assuming(result)))
         if result is False:
             break
     return result
 
 
-def _or(operands: tuple[Expr, ...], scope: Scope) -> Formula:
+def _or(operands: tuple[Expr, ...], scope: SymbolicEnv) -> Formula:
     result: Formula = False
     for each in operands:
-        result = disj(result, truth(each, scope.under(neg(result))))
+        result = disj(result, evaluate_bool(each, scope.assuming(neg(result))))
         if result is True:
             break
     return result
 
 
-def _conditional(test: Formula, then: Expr, otherwise: Expr, scope: Scope) -> Symbolic:
+def _conditional(test: Formula, then: Expr, otherwise: Expr, scope: SymbolicEnv) -> Symbolic:
     if isinstance(test, bool):
         return evaluate(then if test else otherwise, scope)
-    first = evaluate(then, scope.under(test))
-    return scope.algebra.either(test, first, evaluate(otherwise, scope.under(neg(test))))
+    first = evaluate(then, scope.assuming(test))
+    return scope.algebra.ite(test, first, evaluate(otherwise, scope.assuming(neg(test))))
 
 
-def _membership(element: Expr, container: Expr, scope: Scope) -> Formula:
+def _membership(element: Expr, container: Expr, scope: SymbolicEnv) -> Formula:
     wanted = evaluate(element, scope)
-    if isinstance(container, SetDisplay | ListDisplay):
+    if isinstance(container, SetLiteral | ListLiteral):
         # Not made a set of: its elements may be numbers without bounds.
         values = _all(container.elements, scope)
         return disj_all(scope.algebra.equal(each, wanted) for each in values)
-    if isinstance(container, ListOf) and isinstance(container.type, StreamType):
-        going = _Going()
+    if isinstance(container, ListComprehension) and isinstance(container.type, IterableType):
+        going = _ContinueFlag()
         result: Formula = False
         for each in _rounds(container.generators, scope, going):
             value = evaluate(container.element, each.scope)
             result = disj(result, conj(each.given, scope.algebra.equal(value, wanted)))
             going.on = neg(result)
         return result
-    return scope.algebra.has(evaluate(container, scope), wanted)
+    return scope.algebra.contains(evaluate(container, scope), wanted)
 
 
 # Iteration
 
 
 @dataclass
-class _Going:
+class _ContinueFlag:
     """Whether whoever asks for the rounds of a comprehension asks for another one."""
 
     on: Formula = True
 
 
 @dataclass(frozen=True, slots=True)
-class _Round:
+class _Iteration:
     """A round of a comprehension, and whether there is one."""
 
     given: Formula
-    scope: Scope
+    scope: SymbolicEnv
 
 
 def _rounds(
-    generators: tuple[Generator, ...], scope: Scope, going: _Going | None = None
-) -> Iterator[_Round]:
+    generators: tuple[Generator, ...], scope: SymbolicEnv, going: _ContinueFlag | None = None
+) -> Iterator[_Iteration]:
     """Give the rounds of a comprehension; the first iterable is evaluated at once."""
     elements = scope.algebra.elements(iterated(generators[0].iterable, scope))
-    return _of_elements(elements, generators, scope, going or _Going())
+    return _of_elements(elements, generators, scope, going or _ContinueFlag())
 
 
 def _of_elements(
     elements: tuple[tuple[Formula, Symbolic], ...],
     generators: tuple[Generator, ...],
-    scope: Scope,
-    going: _Going,
-) -> Iterator[_Round]:
+    scope: SymbolicEnv,
+    going: _ContinueFlag,
+) -> Iterator[_Iteration]:
     first, *others = generators
     for there, element in elements:
         if there is False or going.on is False:
             continue
-        inner = scope.under(conj(there, going.on)).bound(
+        inner = scope.assuming(conj(there, going.on)).bound(
             first.targets, element, unpack=first.unpack
         )
         given = _and(first.conditions, inner) if first.conditions else True
         if conj(there, given) is False:
             continue
-        inner = inner.under(given)
+        inner = inner.assuming(given)
         if not others:
-            yield _Round(conj(there, given), inner)
+            yield _Iteration(conj(there, given), inner)
             continue
         for each in _rounds(tuple(others), inner, going):
-            yield _Round(conj(there, given, each.given), each.scope)
+            yield _Iteration(conj(there, given, each.given), each.scope)
 
 
 def _collected(
-    element: Expr, generators: tuple[Generator, ...], scope: Scope
+    element: Expr, generators: tuple[Generator, ...], scope: SymbolicEnv
 ) -> list[tuple[Formula, Symbolic]]:
     rounds = _rounds(generators, scope)
     return [(each.given, evaluate(element, each.scope)) for each in rounds]
 
 
-def _entries(expr: MapOf, scope: Scope) -> list[Entry]:
+def _entries(expr: MapComprehension, scope: SymbolicEnv) -> list[Entry]:
     rounds = _rounds(expr.generators, scope)
     return [
         (each.given, evaluate(expr.key, each.scope), evaluate(expr.value, each.scope))
@@ -423,12 +434,12 @@ def _entries(expr: MapOf, scope: Scope) -> list[Entry]:
 
 
 def _quantified(
-    quantifier: Quantifier, body: Expr, generators: tuple[Generator, ...], scope: Scope
+    quantifier: Quantifier, body: Expr, generators: tuple[Generator, ...], scope: SymbolicEnv
 ) -> Formula:
-    going = _Going()
+    going = _ContinueFlag()
     decided: list[Formula] = []
     for each in _rounds(generators, scope, going):
-        holds = truth(body, each.scope)
+        holds = evaluate_bool(body, each.scope)
         ends = conj(each.given, neg(holds) if quantifier is Quantifier.ALL else holds)
         decided.append(ends)
         going.on = conj(going.on, neg(ends))
@@ -438,7 +449,7 @@ def _quantified(
     return neg(ended) if quantifier is Quantifier.ALL else ended
 
 
-def _extreme(expr: Extreme, scope: Scope) -> Symbolic:
+def _extreme(expr: MinMax, scope: SymbolicEnv) -> Symbolic:
     algebra = scope.algebra
     items = algebra.elements(iterated(expr.operand, scope))
     default = None if expr.default is None else evaluate(expr.default, scope)
@@ -452,12 +463,12 @@ def _extreme(expr: Extreme, scope: Scope) -> Symbolic:
             continue
         pair = (each, best) if expr.extremum is Extremum.MIN else (best, each)
         ahead = algebra.less(*pair, or_equal=False)
-        best = algebra.either(conj(given, disj(neg(any_), ahead)), each, best)
+        best = algebra.ite(conj(given, disj(neg(any_), ahead)), each, best)
         any_ = disj(any_, given)
-    return operators.or_default(best, any_, default, scope, expr.type)
+    return operators.unwrap_or(best, any_, default, scope, expr.type)
 
 
-def _the(expr: The, scope: Scope) -> Symbolic:
+def _the(expr: UniqueElement, scope: SymbolicEnv) -> Symbolic:
     algebra = scope.algebra
     items = [
         each for each in algebra.elements(iterated(expr.operand, scope)) if each[0] is not False
@@ -471,37 +482,39 @@ def _the(expr: The, scope: Scope) -> Symbolic:
     scope.raises(several)
     there = disj_all(given for given, _ in items)
     value = algebra.first(items[:-1], items[-1][1]) if items else None
-    return operators.or_default(value, there, default, scope.under(neg(several)), expr.type)
+    return operators.unwrap_or(value, there, default, scope.assuming(neg(several)), expr.type)
 
 
-def _fold(expr: Fold, scope: Scope) -> Symbolic:
+def _fold(expr: Fold, scope: SymbolicEnv) -> Symbolic:
     algebra = scope.algebra
     reached = _all(expr.initial, scope)
-    asked = _Going(_goes_on(expr, reached, going=True, scope=scope))
+    asked = _ContinueFlag(_goes_on(expr, reached, going=True, scope=scope))
     for given, element in _fold_elements(expr.iterable, scope, asked):
         turns = conj(asked.on, given)
         if turns is False:
             continue
-        turn = scope.under(turns).with_locals(expr.names, reached)
+        turn = scope.assuming(turns).with_locals(expr.names, reached)
         after = evaluate(expr.step, turn.bound(expr.targets, element, unpack=expr.unpack))
-        reached = containers.part_values(algebra.either(turns, after, Parts(reached)), algebra)
+        reached = containers.unpack(algebra.ite(turns, after, Parts(reached)), algebra)
         asked.on = _goes_on(expr, reached, going=asked.on, scope=scope)
     return Parts(reached)
 
 
-def _goes_on(expr: Fold, reached: tuple[Symbolic, ...], *, going: Formula, scope: Scope) -> Formula:
+def _goes_on(
+    expr: Fold, reached: tuple[Symbolic, ...], *, going: Formula, scope: SymbolicEnv
+) -> Formula:
     """Give whether the loop asks for another element."""
     if expr.until is None:
         return going
-    moment = scope.under(going).with_locals(expr.names, reached)
-    return conj(going, neg(truth(expr.until, moment)))
+    moment = scope.assuming(going).with_locals(expr.names, reached)
+    return conj(going, neg(evaluate_bool(expr.until, moment)))
 
 
 def _fold_elements(
-    iterable: Expr, scope: Scope, asked: _Going
+    iterable: Expr, scope: SymbolicEnv, asked: _ContinueFlag
 ) -> Iterator[tuple[Formula, Symbolic]]:
     """Give the elements of a loop; those of a generator are evaluated as they are asked for."""
-    if isinstance(iterable, ListOf) and isinstance(iterable.type, StreamType):
+    if isinstance(iterable, ListComprehension) and isinstance(iterable.type, IterableType):
         for each in _rounds(iterable.generators, scope, asked):
             yield each.given, evaluate(iterable.element, each.scope)
         return
@@ -511,15 +524,15 @@ def _fold_elements(
 # Choices
 
 
-def _choose(expr: Expr, type_: Type, scope: Scope) -> Symbolic:
+def _choose(expr: Expr, type_: Type, scope: SymbolicEnv) -> Symbolic:
     """Give one of the options, which are of this type, free within them."""
     if isinstance(expr, Subsets):
         return _choose_subset(expr, scope)
     algebra = scope.algebra
     value = iterated(expr, scope)
     if isinstance(value, Interval):
-        chosen = scope.figure("choice", value.start.low, _below(value.stop.high))
-        scope.limit(algebra.has(value, chosen))
+        chosen = scope.fresh_int("choice", value.start.low, _below(value.stop.high))
+        scope.limit(algebra.contains(value, chosen))
         return chosen
     items = [(given, each) for given, each in algebra.elements(value) if given is not False]
     if not items:
@@ -528,8 +541,8 @@ def _choose(expr: Expr, type_: Type, scope: Scope) -> Symbolic:
     if len(items) == 1:
         scope.limit(items[0][0])
         return items[0][1]
-    place = scope.figure("choice", 0, len(items) - 1)
-    tests = [algebra.numbers.equal(place, known(at)) for at in range(len(items))]
+    place = scope.fresh_int("choice", 0, len(items) - 1)
+    tests = [algebra.numbers.equal(place, concrete(at)) for at in range(len(items))]
     pairs = zip(tests, items, strict=True)
     scope.limit(disj_all(conj(test, given) for test, (given, _) in pairs))
     cases = [(test, each) for test, (_, each) in zip(tests, items, strict=True)]
@@ -540,17 +553,17 @@ def _below(high: int | None) -> int | None:
     return None if high is None else high - 1
 
 
-def _choose_subset(expr: Subsets, scope: Scope) -> Symbolic:
+def _choose_subset(expr: Subsets, scope: SymbolicEnv) -> Symbolic:
     """Give a subset: whether each member is in it is free."""
     algebra = scope.algebra
     operand = evaluate(expr.operand, scope)
-    least = number(expr.minimum, scope)
-    most = None if expr.maximum is None else number(expr.maximum, scope)
+    least = evaluate_int(expr.minimum, scope)
+    most = None if expr.maximum is None else evaluate_int(expr.maximum, scope)
     members = containers.set_of(list(algebra.elements(operand)), algebra)
     chosen = {key: scope.notes.bit("member") for key in members.of}
     scope.limit(conj_all(disj(neg(bit), members.of[key]) for key, bit in chosen.items()))
-    size = algebra.size(Members(chosen))
+    size = algebra.size(SymbolicSet(chosen))
     scope.limit(neg(algebra.numbers.less(size, least)))
     if most is not None:
         scope.limit(neg(algebra.numbers.less(most, size)))
-    return Members(chosen)
+    return SymbolicSet(chosen)

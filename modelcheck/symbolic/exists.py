@@ -6,35 +6,35 @@ from itertools import product
 from math import prod
 from typing import Final
 
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.leaves import Bit
-from modelcheck.symbolic.numbers import Numbers, known
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.leaves import BoolLeaf
+from modelcheck.symbolic.numbers import IntEncoding, concrete
 from modelcheck.symbolic.scope import Input
-from modelcheck.symbolic.terms import Formula, Term, decided, disj_all, parts_made_by, z3
+from modelcheck.symbolic.terms import Formula, Term, disj_all, fold_constant, subterms_with_op, z3
 
-MOST_WAYS: Final = 4096
+MAX_ASSIGNMENTS: Final = 4096
 """In how many ways the constants that matter may be chosen."""
 
 
-def exists(formula: Formula, inputs: tuple[Input, ...], numbers: Numbers) -> Formula:
+def expand_exists(formula: Formula, inputs: tuple[Input, ...], numbers: IntEncoding) -> Formula:
     """Give that the formula is true for some values of the inputs.
 
-    Raises: `BeyondError` where these are too many, or have no bounds.
+    Raises: `EncodingError` where these are too many, or have no bounds.
     """
     if isinstance(formula, bool):
         return formula
-    used = constants_in(formula)
+    used = free_constant_ids(formula)
     chosen = [each for each in inputs if each.term.get_id() in used]
     if not chosen:
         return formula
-    values = [values_of(each, numbers) for each in chosen]
-    if prod(map(len, values)) > MOST_WAYS:
+    values = [domain_of(each, numbers) for each in chosen]
+    if prod(map(len, values)) > MAX_ASSIGNMENTS:
         message = "a step with so many arguments and choices"
-        raise BeyondError(message)
+        raise EncodingError(message)
     ways: list[Formula] = []
     for each in product(*values):
         pairs = [(one.term, value) for one, value in zip(chosen, each, strict=True)]
-        ways.append(decided(_simplified(z3.substitute(formula, *pairs))))
+        ways.append(fold_constant(_simplified(z3.substitute(formula, *pairs))))
     return disj_all(ways)
 
 
@@ -46,19 +46,19 @@ def _simplified(term: Term) -> Term:
     return z3.simplify(term, sort_disjunctions=False, bv_sort_ac=False)
 
 
-def values_of(each: Input, numbers: Numbers) -> list[Term]:
-    """Give every value of an input; raises `BeyondError` where it has no bounds."""
+def domain_of(each: Input, numbers: IntEncoding) -> list[Term]:
+    """Give every value of an input; raises `EncodingError` where it has no bounds."""
     leaf = each.leaf
-    if isinstance(leaf, Bit):
+    if isinstance(leaf, BoolLeaf):
         return [z3.BoolVal(False), z3.BoolVal(True)]  # z3 takes no names
     if leaf.low is None or leaf.high is None:
         message = f"all values of {leaf.name}"
-        raise BeyondError(message)
+        raise EncodingError(message)
     figures = range(leaf.low, leaf.high + 1)
-    return [numbers.constant(known(value), leaf.low, leaf.high) for value in figures]
+    return [numbers.constant(concrete(value), leaf.low, leaf.high) for value in figures]
 
 
-def constants_in(*terms: Formula) -> set[int]:
+def free_constant_ids(*terms: Formula) -> set[int]:
     """Give the ids of the constants in terms, or in formulas that may be decided."""
     made = [each for each in terms if not isinstance(each, bool)]
-    return {each.get_id() for each in parts_made_by({z3.Z3_OP_UNINTERPRETED}, made)}
+    return {each.get_id() for each in subterms_with_op({z3.Z3_OP_UNINTERPRETED}, made)}

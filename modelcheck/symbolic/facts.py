@@ -17,15 +17,15 @@ from dataclasses import dataclass
 from fractions import Fraction
 from math import lcm
 
-from modelcheck.symbolic.induction import Goal, Theory, inductive_lemmas, lemmas
-from modelcheck.symbolic.leaves import Bit
-from modelcheck.symbolic.linear import Sum, number_sum, sum_of
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.induction import Goal, ProofContext, houdini, lemmas
+from modelcheck.symbolic.leaves import BoolLeaf
+from modelcheck.symbolic.linear import LinearTerm, linearise, number_sum
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Term, neg, z3
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Facts:
+class AuxiliaryInvariants:
     """What is known of every state: each fact as a goal, and the constants that follow from others.
 
     `solved` gives for each of those, in terms of `now`, what it is.
@@ -44,20 +44,20 @@ class Facts:
         return (*self.implied, *self.fixed, *self.balances, *self.others)
 
 
-def facts(theory: Theory) -> Facts:
+def auxiliary_invariants(theory: ProofContext) -> AuxiliaryInvariants:
     """Give what an induction shows of the states, without any lemma of the spec."""
     system = theory.system
     fixed = [goal for each in system.variables for goal in _fixed(each.leaf, each.now)]
     written = {each.claim.name for each in system.claims}
     implied = [each for each in lemmas(system) if each.name not in written]
-    kept, _ = inductive_lemmas(theory, [*fixed, *implied])
+    kept, _ = houdini(theory, [*fixed, *implied])
     values = _values([each for each in kept if each in fixed])
-    balances = list(_balances(system, values))
-    kept, _ = inductive_lemmas(theory, [*fixed, *implied, *(each.goal for each in balances)])
+    balances = list(_place_invariants(system, values))
+    kept, _ = houdini(theory, [*fixed, *implied, *(each.goal for each in balances)])
     true = [each for each in fixed if each in kept]
     balanced = [each for each in balances if each.goal in kept]
     solutions = [each.solution for each in balanced]
-    return Facts(
+    return AuxiliaryInvariants(
         fixed=tuple(true),
         implied=tuple(each for each in implied if each in kept),
         balances=tuple(each.goal for each in balanced),
@@ -66,7 +66,7 @@ def facts(theory: Theory) -> Facts:
 
 
 def _fixed(leaf: object, now: Term) -> Iterator[Goal]:
-    if isinstance(leaf, Bit):
+    if isinstance(leaf, BoolLeaf):
         yield Goal(leaf.name, now)
         yield Goal(f"not {leaf.name}", neg(now))
 
@@ -87,17 +87,19 @@ class _Balance:
     """A constant that may be left out, and what it is; `None` if no integers say it."""
 
 
-def _balances(system: System, values: list[tuple[Term, Term]]) -> Iterator[_Balance]:
+def _place_invariants(
+    system: TransitionSystem, values: list[tuple[Term, Term]]
+) -> Iterator[_Balance]:
     """Give the equations between counters that every step keeps, each with another first one."""
 
-    def settled(term: Term) -> Sum:
-        return sum_of(z3.simplify(z3.substitute(term, *values)))
+    def settled(term: Term) -> LinearTerm:
+        return linearise(z3.simplify(z3.substitute(term, *values)))
 
     starts = {at: settled(after) for at, after in _integers(system, system.start.after)}
-    changes: list[Mapping[int, Sum]] = []
+    changes: list[Mapping[int, LinearTerm]] = []
     for transition in system.transitions:
         after = dict(_integers(system, transition.after))
-        now = {at: sum_of(system.variables[at].now) for at in after}
+        now = {at: linearise(system.variables[at].now) for at in after}
         changes.append({at: settled(term).plus(now[at], -1) for at, term in after.items()})
     choices = {term for each in system.start.inputs for term in [each.term.get_id()]}
     counters = [
@@ -107,32 +109,34 @@ def _balances(system: System, values: list[tuple[Term, Term]]) -> Iterator[_Bala
         and all(not each[at].parts for each in changes if at in each)
     ]
     rows = [[each[at].number if at in each else 0 for at in counters] for each in changes]
-    rows += [[_often(starts[at], choice) for at in counters] for choice in sorted(choices)]
-    for often in _kept_by_all(rows, len(counters)):
+    rows += [[_coefficient(starts[at], choice) for at in counters] for choice in sorted(choices)]
+    for often in _null_space(rows, len(counters)):
         yield _balance(system, dict(zip(counters, often, strict=True)), starts)
 
 
-def _integers(system: System, after: Sequence[Term | None]) -> Iterator[tuple[int, Term]]:
+def _integers(system: TransitionSystem, after: Sequence[Term | None]) -> Iterator[tuple[int, Term]]:
     for at, (variable, term) in enumerate(zip(system.variables, after, strict=True)):
-        if term is not None and not isinstance(variable.leaf, Bit):
+        if term is not None and not isinstance(variable.leaf, BoolLeaf):
             yield at, term
 
 
-def _is_counter(system: System, start: Sum, choices: set[int]) -> bool:
+def _is_counter(system: TransitionSystem, start: LinearTerm, choices: set[int]) -> bool:
     """Tell whether something begins as a sum of unknown constants and choices."""
     unknown = {each.get_id() for each in system.unknowns.values()}
     return all(key in unknown | choices for key in start.parts)
 
 
-def _often(start: Sum, choice: int) -> int:
+def _coefficient(start: LinearTerm, choice: int) -> int:
     return start.parts[choice][1] if choice in start.parts else 0
 
 
-def _balance(system: System, often: dict[int, int], starts: Mapping[int, Sum]) -> _Balance:
+def _balance(
+    system: TransitionSystem, often: dict[int, int], starts: Mapping[int, LinearTerm]
+) -> _Balance:
     used = {at: times for at, times in often.items() if times}
     left, right = number_sum(0), number_sum(0)
     for at, times in used.items():
-        left = left.plus(sum_of(system.variables[at].now), times)
+        left = left.plus(linearise(system.variables[at].now), times)
         right = right.plus(starts[at], times)
     names = " + ".join(system.variables[at].leaf.name for at in used)
     goal = Goal(f"balance of {names}", left.term == right.term)
@@ -140,13 +144,13 @@ def _balance(system: System, often: dict[int, int], starts: Mapping[int, Sum]) -
     if abs(times) != 1:
         return _Balance(goal, None)
     now = system.variables[first].now
-    rest = right.plus(left.plus(sum_of(now), -times), -1)
+    rest = right.plus(left.plus(linearise(now), -times), -1)
     return _Balance(goal, (now, rest.scaled(times).term))
 
 
-def _kept_by_all(rows: list[list[int]], width: int) -> list[list[int]]:
+def _null_space(rows: list[list[int]], width: int) -> list[list[int]]:
     """Give a basis of the vectors that are orthogonal to all rows, reduced, in integers."""
-    reduced = _reduced([[Fraction(each) for each in row] for row in rows])
+    reduced = _row_echelon([[Fraction(each) for each in row] for row in rows])
     pivots = [next(at for at, each in enumerate(row) if each) for row in reduced]
     basis: list[list[Fraction]] = []
     for free in (at for at in range(width) if at not in pivots):
@@ -154,10 +158,10 @@ def _kept_by_all(rows: list[list[int]], width: int) -> list[list[int]]:
         for pivot, row in zip(pivots, reduced, strict=True):
             vector[pivot] = -row[free]
         basis.append(vector)
-    return [_in_integers(each) for each in _reduced(basis)]
+    return [_in_integers(each) for each in _row_echelon(basis)]
 
 
-def _reduced(rows: list[list[Fraction]]) -> list[list[Fraction]]:
+def _row_echelon(rows: list[list[Fraction]]) -> list[list[Fraction]]:
     """Give the reduced row echelon form, without empty rows."""
     done: list[list[Fraction]] = []
     width = len(rows[0]) if rows else 0

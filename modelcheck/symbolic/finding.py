@@ -12,24 +12,24 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.facts import Facts, facts
-from modelcheck.symbolic.horn import Found, Reached, query_for, search
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.facts import AuxiliaryInvariants, auxiliary_invariants
+from modelcheck.symbolic.horn import Safe, Unsafe, query_for, search
 from modelcheck.symbolic.induction import (
     Goal,
+    ProofContext,
     Proved,
     Refuted,
-    Theory,
-    inductive_lemmas,
+    houdini,
     prove,
     refute,
 )
-from modelcheck.symbolic.linear import Sign, atoms, condition_of
-from modelcheck.symbolic.readable import sentence
-from modelcheck.symbolic.rules import Rules, guesses, rules_of
-from modelcheck.symbolic.shorter import parts_of, pushed
-from modelcheck.symbolic.solving import Clock, Unknown, Unsatisfiable
-from modelcheck.symbolic.spoken import Names, names_of
+from modelcheck.symbolic.linear import ConstraintKind, atoms, constraint_of
+from modelcheck.symbolic.readable import to_python
+from modelcheck.symbolic.rules import RuleSystem, candidate_invariants, simplify_system
+from modelcheck.symbolic.shorter import junction_operands, to_nnf
+from modelcheck.symbolic.solving import Deadline, Unknown, Unsat
+from modelcheck.symbolic.spoken import SourceNames, source_names
 from modelcheck.symbolic.terms import Formula, Term, conj, conj_all, z3
 
 _SIZES: Final = (4, 7, 10, 20)
@@ -52,33 +52,33 @@ class Invariant:
     """The options of the Horn engine that found it; `None` where it was not needed."""
 
 
-Finding: TypeAlias = Invariant | Refuted | Unknown
+InferenceResult: TypeAlias = Invariant | Refuted | Unknown
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Finder:
+class InferenceContext:
     """What is known of a theory before anything is searched for."""
 
-    theory: Theory
-    rules: Rules
-    names: Names
+    theory: ProofContext
+    rules: RuleSystem
+    names: SourceNames
 
 
-def finder(theory: Theory) -> Finder:
+def prepare_inference(theory: ProofContext) -> InferenceContext:
     """Give what can be read off the steps of a theory without lemmas.
 
-    Raises: `BeyondError` for a state that is not made of integers, Booleans and enums.
+    Raises: `EncodingError` for a state that is not made of integers, Booleans and enums.
     """
-    names = names_of(theory.system)
-    known = facts(theory)
-    rules = rules_of(theory, known)
-    guessed = list(guesses(rules))
-    kept, _ = inductive_lemmas(theory, [*known.all, *guessed])
+    names = source_names(theory.system)
+    known = auxiliary_invariants(theory)
+    rules = simplify_system(theory, known)
+    guessed = list(candidate_invariants(rules))
+    kept, _ = houdini(theory, [*known.all, *guessed])
     others = tuple(each for each in guessed if each in kept)
-    return Finder(theory, rules.knowing(others), names)
+    return InferenceContext(theory, rules.assuming(others), names)
 
 
-def find(of: Finder, goal: Goal, clock: Clock) -> Finding:
+def infer_invariant(of: InferenceContext, goal: Goal, clock: Deadline) -> InferenceResult:
     """Find an invariant that implies the goal, or a run that breaks it, until the clock is over."""
     theory = replace(of.theory, clock=clock)
     known = of.rules.facts.all
@@ -86,18 +86,18 @@ def find(of: Finder, goal: Goal, clock: Clock) -> Finding:
     if isinstance(proof, Refuted | Unknown):
         return proof
     if isinstance(proof, Proved):
-        return _checked(of, theory, goal, conj(), None)
+        return _validate(of, theory, goal, conj(), None)
     answer = search(query_for(of.rules, goal), clock)
     match answer:
-        case Found(invariant, options):
-            return _checked(of, theory, goal, invariant, options)
-        case Reached():
+        case Safe(invariant, options):
+            return _validate(of, theory, goal, invariant, options)
+        case Unsafe():
             return _run(theory, goal)
         case Unknown():
             return answer
 
 
-def _run(theory: Theory, goal: Goal) -> Finding:
+def _run(theory: ProofContext, goal: Goal) -> InferenceResult:
     """Give the run that the Horn engine says there is, of the smallest sizes."""
     sizes = _SIZES if theory.system.unknowns else ()
     for most in sizes:
@@ -110,35 +110,35 @@ def _run(theory: Theory, goal: Goal) -> Finding:
     return Unknown(Reason.UNKNOWN, says) if found is None else found
 
 
-def _checked(
-    of: Finder, theory: Theory, goal: Goal, invariant: Formula, options: str | None
-) -> Finding:
+def _validate(
+    of: InferenceContext, theory: ProofContext, goal: Goal, invariant: Formula, options: str | None
+) -> InferenceResult:
     """Give an invariant in the spec's own terms, after plain induction, without what is spare."""
     known = of.rules.facts
     try:
         candidates = _conjuncts(of, known, invariant)
-    except BeyondError as error:
+    except EncodingError as error:
         return Unknown(Reason.UNKNOWN, f"nothing in the spec's language stands for {error}")
-    proved = _enough(theory, goal, known.implied, candidates)
+    proved = _inductive_subset(theory, goal, known.implied, candidates)
     if proved is None:
         return Unknown(Reason.UNKNOWN, "what was found is not inductive when it is checked again")
     for each in candidates:
         fewer = [other for other in proved if other is not each and other not in known.implied]
         if each in proved and not theory.clock.is_over:
-            proved = _enough(theory, goal, known.implied, fewer) or proved
+            proved = _inductive_subset(theory, goal, known.implied, fewer) or proved
     implied = tuple(each for each in proved if each in known.implied)
     return Invariant(tuple(each for each in proved if each not in implied), implied, options)
 
 
-def _conjuncts(of: Finder, known: Facts, invariant: Formula) -> list[Goal]:
+def _conjuncts(of: InferenceContext, known: AuxiliaryInvariants, invariant: Formula) -> list[Goal]:
     """Give what was found as sentences, those that are spare most often first."""
-    found = parts_of(pushed(of.rules.shortened(invariant)), of_and=True)
+    found = junction_operands(to_nnf(of.rules.shortened(invariant)), of_and=True)
     others = [each.formula for each in (*known.fixed, *known.others, *known.balances)]
-    said = (sentence(_plainer(of, each), of.names) for each in (*others, *found))
+    said = (to_python(_plainer(of, each), of.names) for each in (*others, *found))
     return list({each.text: Goal(each.text, each.formula) for each in said}.values())
 
 
-def _plainer(of: Finder, formula: Formula) -> Formula:
+def _plainer(of: InferenceContext, formula: Formula) -> Formula:
     """Say `x == 0` for `x <= 0` where the bounds of its field say that it is not less."""
     if isinstance(formula, bool):
         return formula
@@ -146,22 +146,22 @@ def _plainer(of: Finder, formula: Formula) -> Formula:
     solver.add(of.theory.system.domain, *(each.formula for each in of.rules.facts.implied))
     pairs: list[tuple[Term, Term]] = []
     for atom in atoms(formula):
-        condition = condition_of(atom)
+        condition = constraint_of(atom)
         if condition is None or len(condition.sum.parts) > 1:
             continue
         for each in (condition, condition.negation):
-            if each.sign is Sign.AT_LEAST_ZERO and each.sum.number == 0:
+            if each.sign is ConstraintKind.AT_LEAST_ZERO and each.sum.number == 0:
                 zero = each.sum.term == 0
                 said = zero if each is condition else z3.Not(zero)
-                if isinstance(solver.ask(atom != said), Unsatisfiable):
+                if isinstance(solver.check(atom != said), Unsat):
                     pairs.append((atom, said))
     return z3.substitute(formula, *pairs)
 
 
-def _enough(
-    theory: Theory, goal: Goal, implied: Iterable[Goal], conjuncts: Iterable[Goal]
+def _inductive_subset(
+    theory: ProofContext, goal: Goal, implied: Iterable[Goal], conjuncts: Iterable[Goal]
 ) -> list[Goal] | None:
     """Give those that are inductive together, if they imply the goal."""
-    kept, _ = inductive_lemmas(theory, [*implied, *conjuncts])
+    kept, _ = houdini(theory, [*implied, *conjuncts])
     proof = prove(replace(theory, known=kept), goal, 1)
     return list(kept) if isinstance(proof, Proved) else None

@@ -26,11 +26,11 @@ from typing import Final, TypeAlias
 
 from modelcheck.semantics.verdict import Reason
 from modelcheck.symbolic.induction import Goal
-from modelcheck.symbolic.rules import Rule, Rules
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.rules import Rule, RuleSystem
+from modelcheck.symbolic.solving import Deadline, Unknown
 from modelcheck.symbolic.terms import Formula, Term, Z3Error, as_term, conj, neg, z3
 
-OPTIONS: Final[Mapping[str, Mapping[str, bool]]] = {
+PORTFOLIO: Final[Mapping[str, Mapping[str, bool]]] = {
     "default": {},
     "ground_pobs=false": {"spacer.ground_pobs": False},
     "global=true": {"spacer.global": True},
@@ -38,12 +38,12 @@ OPTIONS: Final[Mapping[str, Mapping[str, bool]]] = {
 """The sets of options that race, by what they are called."""
 
 _LONGEST_WAIT_S: Final = 0.5
-_PATIENCE_S: Final = 0.05
+_INTERRUPT_RETRY_S: Final = 0.05
 """How long to wait for z3 to notice that it is interrupted, before it is told again."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Found:
+class Safe:
     """A formula over `now` and the unknown constants, and the options that found it."""
 
     invariant: Formula
@@ -51,13 +51,13 @@ class Found:
 
 
 @dataclass(frozen=True, slots=True)
-class Reached:
+class Unsafe:
     """A run breaks the goal."""
 
     options: str
 
 
-Search: TypeAlias = Found | Reached | Unknown
+ChcResult: TypeAlias = Safe | Unsafe | Unknown
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -75,7 +75,7 @@ class Query:
     wrong: Term
 
 
-def query_for(rules: Rules, goal: Goal) -> Query:
+def query_for(rules: RuleSystem, goal: Goal) -> Query:
     """Give the question whether a run breaks the goal."""
     theory = rules.theory
     system, unknowns = theory.system, tuple(theory.system.unknowns.values())
@@ -91,7 +91,7 @@ def query_for(rules: Rules, goal: Goal) -> Query:
     steps = [(head(each), as_term(conj(here, each.enabled))) for each in rules.steps]
     wrong = conj(system.step, neg(goal.formula)) if goal.over_steps else neg(goal.formula)
     inputs = [each.term for step in (system.start, *system.transitions) for each in step.inputs]
-    free = (*arguments, *system.then, *inputs, system.chosen)
+    free = (*arguments, *system.primed, *inputs, system.chosen)
     return Query(
         reachable=reachable,
         arguments=arguments,
@@ -101,13 +101,13 @@ def query_for(rules: Rules, goal: Goal) -> Query:
     )
 
 
-def search(query: Query, clock: Clock) -> Search:
+def search(query: Query, clock: Deadline) -> ChcResult:
     """Look for an invariant, or for a run, until the clock is over.
 
     Which set of options answers first depends on the machine, so another run may find another
     invariant.
     """
-    racers = [_Racer(name, _translated(query, z3.Context())) for name in OPTIONS]
+    racers = [_PortfolioWorker(name, _translated(query, z3.Context())) for name in PORTFOLIO]
     with ThreadPoolExecutor(len(racers)) as pool:
         running = {pool.submit(_answer, each): each for each in racers}
         try:
@@ -117,7 +117,7 @@ def search(query: Query, clock: Clock) -> Search:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Racer:
+class _PortfolioWorker:
     """A query in a z3 of its own, and what its options are called."""
 
     options: str
@@ -145,12 +145,12 @@ def _translated(query: Query, context: Term) -> Query:
     )
 
 
-def _answer(racer: _Racer) -> _Answer:
+def _answer(racer: _PortfolioWorker) -> _Answer:
     """Ask the Horn engine; this runs in a thread of its own."""
     query = racer.query
     engine = z3.Fixedpoint(ctx=query.reachable.ctx)
     # Ctrl-C is for the thread that waits: z3 would take it for itself.
-    engine.set(engine="spacer", ctrl_c=False, **OPTIONS[racer.options])
+    engine.set(engine="spacer", ctrl_c=False, **PORTFOLIO[racer.options])
     engine.register_relation(query.reachable)
     engine.declare_var(*query.variables)
     for head, body in query.rules:
@@ -180,7 +180,9 @@ def _invariant(answer: Term, query: Query) -> Term | None:
     return None
 
 
-def _first(running: Mapping[Future[_Answer], _Racer], query: Query, clock: Clock) -> Search:
+def _first(
+    running: Mapping[Future[_Answer], _PortfolioWorker], query: Query, clock: Deadline
+) -> ChcResult:
     """Give the first answer that tells, or why none does."""
     open_, says = set(running), ""
     while open_:
@@ -191,18 +193,18 @@ def _first(running: Mapping[Future[_Answer], _Racer], query: Query, clock: Clock
         for each in done:
             answer, options = each.result(), running[each].options
             if answer.is_reached:
-                return Reached(options)
+                return Unsafe(options)
             if answer.invariant is not None:
-                return Found(answer.invariant.translate(query.reachable.ctx), options)
+                return Safe(answer.invariant.translate(query.reachable.ctx), options)
             says = answer.says
     return Unknown(Reason.UNKNOWN, says)
 
 
-def stop(running: Mapping[Future[_Answer], _Racer]) -> None:
+def stop(running: Mapping[Future[_Answer], _PortfolioWorker]) -> None:
     """Interrupt all that still run, until they notice."""
     open_ = set(running)
     while open_:
         for each in open_:
             with suppress(Z3Error):  # the last error of the one that is interrupted
                 running[each].query.reachable.ctx.interrupt()
-        _, open_ = wait(open_, _PATIENCE_S)
+        _, open_ = wait(open_, _INTERRUPT_RETRY_S)

@@ -19,15 +19,15 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.proof import BOUNDS
+from modelcheck.semantics.proof import BOUNDS_LEMMA_PREFIX
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.numbers import BitVectors
-from modelcheck.symbolic.smaller import of_small_sizes, smaller_model, values_in
-from modelcheck.symbolic.solving import Answer, Clock, Satisfied, Solver, Unknown, Unsatisfiable
-from modelcheck.symbolic.starting import starts
-from modelcheck.symbolic.system import ClaimTerms, System
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.numbers import BitVectorEncoding
+from modelcheck.symbolic.smaller import minimise_model, minimise_parameters, parameter_values
+from modelcheck.symbolic.solving import Answer, Deadline, Sat, Solver, Unknown, Unsat
+from modelcheck.symbolic.starting import init_exists_condition
+from modelcheck.symbolic.system import ClaimTerms, TransitionSystem
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj, disj_all, is_true_in, neg
 from modelcheck.symbolic.unrolling import Unrolling
 
@@ -61,7 +61,7 @@ class Refuted:
 
 
 @dataclass(frozen=True, slots=True)
-class Stuck:
+class InductionFailure:
     """A counterexample to induction over `k` steps: the last of them, with both its states.
 
     No run need reach these.
@@ -74,16 +74,16 @@ class Stuck:
     """The lemma that the step breaks, where it is not the goal itself, which rests on it."""
 
 
-Proof: TypeAlias = Proved | Refuted | Stuck | Unknown
+Proof: TypeAlias = Proved | Refuted | InductionFailure | Unknown
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Theory:
+class ProofContext:
     """A system, what is assumed of its unknown constants, and what is known of every state."""
 
-    system: System
+    system: TransitionSystem
     assumed: Formula
-    clock: Clock
+    clock: Deadline
     known: tuple[Goal, ...] = ()
     unrolled: Unrolling | None = None
     """The runs of the system, where another theory of it has made some of them."""
@@ -96,7 +96,7 @@ class Theory:
     @property
     def is_finite(self) -> bool:
         """Whether a SAT solver decides what is asked: there are no integers without bounds."""
-        return isinstance(self.system.algebra.numbers, BitVectors)
+        return isinstance(self.system.algebra.numbers, BitVectorEncoding)
 
     def solver(self) -> Solver:
         """Give a solver that knows the assumptions."""
@@ -105,32 +105,35 @@ class Theory:
         return solver
 
 
-def goals(system: System, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
+def goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
     """Give the claims as goals, lemmas left out; `names` says which, `None` that all of them."""
     wanted = None if names is None else set(names)
     return tuple(
         Goal(each.claim.name, each.everywhere, each.claim.over_steps)
         for each in system.claims
-        if each.claim.kind.is_broken_by_runs
+        if each.claim.kind.has_counterexamples
         and not each.claim.lemma
         and (wanted is None or each.claim.name in wanted)
     )
 
 
-def lemmas(system: System) -> tuple[Goal, ...]:
+def lemmas(system: TransitionSystem) -> tuple[Goal, ...]:
     """Give what may help: the lemmas that the spec has, and those that need not be written.
 
     These are that dicts are whole and, for unknown constants, that fields keep their bounds.
     """
     marked = [each for each in system.of_kind(ClaimKind.INVARIANT) if each.claim.lemma]
-    implied = [*system.whole, *((f"{BOUNDS}{name}", each) for name, each in system.bounded)]
+    implied = [
+        *system.whole,
+        *((f"{BOUNDS_LEMMA_PREFIX}{name}", each) for name, each in system.bounded),
+    ]
     return (
         *(Goal(name, formula) for name, formula in implied),
         *(Goal(each.claim.name, each.everywhere) for each in marked),
     )
 
 
-def evaluation(system: System) -> Goal:
+def no_error_goal(system: TransitionSystem) -> Goal:
     """Give the goal that nothing raises out of a state, and all integers keep their bounds.
 
     Neither a step raises, nor a claim on the state or on a step out of it, nor, where there is
@@ -142,16 +145,16 @@ def evaluation(system: System) -> Goal:
     return Goal(EVALUATION, conj(neg(_raising(states)), neg(_raises_next(system)), bounds))
 
 
-def _raises_next(system: System) -> Formula:
+def _raises_next(system: TransitionSystem) -> Formula:
     """Give that a step out of `now` raises, or a claim on it; or one on `now` being the last."""
     over_steps = _raising(each for each in system.claims if each.claim.over_steps)
     if over_steps is not False:
         # Without the number of the step: a certificate for all sizes is about integers alone.
-        over_steps = conj(over_steps, disj_all(map(system.leads, system.transitions)))
+        over_steps = conj(over_steps, disj_all(map(system.action_relation, system.transitions)))
     ends = _raising(system.of_kind(ClaimKind.FINAL))
     if ends is not False:
-        with suppress(BeyondError):  # nobody can tell where it is asked: it is to raise nowhere
-            ends = conj(system.is_stuck, ends)
+        with suppress(EncodingError):  # nobody can tell where it is asked: it is to raise nowhere
+            ends = conj(system.is_deadlocked, ends)
     return disj(disj_all(each.raises for each in system.transitions), over_steps, ends)
 
 
@@ -159,8 +162,8 @@ def _raising(claims: Iterable[ClaimTerms]) -> Formula:
     return disj_all(formula for each in claims for _, formula in each.raising)
 
 
-def inductive_lemmas(
-    theory: Theory, candidates: Iterable[Goal]
+def houdini(
+    theory: ProofContext, candidates: Iterable[Goal]
 ) -> tuple[tuple[Goal, ...], Unknown | None]:
     """Give those of the candidates that are inductive together, and why no more could be told.
 
@@ -173,21 +176,21 @@ def inductive_lemmas(
             answer = _broken(theory, kept, place)
             if isinstance(answer, Unknown):
                 return (), answer
-            if isinstance(answer, Unsatisfiable):
+            if isinstance(answer, Unsat):
                 break
             held = [each for each in kept if _holds(answer, unrolling.at(each.formula, place))]
             kept = tuple(held)
     return kept, None
 
 
-def _broken(theory: Theory, goals: Sequence[Goal], steps: int) -> Answer:
+def _broken(theory: ProofContext, goals: Sequence[Goal], steps: int) -> Answer:
     """Look for an initial state in which a goal is false, or with 1 for `steps` for a step there.
 
     That step is from where all of them are true.
     """
     unrolling, solver = theory.unrolling, theory.solver()
     if steps == 0:
-        solver.add(unrolling.at(theory.system.begins, 0))
+        solver.add(unrolling.at(theory.system.init, 0))
     else:
         _assert_step(solver, theory, unrolling, 0)
         solver.add(*(unrolling.at(each.formula, 0) for each in goals))
@@ -195,11 +198,11 @@ def _broken(theory: Theory, goals: Sequence[Goal], steps: int) -> Answer:
     if not theory.is_finite:
         questions = [disj_all(questions)]
     # A SAT solver answers each in a fraction of the time that it takes for all in one.
-    answers = map(solver.ask, questions)
-    return next((each for each in answers if not isinstance(each, Unsatisfiable)), Unsatisfiable())
+    answers = map(solver.check, questions)
+    return next((each for each in answers if not isinstance(each, Unsat)), Unsat())
 
 
-def prove(theory: Theory, goal: Goal, most_k: int) -> Proof:
+def prove(theory: ProofContext, goal: Goal, most_k: int) -> Proof:
     """Prove a goal by induction over up to `most_k` steps, with what the theory knows.
 
     Each `k` is tried in turn: first that no run of `k - 1` steps from the start breaks the goal.
@@ -210,7 +213,7 @@ def prove(theory: Theory, goal: Goal, most_k: int) -> Proof:
         refuted = _refute_start(base, unrolling, theory)
         if refuted is not None:
             return refuted
-    base.add(unrolling.at(system.begins, 0))
+    base.add(unrolling.at(system.init, 0))
     for k in range(1, most_k + 1):
         place = k - 1
         refuted = _refute(base, unrolling, goal, place, theory)
@@ -222,8 +225,8 @@ def prove(theory: Theory, goal: Goal, most_k: int) -> Proof:
             # What is to be shown is of the step after those that are known to be as claimed.
             _assert_step(base, theory, unrolling, place)
             _assert_step(step, theory, unrolling, k)
-        answer = step.ask(neg(unrolling.at(goal.formula, k)))
-        if isinstance(answer, Unsatisfiable):
+        answer = step.check(neg(unrolling.at(goal.formula, k)))
+        if isinstance(answer, Unsat):
             return Proved(k, tuple(each.name for each in theory.known))
         if isinstance(answer, Unknown):
             return answer
@@ -237,8 +240,8 @@ def prove(theory: Theory, goal: Goal, most_k: int) -> Proof:
     step.add(neg(unrolling.at(goal.formula, most_k)))
     if goal.name == EVALUATION:
         raises = unrolling.at(system.raises, most_k)
-        raising = step.ask(raises)
-        if isinstance(raising, Satisfied):
+        raising = step.check(raises)
+        if isinstance(raising, Sat):
             step.add(raises)
             return _stuck(most_k, most_k + 1, step, unrolling, raising, "an evaluation error")
     return _stuck(most_k, most_k + 1 if goal.over_steps else most_k, step, unrolling, answer)
@@ -249,20 +252,20 @@ def _stuck(
     length: int,
     step: Solver,
     unrolling: Unrolling,
-    answer: Satisfied,
+    answer: Sat,
     error: str | None = None,
-) -> Stuck:
+) -> InductionFailure:
     """Give the last step of a run of `length` steps from anywhere, with little in its states.
 
     With an `error`, that step raises.
     """
-    model = smaller_model(step, unrolling, length - 1, answer.model)
+    model = minimise_model(step, unrolling, length - 1, answer.model)
     *_, before, last = unrolling.trace(model, length, error).steps
     start = replace(before, action=None, arguments=())
-    return Stuck(k, Trace((start, last)), values_in(model, unrolling.system))
+    return InductionFailure(k, Trace((start, last)), parameter_values(model, unrolling.system))
 
 
-def obstacle(theory: Theory, goal: Goal, before: Iterable[Goal]) -> Stuck | None:
+def find_cti(theory: ProofContext, goal: Goal, before: Iterable[Goal]) -> InductionFailure | None:
     """Give a step to where the goal is false from a state in which it is true, as is all `before`.
 
     Requires: the goal is about states.
@@ -271,17 +274,17 @@ def obstacle(theory: Theory, goal: Goal, before: Iterable[Goal]) -> Stuck | None
     _assert_step(step, theory, unrolling, 0)
     step.add(*(unrolling.at(each.formula, 0) for each in (goal, *before)))
     broken = neg(unrolling.at(goal.formula, 1))
-    answer = step.ask(broken)
-    if not isinstance(answer, Satisfied):
+    answer = step.check(broken)
+    if not isinstance(answer, Sat):
         return None
     step.add(broken)
     return _stuck(1, 1, step, unrolling, answer)
 
 
-def refute(theory: Theory, goal: Goal, longest: int) -> Refuted | None:
+def refute(theory: ProofContext, goal: Goal, longest: int) -> Refuted | None:
     """Give a shortest run that breaks the goal, of up to `longest` steps, if there is one."""
     unrolling, base = theory.unrolling, theory.solver()
-    base.add(unrolling.at(theory.system.begins, 0))
+    base.add(unrolling.at(theory.system.init, 0))
     for place in range(longest + 1):
         if theory.clock.is_over:
             return None
@@ -294,41 +297,43 @@ def refute(theory: Theory, goal: Goal, longest: int) -> Refuted | None:
     return None
 
 
-def _refute_start(base: Solver, unrolling: Unrolling, theory: Theory) -> Refuted | Unknown | None:
+def _refute_start(
+    base: Solver, unrolling: Unrolling, theory: ProofContext
+) -> Refuted | Unknown | None:
     """Give a way to begin that raises, or a size of which there is no initial state."""
     system = unrolling.system
-    match base.ask(unrolling.at(system.start.raises, 0)):
-        case Satisfied(model):
+    match base.check(unrolling.at(system.start.raises, 0)):
+        case Sat(model):
             error = Step(None, (), (), None, "an evaluation error")
-            return Refuted(Trace((error,)), values_in(model, system))
+            return Refuted(Trace((error,)), parameter_values(model, system))
         case Unknown() as unknown:
             return unknown
-        case Unsatisfiable():
+        case Unsat():
             pass
-    return without_start(theory)
+    return find_size_without_init(theory)
 
 
 def _refute(
-    base: Solver, unrolling: Unrolling, goal: Goal, place: int, theory: Theory
+    base: Solver, unrolling: Unrolling, goal: Goal, place: int, theory: ProofContext
 ) -> Refuted | Unknown | None:
     """Look for a run of `place` steps from the start at the end of which the goal is false."""
     system, at = theory.system, unrolling.at
     broken = neg(goal.formula)
     length = place + 1 if goal.over_steps else place
     end = at(conj(system.step, broken) if goal.over_steps else broken, place)
-    match base.ask(end, _is_run(unrolling, goal, length)):
-        case Satisfied(model):
-            return Refuted(unrolling.trace(model, length), values_in(model, system))
+    match base.check(end, _is_run(unrolling, goal, length)):
+        case Sat(model):
+            return Refuted(unrolling.trace(model, length), parameter_values(model, system))
         case Unknown() as unknown:
             return unknown
-        case Unsatisfiable():
+        case Unsat():
             pass
-    match base.ask(end):
-        case Satisfied():
+    match base.check(end):
+        case Sat():
             return Unknown(Reason.CONSTRAINT, "only runs that leave constraint or bounds break it")
         case Unknown() as unknown:
             return unknown
-        case Unsatisfiable():
+        case Unsat():
             return None
 
 
@@ -353,7 +358,7 @@ def _is_run(unrolling: Unrolling, goal: Goal, length: int) -> Formula:
     )
 
 
-def _assert_step(solver: Solver, theory: Theory, unrolling: Unrolling, place: int) -> None:
+def _assert_step(solver: Solver, theory: ProofContext, unrolling: Unrolling, place: int) -> None:
     """Assert that there is a step from state `place`, and what is known of both its states."""
     system = theory.system
     known = conj_all(each.formula for each in theory.known if not each.over_steps)
@@ -361,7 +366,7 @@ def _assert_step(solver: Solver, theory: Theory, unrolling: Unrolling, place: in
     solver.add(unrolling.at(conj(system.domain, known), place + 1))
 
 
-def without_start(theory: Theory) -> Refuted | Unknown | None:
+def find_size_without_init(theory: ProofContext) -> Refuted | Unknown | None:
     """Give a size of which there is no initial state, if there is one; or why that is not known.
 
     Of no state at all, nothing is claimed.
@@ -369,28 +374,28 @@ def without_start(theory: Theory) -> Refuted | Unknown | None:
     system = theory.system
     solver = theory.solver()
     if not system.unknowns:
-        return _missing(solver.ask(system.begins), {})
-    solver.add(neg(starts(system)))
-    sizes = solver.ask()
-    if isinstance(sizes, Unsatisfiable):
+        return _missing(solver.check(system.init), {})
+    solver.add(neg(init_exists_condition(system)))
+    sizes = solver.check()
+    if isinstance(sizes, Unsat):
         return None
     if isinstance(sizes, Unknown):
         return sizes
-    values = values_in(of_small_sizes(solver, system, sizes.model), system)
+    values = parameter_values(minimise_parameters(solver, system, sizes.model), system)
     those = conj_all(term == values[name] for name, term in system.unknowns.items())
-    found = _missing(theory.solver().ask(those, system.begins), values)
+    found = _missing(theory.solver().check(those, system.init), values)
     return found or Unknown(Reason.UNKNOWN, "whether there is an initial state of every size")
 
 
 def _missing(answer: Answer, values: Mapping[str, int]) -> Refuted | Unknown | None:
     match answer:
-        case Satisfied():
+        case Sat():
             return None
         case Unknown():
             return answer
-        case Unsatisfiable():
+        case Unsat():
             return Refuted(Trace((NO_INITIAL_STATE,)), values)
 
 
-def _holds(answer: Satisfied, formula: Formula) -> bool:
+def _holds(answer: Sat, formula: Formula) -> bool:
     return is_true_in(answer.model, formula)

@@ -16,22 +16,22 @@ from dataclasses import dataclass, field
 from threading import Lock, current_thread, main_thread
 from typing import Final
 
-from modelcheck.host.aside import aside
-from modelcheck.host.interrupts import noting_interrupts
+from modelcheck.host.aside import start_daemon_thread
+from modelcheck.host.interrupts import latch_interrupts
 from modelcheck.symbolic.terms import Term
 
-_AGAIN_S: Final = 0.02
+_INTERRUPT_RETRY_S: Final = 0.02
 """How long z3 has to heed an interrupt before it is interrupted again."""
 
 
-def checked(solver: Term, milliseconds: int, *questions: Term) -> Term:
+def interruptible_check(solver: Term, milliseconds: int, *questions: Term) -> Term:
     """Give what a solver of z3 says of the questions within a time, as its `check` does.
 
     Raises: `KeyboardInterrupt` if Ctrl-C came meanwhile, whether there is an answer or not; what
     `check` raises.
     """
-    with noting_interrupts() as interrupts:
-        with interrupts.held(), _woken_by_signals(_Call(solver)):
+    with latch_interrupts() as interrupts:
+        with interrupts.held(), _signal_wakeup(_RunningCheck(solver)):
             solver.set(ctrl_c=False, timeout=milliseconds)
             answer = solver.check(*questions)
         interrupts.heed()
@@ -39,7 +39,7 @@ def checked(solver: Term, milliseconds: int, *questions: Term) -> Term:
 
 
 @dataclass(eq=False)
-class _Call:
+class _RunningCheck:
     """A call of a solver; nothing but the thread that made it may be the last to let it go."""
 
     solver: Term
@@ -59,7 +59,7 @@ class _Call:
 
 
 @contextmanager
-def _woken_by_signals(call: _Call) -> Generator[None]:
+def _signal_wakeup(call: _RunningCheck) -> Generator[None]:
     """Interrupt the call as soon as Ctrl-C comes; signals come to the main thread only."""
     if current_thread() is not main_thread():
         yield
@@ -69,7 +69,9 @@ def _woken_by_signals(call: _Call) -> Generator[None]:
         os.set_blocking(writing, False)
     before = signal.set_wakeup_fd(writing, warn_on_full_buffer=False)
     try:
-        aside(_watch(reading, call))  # `Thread` waits until it runs, for each question
+        start_daemon_thread(
+            _watch(reading, call)
+        )  # `Thread` waits until it runs, for each question
     except RuntimeError:  # there can be no more: Ctrl-C waits for z3
         os.close(reading)
     try:
@@ -80,11 +82,11 @@ def _woken_by_signals(call: _Call) -> Generator[None]:
         os.close(writing)
 
 
-def _watch(reading: int, call: _Call) -> Generator[None]:
+def _watch(reading: int, call: _RunningCheck) -> Generator[None]:
     """Wait for Ctrl-C or the end, whichever comes first."""
     while (said := os.read(reading, 1)) not in {b"", bytes([signal.SIGINT])}:
         pass
     while said and call.interrupt():
-        time.sleep(_AGAIN_S)
+        time.sleep(_INTERRUPT_RETRY_S)
     os.close(reading)
     yield

@@ -17,17 +17,17 @@ from typing import TypeAlias, assert_never
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module, Typed
 from modelcheck.ir.values import Value
-from modelcheck.passes.moments import conditions, fair_sets
+from modelcheck.passes.moments import conditions, taken_predicates
 from modelcheck.passes.normalise import normalise
 from modelcheck.semantics import formula as said
 from modelcheck.semantics.bad_prefix import has_bad_prefix, refuted_positions
 from modelcheck.semantics.env import Env
-from modelcheck.semantics.grounding import grounded
-from modelcheck.semantics.interpret import Unbounded, bindings
+from modelcheck.semantics.grounding import ground
+from modelcheck.semantics.interpret import DomainError, bindings
 from modelcheck.semantics.trace import Binding, Trace
-from modelcheck.symbolic.asking import Steps
-from modelcheck.symbolic.making import ReachableSteps
-from modelcheck.symbolic.solving import Clock, Satisfied, Solver, Unknown
+from modelcheck.symbolic.asking import ActionPredicates
+from modelcheck.symbolic.making import SpecialisedTransitions
+from modelcheck.symbolic.solving import Deadline, Sat, Solver, Unknown
 from modelcheck.symbolic.system import Instance
 from modelcheck.symbolic.terms import (
     Formula,
@@ -42,12 +42,12 @@ from modelcheck.symbolic.terms import (
 from modelcheck.symbolic.unrolling import Unrolling
 from modelcheck.symbolic.values import lift
 
-SetOfSteps: TypeAlias = tuple[str, tuple[Value, ...]]
+FairnessKey: TypeAlias = tuple[str, tuple[Value, ...]]
 """A set of steps that runs are fair to: that of an action or method, for these arguments."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Question:
+class LtlQuery:
     """A claim for one binding: a formula of conditions.
 
     Each is there twice: as it is where no step led to a moment, and where one did.
@@ -79,15 +79,15 @@ class Candidate:
     loop: int
 
 
-class Lassos:
+class LassoSearch:
     """The runs of a system that repeat or end, the short ones first."""
 
     def __init__(
         self,
-        steps: ReachableSteps,
+        steps: SpecialisedTransitions,
         module: Module,
         names: frozenset[str] | None,
-        clock: Clock,
+        clock: Deadline,
         *,
         excludes_faults: bool = False,
     ) -> None:
@@ -97,13 +97,13 @@ class Lassos:
         Raises: `BeyondError` and `TooWideError` for what no formula is made of; what `clock` does.
         """
         bounds = module.of_kind(ClaimKind.CONSTRAINT)
-        methods = fair_sets(module, ())
+        methods = taken_predicates(module, ())
         grounds = [
-            (each.name, binding, grounded(each, binding))
+            (each.name, binding, ground(each, binding))
             for each in module.temporal
             if names is None or each.name in names
             for binding in bindings(each.parameters, Env({}, {}))
-            if not isinstance(binding, Unbounded)
+            if not isinstance(binding, DomainError)
         ]
         asked = [*dict.fromkeys(chain.from_iterable(each.conditions for *_, each in grounds))]
         still, moved = conditions(asked)
@@ -120,7 +120,7 @@ class Lassos:
         judged = [each.instances[0] for each in made[len(methods) :]]
         places = {each: at for at, each in enumerate(asked)}
         self.questions = tuple(
-            Question(
+            LtlQuery(
                 name,
                 binding,
                 ground.formula,
@@ -130,20 +130,20 @@ class Lassos:
             for name, binding, ground in grounds
         )
         self._looks_back = bool(moved)
-        self._steps = Steps(system.algebra, system.variables, system.transitions)
+        self._steps = ActionPredicates(system.algebra, system.variables, system.transitions)
         self._solver = solver = Solver(clock, finite=True)
         self._unrolling = Unrolling(system)
-        self._fair: dict[SetOfSteps, FairTerms] = {}
+        self._fair: dict[FairnessKey, FairTerms] = {}
         self._length = 0
         self.is_cut = conj(system.constraint, system.keeps_step) is not True
         """Whether runs leave a constraint, as far as anybody knows."""
-        solver.add(self._unrolling.at(system.begins, 0))
+        solver.add(self._unrolling.at(system.init, 0))
         self._may_be_fair: Formula = True
         if excludes_faults and methods:
             others = (each.name for each in module.actions if not each.fault)
             self._may_be_fair = disj_all(self._steps.happened(each, ()) for each in others)
 
-    def heed(self, sets: Iterable[SetOfSteps]) -> None:
+    def add_fairness(self, sets: Iterable[FairnessKey]) -> None:
         """Look only for runs that are fair to these sets, too."""
         for each in sets:
             if each not in self._fair:
@@ -153,7 +153,7 @@ class Lassos:
         taken = self._methods.get((name, arguments))
         if taken is not None:
             taken = conj(taken, self._may_be_fair)
-            return FairTerms(self._kinds[name], taken, self._steps.begins(taken))
+            return FairTerms(self._kinds[name], taken, self._steps.is_enabled(taken))
         given = tuple(map(lift, arguments))
         return FairTerms(
             self._kinds[name],
@@ -161,7 +161,7 @@ class Lassos:
             self._steps.possible(name, given, is_after=False),
         )
 
-    def find(self, questions: Sequence[Question]) -> Candidate | Unknown | None:
+    def find(self, questions: Sequence[LtlQuery]) -> Candidate | Unknown | None:
         """Give a run of the length at hand that breaks one of these, if there is one.
 
         Requires: `stay_within` was called at this length.
@@ -171,16 +171,16 @@ class Lassos:
             for loop in range(self._length + 1)
             for each in questions
         ]
-        answer = self._solver.ask(disj_all(way for _, _, way in ways))
+        answer = self._solver.check(disj_all(way for _, _, way in ways))
         if isinstance(answer, Unknown):
             return answer
-        if not isinstance(answer, Satisfied):
+        if not isinstance(answer, Sat):
             return None
         question, loop, _ = next(each for each in ways if is_true_in(answer.model, each[2]))
         trace = self._unrolling.trace(answer.model, self._length)
         return Candidate(question.name, question.binding, trace, loop)
 
-    def find_raising(self, questions: Sequence[Question]) -> Candidate | Unknown | None:
+    def find_raising(self, questions: Sequence[LtlQuery]) -> Candidate | Unknown | None:
         """Give a run of the length at hand at whose end a condition raises, if there is one."""
         at, last = self._unrolling.at, self._length
         ways = [
@@ -197,16 +197,16 @@ class Lassos:
         ]
         return self._find_finite(ways)
 
-    def find_bad_prefix(self, questions: Sequence[Question]) -> Candidate | Unknown | None:
+    def find_bad_prefix(self, questions: Sequence[LtlQuery]) -> Candidate | Unknown | None:
         """Return a trace of the current length of which every continuation violates a claim."""
         refutable = (each for each in questions if has_bad_prefix(each.formula))
         return self._find_finite([(each, self._refuted(each)) for each in refutable])
 
-    def _find_finite(self, ways: Sequence[tuple[Question, Formula]]) -> Candidate | Unknown | None:
-        answer = self._solver.ask(disj_all(way for _, way in ways))
+    def _find_finite(self, ways: Sequence[tuple[LtlQuery, Formula]]) -> Candidate | Unknown | None:
+        answer = self._solver.check(disj_all(way for _, way in ways))
         if isinstance(answer, Unknown):
             return answer
-        if not isinstance(answer, Satisfied):
+        if not isinstance(answer, Sat):
             return None
         question, _ = next(each for each in ways if is_true_in(answer.model, each[1]))
         trace = self._unrolling.trace(answer.model, self._length)
@@ -224,26 +224,26 @@ class Lassos:
         self._solver.add(at(system.constraint, last))
         if last:
             self._solver.add(at(system.keeps_step, last - 1))
-        answer = self._solver.ask()
-        return answer if isinstance(answer, Unknown) else isinstance(answer, Satisfied)
+        answer = self._solver.check()
+        return answer if isinstance(answer, Unknown) else isinstance(answer, Sat)
 
     def _closed(self, loop: int) -> Formula:
         """Give that the last state is state number `loop`."""
-        called, last = self._unrolling.called, self._length
+        called, last = self._unrolling.variable_at, self._length
         if loop == last:
             return True
         return conj_all(
             called(each.now, loop) == called(each.now, last) for each in self._system.variables
         )
 
-    def _broken(self, question: Question, loop: int) -> Formula:
+    def _broken(self, question: LtlQuery, loop: int) -> Formula:
         """Give that the run is false to a claim, and that nothing of it raises."""
         truths, raises = self._labels(question, has_ended=loop == self._length)
         many = self._length + 1 + (loop == self._length)
-        is_true = where_true(question.formula, truths, many, loop + 1)[0]
+        is_true = encode_ltl(question.formula, truths, many, loop + 1)[0]
         return conj(self._closed(loop), neg(is_true), neg(raises))
 
-    def _refuted(self, question: Question) -> Formula:
+    def _refuted(self, question: LtlQuery) -> Formula:
         """Encode that the trace is a bad prefix on which no condition raises."""
         truths, raises = self._labels(question, has_ended=False)
 
@@ -254,7 +254,7 @@ class Lassos:
         return conj(refuted[0], neg(raises))
 
     def _labels(
-        self, question: Question, *, has_ended: bool
+        self, question: LtlQuery, *, has_ended: bool
     ) -> tuple[list[list[Formula]], Formula]:
         """Encode each condition at each position, and that one of them raises."""
         truths: list[list[Formula]] = []
@@ -282,7 +282,7 @@ class Lassos:
         return conj_all(map(is_fair, self._fair.values()))
 
 
-def where_true(
+def encode_ltl(
     formula: said.Formula, truths: Sequence[Sequence[Formula]], many: int, loop: int
 ) -> list[Formula]:
     """Say of each of so many moments when a formula is true at it, as `semantics.lasso` does.
@@ -291,7 +291,7 @@ def where_true(
     """
 
     def inner(of: said.Formula) -> list[Formula]:
-        return where_true(of, truths, many, loop)
+        return encode_ltl(of, truths, many, loop)
 
     def from_then_on(
         of: said.Formula, join: Callable[[Iterable[Formula]], Formula]
@@ -300,7 +300,7 @@ def where_true(
         return [join(each[min(at, loop) :]) for at in range(many)]
 
     match formula:
-        case said.Condition(number=number):
+        case said.Proposition(number=number):
             return [*truths[number]]
         case said.Always(of=of):
             return from_then_on(of, conj_all)
@@ -308,10 +308,10 @@ def where_true(
             return from_then_on(of, disj_all)
         case said.Implies(first=first, then=then):
             return [implies(*pair) for pair in zip(inner(first), inner(then), strict=True)]
-        case said.AllOf(of=parts):
+        case said.Conjunction(of=parts):
             each = [inner(part) for part in parts]
             return [conj_all(part[at] for part in each) for at in range(many)]
-        case said.AnyOf(of=parts):
+        case said.Disjunction(of=parts):
             each = [inner(part) for part in parts]
             return [disj_all(part[at] for part in each) for at in range(many)]
         case _:

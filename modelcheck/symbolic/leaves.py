@@ -29,20 +29,20 @@ from modelcheck.ir.types import (
     UnionType,
     show_type,
 )
-from modelcheck.ir.values import BagValue, MapValue, Record, Value, ordered, show
-from modelcheck.semantics.membership import all_values
-from modelcheck.symbolic.algebra import Algebra, BeyondError, options
-from modelcheck.symbolic.numbers import Number, at_most, known
-from modelcheck.symbolic.terms import Formula, conj, conj_all, disj_all, either, neg
+from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value, sorted_canonically
+from modelcheck.semantics.membership import enumerate_type
+from modelcheck.symbolic.algebra import Algebra, EncodingError, guarded_alternatives
+from modelcheck.symbolic.numbers import SymbolicInt, at_most, concrete
+from modelcheck.symbolic.terms import Formula, conj, conj_all, disj_all, ite, neg
 from modelcheck.symbolic.values import (
     Counts,
-    Members,
     Nothing,
-    Pick,
-    Row,
     Struct,
     Symbolic,
-    Table,
+    SymbolicEnum,
+    SymbolicList,
+    SymbolicMap,
+    SymbolicSet,
     Truth,
 )
 
@@ -51,14 +51,14 @@ MOST_KEYS: Final = 4096
 
 
 @dataclass(frozen=True, slots=True)
-class Bit:
+class BoolLeaf:
     """A leaf that is true or false."""
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
-class Figure:
+class IntLeaf:
     """A leaf that is an integer from `low` to `high`; `None` is no bound."""
 
     name: str
@@ -66,17 +66,17 @@ class Figure:
     high: int | None
 
 
-Leaf: TypeAlias = Bit | Figure
+Leaf: TypeAlias = BoolLeaf | IntLeaf
 """What a value is made of; its name says where in the value it stands."""
 
-Piece: TypeAlias = Formula | Number
+LeafTerm: TypeAlias = Formula | SymbolicInt
 """What stands in a leaf: a formula in a bit, and in the others a number."""
 
 
 def leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
     """Give the leaves of a value of this type that is called `name`, each with a name of its own.
 
-    Raises: `BeyondError` for types with too many keys, or that no field has.
+    Raises: `EncodingError` for types with too many keys, or that no field has.
     """
     found: list[Leaf] = []
     alike: Counter[str] = Counter()
@@ -91,49 +91,49 @@ def leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
 def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
     match type_:
         case BoolType():
-            yield Bit(name)
+            yield BoolLeaf(name)
         case IntType(low, high):
-            yield Figure(name, low, high)
+            yield IntLeaf(name, low, high)
         case NoneType():
             pass
         case EnumType() | SortType():
-            yield Figure(name, 0, cardinality(type_) - 1)
+            yield IntLeaf(name, 0, cardinality(type_) - 1)
         case RecordType(fields=fields):
             for part, of in fields:
                 yield from _leaves(of, f"{name}.{part}")
         case UnionType(kinds):
-            yield Figure(f"kind of {name}", 0, len(kinds) - 1)
+            yield IntLeaf(f"kind of {name}", 0, len(kinds) - 1)
             for each in kinds:
                 yield from _leaves(each, f"{name} as {show_type(each)}")
         case SetType(element):
             for key in keys(element):
-                yield Bit(f"{show(key)} in {name}")
+                yield BoolLeaf(f"{format_value(key)} in {name}")
         case MapType(of, held):
             for key in keys(of):
-                yield Bit(f"{show(key)} in {name}")
-                yield from _leaves(held, f"{name}[{show(key)}]")
+                yield BoolLeaf(f"{format_value(key)} in {name}")
+                yield from _leaves(held, f"{name}[{format_value(key)}]")
         case ListType(element, int(most)):
-            yield Figure(f"len({name})", 0, most)
+            yield IntLeaf(f"len({name})", 0, most)
             for at in range(most):
                 yield from _leaves(element, f"{name}[{at}]")
         case BagType(element, int(most)):
             for key in keys(element):
-                yield Figure(f"{name}[{show(key)}]", 0, most)
+                yield IntLeaf(f"{name}[{format_value(key)}]", 0, most)
         case _:
             message = f"a field of type {show_type(type_)}"
-            raise BeyondError(message)
+            raise EncodingError(message)
 
 
 @cache
 def keys(type_: Type) -> tuple[Value, ...]:
     """Give all values of a type, in canonical order.
 
-    Raises: `BeyondError` where these are too many.
+    Raises: `EncodingError` where these are too many.
     """
     if cardinality(type_) > MOST_KEYS:
         message = f"a set or dict over {show_type(type_)}, which has more than {MOST_KEYS} values"
-        raise BeyondError(message)
-    return tuple(ordered(_values(type_)))
+        raise EncodingError(message)
+    return tuple(sorted_canonically(_values(type_)))
 
 
 def _values(type_: Type) -> Iterable[Value]:
@@ -159,7 +159,7 @@ def _values(type_: Type) -> Iterable[Value]:
             )
             return map(BagValue, counts)
         case _:
-            return all_values(type_)
+            return enumerate_type(type_)
 
 
 def _choices(
@@ -177,7 +177,7 @@ class Origin:
 
     value: Symbolic
     type: Type
-    pieces: tuple[Piece, ...]
+    pieces: tuple[LeafTerm, ...]
     there: Formula
 
 
@@ -201,16 +201,16 @@ NO_ORIGINS: Final = Origins()
 """Of values that were read nowhere; nothing is noted in it."""
 
 
-def read(
-    type_: Type, pieces: Iterator[Piece], algebra: Algebra, origins: Origins | None = None
+def unflatten(
+    type_: Type, pieces: Iterator[LeafTerm], algebra: Algebra, origins: Origins | None = None
 ) -> Symbolic:
     """Give the value of this type that is written in the next pieces; note parts in `origins`."""
 
     def inner(of: Type, *, there: Formula) -> Symbolic:
         if origins is None:
-            return read(of, pieces, algebra)
+            return unflatten(of, pieces, algebra)
         mine = tuple(islice(pieces, len(leaves(of, ""))))
-        value = read(of, iter(mine), algebra, origins)
+        value = unflatten(of, iter(mine), algebra, origins)
         origins.note(Origin(value, of, mine, there))
         return value
 
@@ -222,38 +222,40 @@ def read(
         case NoneType():
             return Nothing()
         case EnumType(name) | SortType(name):
-            return Pick(name, _number(next(pieces)))
+            return SymbolicEnum(name, _number(next(pieces)))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
             return Struct(name, names, tuple(inner(of, there=True) for _, of in fields))
         case UnionType(kinds):
             tag = _number(next(pieces))
-            found = [read(each, pieces, algebra) for each in kinds]
-            guards = [algebra.numbers.equal(tag, known(at)) for at in range(len(kinds))]
+            found = [unflatten(each, pieces, algebra) for each in kinds]
+            guards = [algebra.numbers.equal(tag, concrete(at)) for at in range(len(kinds))]
             result = found[0]
             for guard, each in zip(guards[1:], found[1:], strict=True):
-                result = algebra.either(neg(guard), result, each)
+                result = algebra.ite(neg(guard), result, each)
             return result
         case SetType(element):
-            return Members({key: next(pieces) for key in keys(element)})
+            return SymbolicSet({key: next(pieces) for key in keys(element)})
         case MapType(of, held):
-            return Table(
+            return SymbolicMap(
                 {key: (there := next(pieces), inner(held, there=there)) for key in keys(of)}
             )
         case ListType(element, int(most)):
             length = _number(next(pieces))
-            items = tuple(read(element, pieces, algebra) for _ in range(most))
+            items = tuple(unflatten(element, pieces, algebra) for _ in range(most))
             lengths = range(most + 1)
-            return Row({n: (algebra.numbers.equal(length, known(n)), items[:n]) for n in lengths})
+            return SymbolicList(
+                {n: (algebra.numbers.equal(length, concrete(n)), items[:n]) for n in lengths}
+            )
         case BagType(element):
             return Counts({key: _number(next(pieces)) for key in keys(element)})
         case _:
             message = f"a field of type {show_type(type_)}"
-            raise BeyondError(message)
+            raise EncodingError(message)
 
 
-def _number(piece: Piece) -> Number:
-    if isinstance(piece, Number):
+def _number(piece: LeafTerm) -> SymbolicInt:
+    if isinstance(piece, SymbolicInt):
         return piece
     message = f"{piece} stands where a number does"
     raise TypeError(message)
@@ -263,11 +265,13 @@ def _number(piece: Piece) -> Number:
 class Written:
     """A value in pieces, and whether it is of the type that they are for."""
 
-    pieces: tuple[Piece, ...]
+    pieces: tuple[LeafTerm, ...]
     fits: Formula
 
 
-def write(type_: Type, value: Symbolic, algebra: Algebra, origins: Origins = NO_ORIGINS) -> Written:
+def flatten(
+    type_: Type, value: Symbolic, algebra: Algebra, origins: Origins = NO_ORIGINS
+) -> Written:
     """Give a value as pieces of this type; what has an origin is the pieces it was read from.
 
     Where it does not fit, the pieces are anything.
@@ -275,10 +279,10 @@ def write(type_: Type, value: Symbolic, algebra: Algebra, origins: Origins = NO_
     return _Writer(algebra, origins).write(type_, value)
 
 
-def least(type_: Type) -> tuple[Piece, ...]:
+def padding(type_: Type) -> tuple[LeafTerm, ...]:
     """Give the pieces of what is not there."""
     return tuple(
-        False if isinstance(leaf, Bit) else known(0 if leaf.low is None else leaf.low)
+        False if isinstance(leaf, BoolLeaf) else concrete(0 if leaf.low is None else leaf.low)
         for leaf in _leaves(type_, "")
     )
 
@@ -296,10 +300,13 @@ class _Writer:
             case UnionType():
                 return self._union(type_, value)
             case _:
-                found = [(guard, self._option(type_, option)) for guard, option in options(value)]
+                found = [
+                    (guard, self._option(type_, option))
+                    for guard, option in guarded_alternatives(value)
+                ]
                 fits = disj_all(conj(guard, each.fits) for guard, each in found)
                 *others, (_, last) = [(g, each) for g, each in found if each.fits is not False] or [
-                    (True, Written(least(type_), fits=False))
+                    (True, Written(padding(type_), fits=False))
                 ]
                 pieces = last.pieces
                 for guard, each in reversed(others):
@@ -307,26 +314,26 @@ class _Writer:
                 return Written(pieces, fits)
 
     def _either(
-        self, test: Formula, then: tuple[Piece, ...], otherwise: tuple[Piece, ...]
-    ) -> tuple[Piece, ...]:
+        self, test: Formula, then: tuple[LeafTerm, ...], otherwise: tuple[LeafTerm, ...]
+    ) -> tuple[LeafTerm, ...]:
         return tuple(
             self.algebra.numbers.either(test, one, other)
-            if isinstance(one, Number) and isinstance(other, Number)
-            else either(test, one, other)
+            if isinstance(one, SymbolicInt) and isinstance(other, SymbolicInt)
+            else ite(test, one, other)
             for one, other in zip(then, otherwise, strict=True)
         )
 
     def _union(self, type_: UnionType, value: Symbolic) -> Written:
         """Write the value as the first option that it fits."""
         found = [self.write(each, value) for each in type_.options]
-        tag = known(0)
+        tag = concrete(0)
         before: Formula = False
-        pieces: list[Piece] = []
+        pieces: list[LeafTerm] = []
         for at, (each, written) in enumerate(zip(type_.options, found, strict=True)):
             taken = conj(written.fits, neg(before))
-            tag = self.algebra.numbers.either(taken, known(at), tag)
+            tag = self.algebra.numbers.either(taken, concrete(at), tag)
             before = disj_all((before, written.fits))
-            pieces += self._either(taken, written.pieces, least(each))
+            pieces += self._either(taken, written.pieces, padding(each))
         return Written((tag, *pieces), before)
 
     def _option(self, type_: Type, value: Symbolic) -> Written:
@@ -334,35 +341,35 @@ class _Writer:
         match [type_, value]:
             case BoolType(), Truth(formula):
                 return Written((formula,), fits=True)
-            case IntType(low, high), Number() as number:
-                below = True if low is None else at_most(numbers, known(low), number)
-                above = True if high is None else at_most(numbers, number, known(high))
+            case IntType(low, high), SymbolicInt() as number:
+                below = True if low is None else at_most(numbers, concrete(low), number)
+                above = True if high is None else at_most(numbers, number, concrete(high))
                 return Written((number,), conj(below, above))
             case NoneType(), Nothing():
                 return Written((), fits=True)
-            case (EnumType(name) | SortType(name), Pick(other, index)) if name == other:
+            case (EnumType(name) | SortType(name), SymbolicEnum(other, index)) if name == other:
                 return Written((index,), fits=True)
             case RecordType(name, fields), Struct(other, _, parts) if name == other:
                 types = [of for _, of in fields]
                 found = [self.write(of, part) for of, part in zip(types, parts, strict=True)]
                 return _joined(found)
-            case SetType(element), Members(of):
+            case SetType(element), SymbolicSet(of):
                 every = dict.fromkeys(keys(element))
                 outside = conj_all(neg(each) for key, each in of.items() if key not in every)
                 return Written(tuple(of.get(key, False) for key in every), outside)
-            case MapType() as map_type, Table(of):
+            case MapType() as map_type, SymbolicMap(of):
                 return self._map(map_type, of)
-            case ListType(element, int(most)), Row(of):
+            case ListType(element, int(most)), SymbolicList(of):
                 return self._list(element, most, of)
             case BagType(element, int(most)), Counts(of):
                 return self._bag(element, most, of)
             case _:
-                return Written(least(type_), fits=False)
+                return Written(padding(type_), fits=False)
 
     def _map(self, type_: MapType, of: Mapping[Value, tuple[Formula, Symbolic]]) -> Written:
-        every, nothing = dict.fromkeys(keys(type_.key)), least(type_.value)
+        every, nothing = dict.fromkeys(keys(type_.key)), padding(type_.value)
         fits = [neg(there) for key, (there, _) in of.items() if key not in every]
-        pieces: list[Piece] = []
+        pieces: list[LeafTerm] = []
         for key in every:
             there, value = of.get(key, (False, Nothing()))
             if there is False:
@@ -381,14 +388,14 @@ class _Writer:
         self, element: Type, most: int, of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
     ) -> Written:
         numbers = self.algebra.numbers
-        length, nothing = known(0), least(element)
+        length, nothing = concrete(0), padding(element)
         items = [nothing] * most
         fits: list[Formula] = []
         for count, (is_it, parts) in of.items():
             if count > most:
                 fits.append(neg(is_it))
                 continue
-            length = numbers.either(is_it, known(count), length)
+            length = numbers.either(is_it, concrete(count), length)
             for at, part in enumerate(parts):
                 held = self.write(element, part)
                 fits.append(disj_all((neg(is_it), held.fits)))
@@ -396,17 +403,17 @@ class _Writer:
         flat = [piece for item in items for piece in item]
         return Written((length, *flat), conj_all(fits))
 
-    def _bag(self, element: Type, most: int, of: Mapping[Value, Number]) -> Written:
+    def _bag(self, element: Type, most: int, of: Mapping[Value, SymbolicInt]) -> Written:
         numbers = self.algebra.numbers
         every = dict.fromkeys(keys(element))
         fits: list[Formula] = []
         for key, number in of.items():
             if key in every:
-                fits.append(at_most(numbers, known(0), number))
-                fits.append(at_most(numbers, number, known(most)))
+                fits.append(at_most(numbers, concrete(0), number))
+                fits.append(at_most(numbers, number, concrete(most)))
             else:
-                fits.append(numbers.equal(number, known(0)))
-        return Written(tuple(of.get(key, known(0)) for key in every), conj_all(fits))
+                fits.append(numbers.equal(number, concrete(0)))
+        return Written(tuple(of.get(key, concrete(0)) for key in every), conj_all(fits))
 
 
 def _joined(found: list[Written]) -> Written:
@@ -447,4 +454,4 @@ def decode(type_: Type, parts: Iterator[bool | int], atom: Callable[[str, int], 
             return BagValue([(key, int(next(parts))) for key in keys(element)])
         case _:
             message = f"a field of type {show_type(type_)}"
-            raise BeyondError(message)
+            raise EncodingError(message)

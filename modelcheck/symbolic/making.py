@@ -12,43 +12,43 @@ from typing import Final
 from modelcheck.ir.module import (
     Bind,
     Claim,
-    Forbid,
+    FailIf,
     Guard,
-    Normal,
+    GuardedCommand,
     NormalClaim,
-    NormalStep,
+    NormalModule,
 )
 from modelcheck.ir.size import cardinality
 from modelcheck.ir.types import EnumType, SortType, Type
-from modelcheck.ir.unknowns import Unknowns
+from modelcheck.ir.unknowns import SymbolicParameters
 from modelcheck.ir.values import Value
-from modelcheck.semantics.membership import all_values
+from modelcheck.semantics.membership import enumerate_type
 from modelcheck.semantics.trace import State
-from modelcheck.symbolic.algebra import Algebra, BeyondError
-from modelcheck.symbolic.asking import Steps
-from modelcheck.symbolic.boundless import boundless, bounds_of
-from modelcheck.symbolic.evaluate import evaluate, truth
+from modelcheck.symbolic.algebra import Algebra, EncodingError
+from modelcheck.symbolic.asking import ActionPredicates
+from modelcheck.symbolic.boundless import bounds_invariant, erase_int_bounds
+from modelcheck.symbolic.evaluate import evaluate, evaluate_bool
 from modelcheck.symbolic.leaves import (
     NO_ORIGINS,
-    Bit,
-    Figure,
+    BoolLeaf,
+    IntLeaf,
     Leaf,
+    LeafTerm,
     Origins,
-    Piece,
+    flatten,
     keys,
     leaves,
-    read,
-    write,
+    unflatten,
 )
-from modelcheck.symbolic.numbers import Number, Numbers, known
-from modelcheck.symbolic.pace import Tick, no_hurry
-from modelcheck.symbolic.sampling import sampled_states
-from modelcheck.symbolic.scope import Asking, Input, Notes, Scope
+from modelcheck.symbolic.numbers import IntEncoding, SymbolicInt, concrete
+from modelcheck.symbolic.pace import CancellationCheck, never_cancel
+from modelcheck.symbolic.sampling import sample_states
+from modelcheck.symbolic.scope import ActionOracle, Input, SideConditions, SymbolicEnv
 from modelcheck.symbolic.system import (
     ClaimTerms,
     Instance,
-    System,
     Transition,
+    TransitionSystem,
     Variable,
 )
 from modelcheck.symbolic.terms import (
@@ -61,60 +61,63 @@ from modelcheck.symbolic.terms import (
     neg,
     z3,
 )
-from modelcheck.symbolic.totality import total
+from modelcheck.symbolic.totality import totality_invariants
 from modelcheck.symbolic.values import Symbolic, lift
 
-MOST_BINDINGS: Final = 256
+MAX_EXPANDED_BINDINGS: Final = 256
 """An action with more bindings of its parameters is one formula for all of them."""
 
-NO_UNKNOWNS: Final = Unknowns((), (), ())
+NO_SYMBOLIC_PARAMETERS: Final = SymbolicParameters((), (), ())
 """Every constant has its value."""
 
 
-def system_of(
-    normal: Normal,
-    numbers: Numbers,
-    unknowns: Unknowns = NO_UNKNOWNS,
+def encode_system(
+    normal: NormalModule,
+    numbers: IntEncoding,
+    unknowns: SymbolicParameters = NO_SYMBOLIC_PARAMETERS,
     *,
     most_bindings: int = 0,
-    tick: Tick = no_hurry,
-) -> System:
+    tick: CancellationCheck = never_cancel,
+) -> TransitionSystem:
     """Give a spec as formulas over `numbers`, for every value of the unknowns.
 
     An action with up to `most_bindings` bindings has a transition for each of them.
-    Raises: `BeyondError` and `TooWideError` for what no formula is made of; what `tick` raises.
+    Raises: `EncodingError` and `TooWideError` for what no formula is made of; what `tick` raises.
     """
-    maker = _Maker(normal, numbers, unknowns, most_bindings, {}, tick)
+    maker = _Encoder(normal, numbers, unknowns, most_bindings, {}, tick)
     return maker.system(map(maker.transitions_of, normal.actions), normal)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class ReachableSteps:
+class SpecialisedTransitions:
     """The steps of a spec as formulas that are right in the states that its runs reach."""
 
-    _maker: _Maker
+    _maker: _Encoder
     _transitions: tuple[tuple[Transition, ...], ...]
 
-    def system(self, normal: Normal) -> System:
+    def system(self, normal: NormalModule) -> TransitionSystem:
         """Give the formulas of a spec that has these steps, whatever it claims.
 
-        Raises: as `system_of` does.
+        Raises: as `encode_system` does.
         """
         return self._maker.system(self._transitions, normal)
 
 
-def reachable_steps_of(
-    normal: Normal, numbers: Numbers, most_bindings: int, tick: Tick = no_hurry
-) -> ReachableSteps:
+def encode_for_reachable_states(
+    normal: NormalModule,
+    numbers: IntEncoding,
+    most_bindings: int,
+    tick: CancellationCheck = never_cancel,
+) -> SpecialisedTransitions:
     """Give the steps of a spec as formulas that are right in the states that its runs reach.
 
     Leaves that no step changes from what they are at the start are known there, and what is
     never enabled is left out.
-    Raises: as `system_of` does, and what `tick` raises.
+    Raises: as `encode_system` does, and what `tick` raises.
     """
-    maker = _Maker(normal, numbers, NO_UNKNOWNS, most_bindings, {}, tick)
+    maker = _Encoder(normal, numbers, NO_SYMBOLIC_PARAMETERS, most_bindings, {}, tick)
     fixed = maker.known_at_start()
-    for state in sampled_states(normal):
+    for state in sample_states(normal):
         tick()
         fixed = dict(fixed.items() & maker.places_of(state).items())
     maker = maker.knowing(fixed)
@@ -133,26 +136,26 @@ def reachable_steps_of(
         waiting.extend(each for each in normal.actions if each.name in made)
         waiting.append(step)
         made.clear()
-    return ReachableSteps(maker, tuple(tuple(made[each.name]) for each in normal.actions))
+    return SpecialisedTransitions(maker, tuple(tuple(made[each.name]) for each in normal.actions))
 
 
-def _algebra(normal: Normal, numbers: Numbers, tick: Tick) -> Algebra:
+def _algebra(normal: NormalModule, numbers: IntEncoding, tick: CancellationCheck) -> Algebra:
     named = [each.type for each in normal.module.named]
     of_atoms = [each for each in named if isinstance(each, EnumType | SortType)]
     return Algebra.over(numbers, of_atoms, tick)
 
 
-class _Maker:
+class _Encoder:
     """Makes the formulas of one spec."""
 
     def __init__(
         self,
-        normal: Normal,
-        numbers: Numbers,
-        unknowns: Unknowns,
+        normal: NormalModule,
+        numbers: IntEncoding,
+        unknowns: SymbolicParameters,
         most_bindings: int,
         fixed: Mapping[int, bool | int],
-        tick: Tick = no_hurry,
+        tick: CancellationCheck = never_cancel,
     ) -> None:
         """Prepare to make the formulas; `fixed` has leaves that are known in every state."""
         self.normal = normal
@@ -166,7 +169,7 @@ class _Maker:
         self.terms = self._unknown_terms()
         self.constants = self._constants()
         types = [each.type for each in self.module.fields]
-        self.types = tuple(boundless(each) if self.is_unknown else each for each in types)
+        self.types = tuple(erase_int_bounds(each) if self.is_unknown else each for each in types)
         self.leaves = tuple(
             tuple(leaves(type_, each.name))
             for type_, each in zip(self.types, self.module.fields, strict=True)
@@ -176,19 +179,21 @@ class _Maker:
         self.origins = Origins()
         self.fields = self._fields(self.now_pieces)
 
-    def knowing(self, fixed: Mapping[int, bool | int]) -> _Maker:
+    def knowing(self, fixed: Mapping[int, bool | int]) -> _Encoder:
         """Give a maker of the same spec that knows these leaves in every state."""
-        return _Maker(
+        return _Encoder(
             self.normal, self.algebra.numbers, self.unknowns, self.most_bindings, fixed, self.tick
         )
 
-    def system(self, transitions: Iterable[Iterable[Transition]], normal: Normal) -> System:
+    def system(
+        self, transitions: Iterable[Iterable[Transition]], normal: NormalModule
+    ) -> TransitionSystem:
         """Give the formulas of the spec, with those of its actions and what `normal` claims."""
         flat = list(chain(*self.leaves))
         variables = tuple(map(Variable, flat, self.now, self.then))
         steps = tuple(chain.from_iterable(transitions))
-        asking = Steps(self.algebra, variables, steps)
-        return System(
+        asking = ActionPredicates(self.algebra, variables, steps)
+        return TransitionSystem(
             normal=normal,
             algebra=self.algebra,
             types=self.types,
@@ -212,18 +217,18 @@ class _Maker:
         values = [z3.simplify(term) for term in start.after if term is not None]
         found: dict[int, bool | int] = {}
         for place, (leaf, value) in enumerate(zip(chain(*self.leaves), values, strict=True)):
-            if isinstance(leaf, Bit) and (z3.is_true(value) or z3.is_false(value)):
+            if isinstance(leaf, BoolLeaf) and (z3.is_true(value) or z3.is_false(value)):
                 found[place] = bool(z3.is_true(value))
-            elif isinstance(leaf, Figure) and z3.is_bv_value(value) and leaf.low != leaf.high:
+            elif isinstance(leaf, IntLeaf) and z3.is_bv_value(value) and leaf.low != leaf.high:
                 found[place] = self.algebra.numbers.read(value, leaf.low)
         return found
 
     def places_of(self, state: State) -> dict[int, bool | int]:
         """Give what stands in the leaves of a state."""
         pairs = zip(self.types, state, strict=True)
-        written = (write(type_, lift(value), self.algebra).pieces for type_, value in pairs)
+        written = (flatten(type_, lift(value), self.algebra).pieces for type_, value in pairs)
         pieces = enumerate(chain(*written))
-        return {at: each.term if isinstance(each, Number) else each for at, each in pieces}
+        return {at: each.term if isinstance(each, SymbolicInt) else each for at, each in pieces}
 
     def _unknown_terms(self) -> dict[str, Term]:
         # A field may have the name of a constant; see NOTE(constants-by-name).
@@ -233,36 +238,36 @@ class _Maker:
 
     def _constants(self) -> dict[str, Symbolic]:
         constants: dict[str, Symbolic] = {
-            name: Number(term, None, None) for name, term in self.terms.items()
+            name: SymbolicInt(term, None, None) for name, term in self.terms.items()
         }
         for name, expr in self.unknowns.definitions:
-            scope = Scope(self.algebra, dict(constants), {}, Notes(""))
+            scope = SymbolicEnv(self.algebra, dict(constants), {}, SideConditions(""))
             constants[name] = evaluate(expr, scope)
         return constants
 
-    def _state(self, mark: str) -> tuple[list[Term], list[Piece]]:
+    def _state(self, mark: str) -> tuple[list[Term], list[LeafTerm]]:
         terms: list[Term] = []
-        pieces: list[Piece] = []
+        pieces: list[LeafTerm] = []
         for place, leaf in enumerate(chain(*self.leaves)):
             term, piece = self._constant(leaf, mark)
             value = self.fixed.get(place)
             if value is not None:
-                piece = bool(value) if isinstance(leaf, Bit) else known(value)
+                piece = bool(value) if isinstance(leaf, BoolLeaf) else concrete(value)
             terms.append(term)
             pieces.append(piece)
         return terms, pieces
 
-    def _constant(self, leaf: Leaf, mark: str = "") -> tuple[Term, Piece]:
+    def _constant(self, leaf: Leaf, mark: str = "") -> tuple[Term, LeafTerm]:
         """Give a constant for a leaf, and the piece that it is."""
-        if isinstance(leaf, Bit):
+        if isinstance(leaf, BoolLeaf):
             term = z3.Bool(f"{leaf.name}{mark}")
             return term, term
         return self.algebra.numbers.variable(f"{leaf.name}{mark}", leaf.low, leaf.high)
 
-    def _fields(self, pieces: list[Piece]) -> dict[str, Symbolic]:
+    def _fields(self, pieces: list[LeafTerm]) -> dict[str, Symbolic]:
         remaining = iter(pieces)
         return {
-            each.name: read(type_, remaining, self.algebra, self.origins)
+            each.name: unflatten(type_, remaining, self.algebra, self.origins)
             for type_, each in zip(self.types, self.module.fields, strict=True)
         }
 
@@ -276,7 +281,7 @@ class _Maker:
 
     def _within(self, leaf: Leaf, term: Term) -> Formula:
         """Give that a constant is a value of its leaf."""
-        if isinstance(leaf, Bit):
+        if isinstance(leaf, BoolLeaf):
             return True
         return self.algebra.numbers.within(term, leaf.low, leaf.high)
 
@@ -294,7 +299,7 @@ class _Maker:
             ):  # `@init` may set none: it never ends
                 after += [None for _ in parts]
                 continue
-            written = write(type_, fields[each.name], self.algebra, origins)
+            written = flatten(type_, fields[each.name], self.algebra, origins)
             fits.append(written.fits)
             for (term, own), leaf, piece in zip(terms, parts, written.pieces, strict=True):
                 now = None if piece is own else self._term(leaf, piece)
@@ -302,26 +307,28 @@ class _Maker:
                 after.append(None if is_same else now)
         return tuple(after), conj_all(fits)
 
-    def _term(self, leaf: Leaf, piece: Piece) -> Term:
+    def _term(self, leaf: Leaf, piece: LeafTerm) -> Term:
         """Give a piece as a constant of its leaf would be."""
-        if isinstance(leaf, Bit):
+        if isinstance(leaf, BoolLeaf):
             return as_term(piece)
-        if isinstance(piece, Number):
+        if isinstance(piece, SymbolicInt):
             return self.algebra.numbers.constant(piece, leaf.low, leaf.high)
         message = f"{leaf.name} is not a number"
         raise TypeError(message)
 
-    def _scope(self, notes: Notes, fields: Mapping[str, Symbolic]) -> Scope:
-        return Scope(self.algebra, self.constants, fields, notes)
+    def _scope(self, notes: SideConditions, fields: Mapping[str, Symbolic]) -> SymbolicEnv:
+        return SymbolicEnv(self.algebra, self.constants, fields, notes)
 
     def _start(self) -> Transition:
-        notes = Notes("the start/")  # an action may be called so; see NOTE(constants-by-name)
+        notes = SideConditions(
+            "the start/"
+        )  # an action may be called so; see NOTE(constants-by-name)
         made = self._step(None, self.normal.init, notes, self._scope(notes, {}), ())
         own = zip(chain(*self.leaves), self.now_pieces, made.after, strict=True)
         after = (self._term(leaf, piece) if term is None else term for leaf, piece, term in own)
         return replace(made, after=tuple(after))
 
-    def transitions_of(self, step: NormalStep) -> list[Transition]:
+    def transitions_of(self, step: GuardedCommand) -> list[Transition]:
         """Give a transition for each binding, if they are not too many, or one for all."""
         if prod(cardinality(each.type) for each in step.parameters) > self.most_bindings:
             return [self._transition(step)]
@@ -329,39 +336,39 @@ class _Maker:
         made = [self._bound(step, values) for values in bindings]
         return [each for each in made if not (each.enabled is False and each.raises is False)]
 
-    def _bound(self, step: NormalStep, values: tuple[Value, ...]) -> Transition:
+    def _bound(self, step: GuardedCommand, values: tuple[Value, ...]) -> Transition:
         """Give the transition for these values of the parameters."""
         self.tick()
-        notes = Notes(f"{step.name}/")
+        notes = SideConditions(f"{step.name}/")
         scope = self._scope(notes, self.fields)
         given = tuple(map(lift, values))
         for each, lifted in zip(step.parameters, given, strict=True):
             if each.domain is not None:
                 container = evaluate(each.domain, scope)
-                scope = scope.under(self.algebra.has(container, lifted))
+                scope = scope.assuming(self.algebra.contains(container, lifted))
             scope = scope.with_local(each.name, lifted)
         names = (each.name for each in step.parameters)
         made = self._step(step.name, step, notes, scope, ())
         return replace(made, binding=tuple(zip(names, values, strict=True)), given=given)
 
-    def _transition(self, step: NormalStep) -> Transition:
+    def _transition(self, step: GuardedCommand) -> Transition:
         """Give the transition for all bindings: what the parameters are is free."""
         self.tick()
-        notes = Notes(f"{step.name}/")
+        notes = SideConditions(f"{step.name}/")
         scope = self._scope(notes, self.fields)
         arguments: list[tuple[str, Type, tuple[Term, ...]]] = []
         given: list[Symbolic] = []
         for each in step.parameters:
             found = leaves(each.type, f"{step.name}.{each.name}")
             terms: list[Term] = []
-            pieces: list[Piece] = []
+            pieces: list[LeafTerm] = []
             for leaf in found:
                 term, piece = self._constant(leaf)
                 terms.append(term)
                 pieces.append(piece)
                 notes.inputs.append(Input(leaf, term))
-            value = read(each.type, iter(pieces), self.algebra)
-            written = write(each.type, value, self.algebra)
+            value = unflatten(each.type, iter(pieces), self.algebra)
+            written = flatten(each.type, value, self.algebra)
             alike = [
                 term == self._term(leaf, piece)
                 for term, leaf, piece in zip(terms, found, written.pieces, strict=True)
@@ -372,7 +379,7 @@ class _Maker:
             given.append(value)
             if each.domain is not None:
                 container = evaluate(each.domain, scope)
-                scope = scope.under(self.algebra.has(container, value))
+                scope = scope.assuming(self.algebra.contains(container, value))
             scope = scope.with_local(each.name, value)
         made = self._step(step.name, step, notes, scope, tuple(arguments))
         return replace(made, given=tuple(given))
@@ -380,9 +387,9 @@ class _Maker:
     def _step(
         self,
         action: str | None,
-        step: NormalStep,
-        notes: Notes,
-        scope: Scope,
+        step: GuardedCommand,
+        notes: SideConditions,
+        scope: SymbolicEnv,
         arguments: tuple[tuple[str, Type, tuple[Term, ...]], ...],
     ) -> Transition:
         for clause in step.clauses:
@@ -390,9 +397,9 @@ class _Maker:
                 case Bind(name, value):
                     scope = scope.with_local(name, evaluate(value, scope))
                 case Guard(test):
-                    scope = scope.under(truth(test, scope))
-                case Forbid(test):
-                    scope.raises(truth(test, scope))
+                    scope = scope.assuming(evaluate_bool(test, scope))
+                case FailIf(test):
+                    scope.raises(evaluate_bool(test, scope))
         changed = {name: evaluate(value, scope) for name, value in step.updates}
         after, fits = self._written({**scope.fields, **changed}, scope.fields, self.origins)
         limits = conj_all(notes.limits)
@@ -407,22 +414,22 @@ class _Maker:
             chosen=tuple(notes.chosen),
         )
 
-    def _claim(self, normal: NormalClaim, claim: Claim, asking: Asking) -> ClaimTerms:
+    def _claim(self, normal: NormalClaim, claim: Claim, asking: ActionOracle) -> ClaimTerms:
         now = self.fields
         fields, before = (self._fields(self.then_pieces), now) if claim.over_steps else (now, None)
         instances: list[Instance] = []
         names = [each.name for each in normal.parameters]
-        for values in product(*(all_values(each.type) for each in normal.parameters)):
+        for values in product(*(enumerate_type(each.type) for each in normal.parameters)):
             self.tick()
-            notes = Notes(f"{claim.name}/")
+            notes = SideConditions(f"{claim.name}/")
             locals_ = {name: lift(value) for name, value in zip(names, values, strict=True)}
-            scope = Scope(
+            scope = SymbolicEnv(
                 self.algebra, self.constants, fields, notes, before, locals_, asking=asking
             )
-            holds = truth(normal.condition, scope)
+            holds = evaluate_bool(normal.condition, scope)
             if notes.inputs:
                 message = f"a choice in the claim {claim.name}"
-                raise BeyondError(message)
+                raise EncodingError(message)
             binding = tuple(zip(names, values, strict=True))
             instances.append(Instance(binding, holds, notes.fault))
         return ClaimTerms(claim, tuple(instances))
@@ -432,17 +439,19 @@ class _Maker:
         return tuple(
             found
             for each, type_ in pairs
-            for found in total(type_, self.fields[each.name], each.name)
+            for found in totality_invariants(type_, self.fields[each.name], each.name)
         )
 
     def _bounded(self) -> tuple[tuple[str, Formula], ...]:
         if not self.is_unknown:
             return ()
         written = dict(self.unknowns.bounds)
-        scope = Scope(self.algebra, self.constants, {}, Notes(""))
+        scope = SymbolicEnv(self.algebra, self.constants, {}, SideConditions(""))
         found: list[tuple[str, Formula]] = []
         for each in self.module.fields:
-            formula = bounds_of(each.type, written.get(each.name), self.fields[each.name], scope)
+            formula = bounds_invariant(
+                each.type, written.get(each.name), self.fields[each.name], scope
+            )
             if formula is not True:
                 found.append((each.name, formula))
         return tuple(found)

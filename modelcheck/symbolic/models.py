@@ -6,26 +6,26 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
-from modelcheck.symbolic.algebra import Algebra, BeyondError
-from modelcheck.symbolic.numbers import Number
+from modelcheck.symbolic.algebra import Algebra, EncodingError
+from modelcheck.symbolic.numbers import SymbolicInt
 from modelcheck.symbolic.terms import Formula, Term
 from modelcheck.symbolic.values import (
     Counts,
-    Members,
+    GuardedUnion,
     Nothing,
-    OneKind,
-    Pick,
-    Row,
     Struct,
     Symbolic,
-    Table,
+    SymbolicEnum,
+    SymbolicList,
+    SymbolicMap,
+    SymbolicSet,
     Truth,
     kind,
 )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Reading:
+class ModelEvaluator:
     """How formulas and numbers are read off a model."""
 
     algebra: Algebra
@@ -35,28 +35,28 @@ class Reading:
     def value(self, value: Symbolic) -> Value:
         """Give what the value is in the model.
 
-        Raises: `BeyondError` for what no field or choice is.
+        Raises: `EncodingError` for what no field or choice is.
         """
         match value:
             case Truth(formula):
                 return self.truth(formula)
-            case Number():
+            case SymbolicInt():
                 return self.figure(value.term) if value.known is None else value.known
-            case Pick(name, index):
+            case SymbolicEnum(name, index):
                 at = self.value(index)
                 return self.algebra.atoms[name][at if isinstance(at, int) else 0]
             case Nothing():
                 return None
             case Struct(name, names, parts):
                 return Record(name, names, tuple(map(self.value, parts)))
-            case OneKind(options):
+            case GuardedUnion(options):
                 return next(self.value(each) for guard, each in options if self.truth(guard))
-            case Members(of):
+            case SymbolicSet(of):
                 return frozenset(key for key, there in of.items() if self.truth(there))
-            case Table(of):
+            case SymbolicMap(of):
                 found = [(key, each) for key, (there, each) in of.items() if self.truth(there)]
                 return MapValue([(key, self.value(each)) for key, each in found])
-            case Row(of):
+            case SymbolicList(of):
                 items = next(items for is_it, items in of.values() if self.truth(is_it))
                 return tuple(map(self.value, items))
             case Counts(of):
@@ -64,4 +64,4 @@ class Reading:
                 return BagValue([(key, n) for key, n in counts if isinstance(n, int)])
             case _:
                 message = f"the value of {kind(value)[0]}"
-                raise BeyondError(message)
+                raise EncodingError(message)

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final, Protocol
 from modelcheck.symbolic.terms import (
     Formula,
     Term,
-    bits,
-    choice,
+    bv_value,
     conj,
     equal,
+    ite_term,
     neg,
     width_of,
     z3,
@@ -25,7 +25,7 @@ from modelcheck.symbolic.terms import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-WIDEST: Final = 512
+MAX_WIDTH: Final = 512
 """Above so many bits, a product is too much for bit-vectors."""
 
 
@@ -34,7 +34,7 @@ class TooWideError(Exception):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Number:
+class SymbolicInt:
     """An integer: an `int` if it is known, else a term; `low` and `high` bound it, if they do."""
 
     term: Term
@@ -47,15 +47,15 @@ class Number:
         return self.term if isinstance(self.term, int) else None
 
 
-def known(value: int) -> Number:
+def concrete(value: int) -> SymbolicInt:
     """Give a number that is known."""
-    return Number(value, value, value)
+    return SymbolicInt(value, value, value)
 
 
-class Numbers(Protocol):
+class IntEncoding(Protocol):
     """A way to write integers as terms."""
 
-    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, Number]:
+    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
         """Give a new constant of z3, and the number that it is.
 
         The constant may have values outside of the bounds: whoever uses it forbids them.
@@ -66,7 +66,7 @@ class Numbers(Protocol):
         """Give that the constant of a variable with these bounds keeps them."""
         ...
 
-    def constant(self, number: Number, low: int | None, high: int | None) -> Term:
+    def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
         """Give the number as a constant of these bounds would be, which it is known to keep."""
         ...
 
@@ -74,47 +74,47 @@ class Numbers(Protocol):
         """Give the integer that z3's `value` of a constant of this lower bound is."""
         ...
 
-    def plus(self, left: Number, right: Number) -> Number:
+    def plus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """Give the sum."""
         ...
 
-    def minus(self, left: Number, right: Number) -> Number:
+    def minus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """Give the difference."""
         ...
 
-    def times(self, left: Number, right: Number) -> Number:
+    def times(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """Give the product."""
         ...
 
-    def floordiv(self, left: Number, right: Number) -> Number:
+    def floordiv(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """Give `left // right` as Python does; anything where `right` is 0."""
         ...
 
-    def mod(self, left: Number, right: Number) -> Number:
+    def mod(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """Give `left % right` as Python does; anything where `right` is 0."""
         ...
 
-    def less(self, left: Number, right: Number) -> Formula:
+    def less(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
         """Give `left < right`."""
         ...
 
-    def equal(self, left: Number, right: Number) -> Formula:
+    def equal(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
         """Give `left == right`."""
         ...
 
-    def either(self, test: Formula, then: Number, otherwise: Number) -> Number:
+    def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
         """Give `then` where `test` is true, and else `otherwise`."""
         ...
 
 
-def at_most(numbers: Numbers, left: Number, right: Number) -> Formula:
+def at_most(numbers: IntEncoding, left: SymbolicInt, right: SymbolicInt) -> Formula:
     """Give `left <= right`."""
     return neg(numbers.less(right, left))
 
 
-def total(numbers: Numbers, each: Sequence[Number]) -> Number:
+def total(numbers: IntEncoding, each: Sequence[SymbolicInt]) -> SymbolicInt:
     """Give the sum of all, added up in pairs so that few bits are needed for most."""
-    level = list(each) or [known(0)]
+    level = list(each) or [concrete(0)]
     while len(level) > 1:
         pairs = zip(level[::2], level[1::2], strict=False)
         rest = level[-1:] if len(level) % 2 else []
@@ -122,17 +122,17 @@ def total(numbers: Numbers, each: Sequence[Number]) -> Number:
     return level[0]
 
 
-def count(numbers: Numbers, formulas: Sequence[Formula]) -> Number:
+def count(numbers: IntEncoding, formulas: Sequence[Formula]) -> SymbolicInt:
     """Give how many of the formulas are true."""
     return total(numbers, [truth_as_number(numbers, each) for each in formulas])
 
 
-def truth_as_number(numbers: Numbers, formula: Formula) -> Number:
+def truth_as_number(numbers: IntEncoding, formula: Formula) -> SymbolicInt:
     """Give 1 where the formula is true, and else 0."""
-    return numbers.either(formula, known(1), known(0))
+    return numbers.either(formula, concrete(1), concrete(0))
 
 
-def _decided(left: Number, right: Number) -> bool | None:
+def _decided(left: SymbolicInt, right: SymbolicInt) -> bool | None:
     """Tell whether `left < right`, where their bounds say so."""
     if left.high is not None and right.low is not None and left.high < right.low:
         return True
@@ -141,7 +141,7 @@ def _decided(left: Number, right: Number) -> bool | None:
     return None
 
 
-def _apart(left: Number, right: Number) -> bool:
+def _apart(left: SymbolicInt, right: SymbolicInt) -> bool:
     return _decided(left, right) is True or _decided(right, left) is True
 
 
@@ -153,44 +153,44 @@ def _remainder(left: int, right: int) -> int:
     return left % right if right else 0
 
 
-class Integers:
+class UnboundedIntEncoding:
     """Numbers as z3's integers, which have no bounds of their own."""
 
-    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, Number]:
-        """See `Numbers`."""
+    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
+        """See `IntEncoding`."""
         constant = z3.Int(name)
-        return constant, Number(constant, low, high)
+        return constant, SymbolicInt(constant, low, high)
 
     def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
-        """See `Numbers`."""
+        """See `IntEncoding`."""
         return conj(
             True if low is None else constant >= low, True if high is None else constant <= high
         )
 
-    def constant(self, number: Number, low: int | None, high: int | None) -> Term:
-        """See `Numbers`."""
+    def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
+        """See `IntEncoding`."""
         return z3.IntVal(number.term) if isinstance(number.term, int) else number.term
 
     def read(self, value: Term, low: int | None) -> int:  # needed of bit-vectors
-        """See `Numbers`."""
+        """See `IntEncoding`."""
         return int(value.as_long())
 
-    def plus(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def plus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         return self._made(left, right, int.__add__, lambda a, b: a + b, _sum_bounds(left, right))
 
-    def minus(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def minus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         bounds = _sum_bounds(left, _negated(right))
         return self._made(left, right, int.__sub__, lambda a, b: a - b, bounds)
 
-    def times(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def times(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         bounds = _product_bounds(left, right)
         return self._made(left, right, int.__mul__, lambda a, b: a * b, bounds)
 
-    def floordiv(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def floordiv(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
 
         def divide(a: Term, b: Term) -> Term:
             if isinstance(b, int):  # z3's division rounds down where the divisor is positive
@@ -199,62 +199,62 @@ class Integers:
 
         return self._made(left, right, _floor, divide, _quotient_bounds(left, right))
 
-    def mod(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def mod(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         if left.known is not None and right.known is not None:
-            return known(_remainder(left.known, right.known))
+            return concrete(_remainder(left.known, right.known))
         product = self.times(right, self.floordiv(left, right))
-        return Number(self.minus(left, product).term, *_remainder_bounds(right))
+        return SymbolicInt(self.minus(left, product).term, *_remainder_bounds(right))
 
-    def less(self, left: Number, right: Number) -> Formula:
-        """See `Numbers`."""
+    def less(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
+        """See `IntEncoding`."""
         decided = _decided(left, right)
         return left.term < right.term if decided is None else decided
 
-    def equal(self, left: Number, right: Number) -> Formula:
-        """See `Numbers`."""
+    def equal(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
+        """See `IntEncoding`."""
         if left.known is not None and right.known is not None:
             return left.known == right.known
         return False if _apart(left, right) else left.term == right.term
 
-    def either(self, test: Formula, then: Number, otherwise: Number) -> Number:
-        """See `Numbers`."""
+    def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         if isinstance(test, bool):
             return then if test else otherwise
         if then.known is not None and then.known == otherwise.known:
             return then
-        return Number(z3.If(test, then.term, otherwise.term), *_hull(then, otherwise))
+        return SymbolicInt(z3.If(test, then.term, otherwise.term), *_hull(then, otherwise))
 
     @staticmethod
     def _made(
-        left: Number,
-        right: Number,
+        left: SymbolicInt,
+        right: SymbolicInt,
         fold: Callable[[int, int], int],
         make: Callable[[Term, Term], Term],
         bounds: tuple[int | None, int | None],
-    ) -> Number:
+    ) -> SymbolicInt:
         if left.known is not None and right.known is not None:
-            return known(fold(left.known, right.known))
-        return Number(make(left.term, right.term), *bounds)
+            return concrete(fold(left.known, right.known))
+        return SymbolicInt(make(left.term, right.term), *bounds)
 
 
-class BitVectors:
+class BitVectorEncoding:
     """Numbers as bit-vectors, signed, each as wide as its bounds ask for.
 
     Requires: bounds of every number.
     """
 
-    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, Number]:
-        """See `Numbers`."""
+    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
+        """See `IntEncoding`."""
         least, most = _bounded(low, high)
         if least == most:
-            return z3.BitVec(name, 1), known(least)
+            return z3.BitVec(name, 1), concrete(least)
         constant = z3.BitVec(name, _constant_width(least, most))
         extended = z3.ZeroExt(1, constant) if least >= 0 else constant
-        return constant, Number(extended, low, high)
+        return constant, SymbolicInt(extended, low, high)
 
     def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
-        """See `Numbers`."""
+        """See `IntEncoding`."""
         least, most = _bounded(low, high)
         if least == most:
             return constant == 0
@@ -264,40 +264,40 @@ class BitVectors:
         is_full = most == (1 << constant.size()) - 1
         return above if is_full else conj(above, z3.ULE(constant, most))
 
-    def constant(self, number: Number, low: int | None, high: int | None) -> Term:
-        """See `Numbers`."""
+    def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
+        """See `IntEncoding`."""
         least, most = _bounded(low, high)
         width = _constant_width(least, most)
         if least == most:
-            return bits(0, 1)
+            return bv_value(0, 1)
         if isinstance(number.term, int):
-            return bits(number.term, width)
+            return bv_value(number.term, width)
         return _resized(number.term, width)
 
     def read(self, value: Term, low: int | None) -> int:
-        """See `Numbers`."""
+        """See `IntEncoding`."""
         return int(value.as_long() if low is None or low >= 0 else value.as_signed_long())
 
-    def plus(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def plus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         return self._made(left, right, int.__add__, lambda a, b: a + b, _sum_bounds(left, right))
 
-    def minus(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def minus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         bounds = _sum_bounds(left, _negated(right))
         return self._made(left, right, int.__sub__, lambda a, b: a - b, bounds)
 
-    def times(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def times(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         bounds = _product_bounds(left, right)
         return self._made(left, right, int.__mul__, lambda a, b: a * b, bounds)
 
-    def floordiv(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def floordiv(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
 
         def divide(a: Term, b: Term) -> Term:
             quotient = a / b  # rounds towards zero
-            zero = bits(0, width_of(a))
+            zero = bv_value(0, width_of(a))
             uneven = z3.And(z3.SRem(a, b) != zero, (a < zero) != (b < zero))
             return z3.If(uneven, quotient - 1, quotient)
 
@@ -306,25 +306,25 @@ class BitVectors:
             return self._made(left, right, _floor, z3.UDiv, bounds)
         return self._made(left, right, _floor, divide, _quotient_bounds(left, right))
 
-    def mod(self, left: Number, right: Number) -> Number:
-        """See `Numbers`."""
+    def mod(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         if left.known is not None and right.known is not None:
-            return known(_remainder(left.known, right.known))
+            return concrete(_remainder(left.known, right.known))
         product = self.times(right, self.floordiv(left, right))
         rest = self.minus(left, product)
         low, high = _remainder_bounds(right)
-        return Number(_resized(rest.term, _width(*_bounded(low, high))), low, high)
+        return SymbolicInt(_resized(rest.term, _width(*_bounded(low, high))), low, high)
 
-    def less(self, left: Number, right: Number) -> Formula:
-        """See `Numbers`."""
+    def less(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
+        """See `IntEncoding`."""
         decided = _decided(left, right)
         if decided is not None:
             return decided
         a, b = self._alike(left, right, *_hull(left, right))
         return a < b
 
-    def equal(self, left: Number, right: Number) -> Formula:
-        """See `Numbers`."""
+    def equal(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
+        """See `IntEncoding`."""
         if left.known is not None and right.known is not None:
             return left.known == right.known
         if _apart(left, right):
@@ -332,40 +332,42 @@ class BitVectors:
         a, b = self._alike(left, right, *_hull(left, right))
         return equal(a, b)
 
-    def either(self, test: Formula, then: Number, otherwise: Number) -> Number:
-        """See `Numbers`."""
+    def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
+        """See `IntEncoding`."""
         if isinstance(test, bool):
             return then if test else otherwise
         if then.known is not None and then.known == otherwise.known:
             return then
         bounds = _hull(then, otherwise)
         terms = self._alike(then, otherwise, *bounds)
-        return Number(choice(test, *terms, z3.BitVecRef), *bounds)
+        return SymbolicInt(ite_term(test, *terms, z3.BitVecRef), *bounds)
 
     def _made(
         self,
-        left: Number,
-        right: Number,
+        left: SymbolicInt,
+        right: SymbolicInt,
         fold: Callable[[int, int], int],
         make: Callable[[Term, Term], Term],
         bounds: tuple[int | None, int | None],
-    ) -> Number:
+    ) -> SymbolicInt:
         if left.known is not None and right.known is not None:
-            return known(fold(left.known, right.known))
+            return concrete(fold(left.known, right.known))
         every = [*_bounded(*bounds), *_bounded(*_hull(left, right))]
         a, b = self._alike(left, right, min(every), max(every))
-        return Number(make(a, b), *bounds)
+        return SymbolicInt(make(a, b), *bounds)
 
     @staticmethod
-    def _alike(left: Number, right: Number, low: int | None, high: int | None) -> tuple[Term, Term]:
+    def _alike(
+        left: SymbolicInt, right: SymbolicInt, low: int | None, high: int | None
+    ) -> tuple[Term, Term]:
         """Give both in as many bits as every number from `low` to `high` has room in."""
         width = _width(*_bounded(low, high))
         return _sized(left, width), _sized(right, width)
 
 
-def _sized(number: Number, width: int) -> Term:
+def _sized(number: SymbolicInt, width: int) -> Term:
     if isinstance(number.term, int):
-        return bits(number.term, width)
+        return bv_value(number.term, width)
     return _resized(number.term, width)
 
 
@@ -391,7 +393,7 @@ def _width(low: int, high: int) -> int:
     width = 1 + max(
         (low if low >= 0 else ~low).bit_length(), (high if high >= 0 else ~high).bit_length()
     )
-    if width > WIDEST:
+    if width > MAX_WIDTH:
         message = f"an integer of {width} bits"
         raise TooWideError(message)
     return width
@@ -401,26 +403,26 @@ def _constant_width(low: int, high: int) -> int:
     return max(1, high.bit_length()) if low >= 0 else _width(low, high)
 
 
-def _negated(number: Number) -> Number:
+def _negated(number: SymbolicInt) -> SymbolicInt:
     low = None if number.high is None else -number.high
     high = None if number.low is None else -number.low
-    return Number(number.term, low, high)
+    return SymbolicInt(number.term, low, high)
 
 
-def _sum_bounds(left: Number, right: Number) -> tuple[int | None, int | None]:
+def _sum_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
     low = None if left.low is None or right.low is None else left.low + right.low
     high = None if left.high is None or right.high is None else left.high + right.high
     return low, high
 
 
-def _hull(left: Number, right: Number) -> tuple[int | None, int | None]:
+def _hull(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
     low = None if left.low is None or right.low is None else min(left.low, right.low)
     high = None if left.high is None or right.high is None else max(left.high, right.high)
     return low, high
 
 
 def _corners(
-    left: Number, right: Number, make: Callable[[int, int], int]
+    left: SymbolicInt, right: SymbolicInt, make: Callable[[int, int], int]
 ) -> tuple[int | None, int | None]:
     if left.low is None or left.high is None or right.low is None or right.high is None:
         return None, None
@@ -428,11 +430,11 @@ def _corners(
     return reduce(min, corners), reduce(max, corners)
 
 
-def _product_bounds(left: Number, right: Number) -> tuple[int | None, int | None]:
+def _product_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
     return _corners(left, right, int.__mul__)
 
 
-def _quotient_bounds(left: Number, right: Number) -> tuple[int | None, int | None]:
+def _quotient_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
     """Give bounds of the quotient, which is farthest from zero where the divisor is 1 or -1.
 
     A division by zero is said elsewhere; in bits it gives anything that there is room for.
@@ -445,7 +447,7 @@ def _quotient_bounds(left: Number, right: Number) -> tuple[int | None, int | Non
     return -most, most
 
 
-def _remainder_bounds(right: Number) -> tuple[int | None, int | None]:
+def _remainder_bounds(right: SymbolicInt) -> tuple[int | None, int | None]:
     low = None if right.low is None else min(0, right.low + 1)
     high = None if right.high is None else max(0, right.high - 1)
     return low, high

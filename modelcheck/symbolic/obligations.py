@@ -13,72 +13,83 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from modelcheck.semantics.certificate import Expected, Induction, Obligation
-from modelcheck.symbolic.induction import EVALUATION, Goal, Theory, evaluation, goals, lemmas
-from modelcheck.symbolic.pace import Tick, no_hurry
-from modelcheck.symbolic.smtlib import script
-from modelcheck.symbolic.starting import starts
-from modelcheck.symbolic.system import System
+from modelcheck.semantics.certificate import ExpectedStatus, InductionProof, Obligation
+from modelcheck.symbolic.induction import (
+    EVALUATION,
+    Goal,
+    ProofContext,
+    goals,
+    lemmas,
+    no_error_goal,
+)
+from modelcheck.symbolic.pace import CancellationCheck, never_cancel
+from modelcheck.symbolic.smtlib import to_smtlib
+from modelcheck.symbolic.starting import init_exists_condition
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj_all, neg
 from modelcheck.symbolic.unrolling import Unrolling
 
 
-class UnfoundedError(Exception):
+class InvalidCertificateError(Exception):
     """An induction is about what is not a claim of the spec, or not at once; the text says what."""
 
 
-def inductions(
-    theory: Theory, made: Iterable[Induction], tick: Tick = no_hurry
-) -> tuple[Induction, ...]:
+def generate_obligations(
+    theory: ProofContext, made: Iterable[InductionProof], tick: CancellationCheck = never_cancel
+) -> tuple[InductionProof, ...]:
     """Give the inductions with their obligations, each of which may use the claims before it.
 
-    Raises: `UnfoundedError` where one proves what is not a claim of the spec, or nothing, or claims
-    over states together with claims over steps; and what `tick` raises.
+    Raises: `InvalidCertificateError` where one proves what is not a claim of the spec, or nothing,
+    or claims over states together with claims over steps; and what `tick` raises.
     """
     every = {
         each.name: each
-        for each in (*lemmas(theory.system), *goals(theory.system), evaluation(theory.system))
+        for each in (*lemmas(theory.system), *goals(theory.system), no_error_goal(theory.system))
     }
-    found: list[Induction] = []
+    found: list[InductionProof] = []
     for each in made:
         proved = [every[name] for name in each.claims if name in every]
         if len(proved) < len(each.claims) or len({goal.over_steps for goal in proved}) != 1:
-            raise UnfoundedError(", ".join(each.claims) or "nothing")
-        found.append(replace(each, obligations=_Maker(theory, proved, each.k, tick).obligations()))
+            raise InvalidCertificateError(", ".join(each.claims) or "nothing")
+        found.append(
+            replace(
+                each, obligations=_ObligationBuilder(theory, proved, each.k, tick).obligations()
+            )
+        )
         theory = replace(theory, known=(*theory.known, *proved))
     return tuple(found)
 
 
-def sizes(theory: Theory) -> tuple[Obligation, ...]:
+def assumptions_satisfiable(theory: ProofContext) -> tuple[Obligation, ...]:
     """Give that the assumptions can be true, of constants that are unknown."""
     if not theory.system.unknowns:
         return ()
     about = "some sizes satisfy all assumptions"
-    return (Obligation("sizes", Expected.SATISFIABLE, script([theory.assumed], about)),)
+    return (Obligation("sizes", ExpectedStatus.SATISFIABLE, to_smtlib([theory.assumed], about)),)
 
 
-def every_size_starts(theory: Theory) -> Obligation:
+def init_exists_obligation(theory: ProofContext) -> Obligation:
     """Give that there is an initial state, whatever the unknown constants are.
 
     Without it, every claim would be true of a size of which nothing starts.
     """
     system, name = theory.system, "every size starts"
     if not system.unknowns:
-        begins = Unrolling(system).at(system.begins, 0)
-        return Obligation(name, Expected.SATISFIABLE, script([begins], "an initial state"))
-    without = [theory.assumed, neg(starts(system))]
-    text = script(without, "a size of which there is no initial state")
-    return Obligation(name, Expected.UNSATISFIABLE, text)
+        begins = Unrolling(system).at(system.init, 0)
+        return Obligation(name, ExpectedStatus.SATISFIABLE, to_smtlib([begins], "an initial state"))
+    without = [theory.assumed, neg(init_exists_condition(system))]
+    text = to_smtlib(without, "a size of which there is no initial state")
+    return Obligation(name, ExpectedStatus.UNSATISFIABLE, text)
 
 
 @dataclass(eq=False)
-class _Maker:
+class _ObligationBuilder:
     """Makes the obligations of one induction."""
 
-    theory: Theory
+    theory: ProofContext
     proved: list[Goal]
     k: int
-    tick: Tick
+    tick: CancellationCheck
 
     def __post_init__(self) -> None:
         self.unrolling = Unrolling(self.theory.system)
@@ -92,17 +103,17 @@ class _Maker:
         """Give that there is a way to begin, and none that raises, where that is to be proved."""
         if not any(each.name == EVALUATION for each in self.proved):
             return ()
-        begins = [self.theory.assumed, self._at(self.system.begins, 0)]
-        some = script(begins, f"{EVALUATION}: an initial state")
+        begins = [self.theory.assumed, self._at(self.system.init, 0)]
+        some = to_smtlib(begins, f"{EVALUATION}: an initial state")
         raises = [self._at(self.system.start.raises, 0)]
         return (
-            Obligation("some start", Expected.SATISFIABLE, some),
+            Obligation("some start", ExpectedStatus.SATISFIABLE, some),
             self._question("no start raises", "a start that raises", raises),
         )
 
     def _start(self, place: int) -> Obligation:
         """Give that no run of so many steps breaks what is to be proved."""
-        run = [self._at(self.system.begins, 0), *map(self._leads, range(place))]
+        run = [self._at(self.system.init, 0), *map(self._leads, range(place))]
         if self.over_steps:
             run.append(self._leads(place))
         length = place + self.over_steps
@@ -120,21 +131,21 @@ class _Maker:
     def _question(self, name: str, what: str, formulas: Iterable[Formula]) -> Obligation:
         self.tick()
         claims = ", ".join(each.name for each in self.proved)
-        text = script([self.theory.assumed, *formulas], f"{claims}: {what}")
-        return Obligation(name, Expected.UNSATISFIABLE, text)
+        text = to_smtlib([self.theory.assumed, *formulas], f"{claims}: {what}")
+        return Obligation(name, ExpectedStatus.UNSATISFIABLE, text)
 
     def _leads(self, place: int) -> Formula:
         """Give a step from state `place`, and what is known of both its states."""
         system = self.system
         known = conj_all(each.formula for each in self.theory.known if not each.over_steps)
-        step = disj_all(map(system.leads, system.transitions))
+        step = disj_all(map(system.action_relation, system.transitions))
         return conj(
             self._at(conj(system.domain, known, step), place),
             self._at(conj(system.domain, known), place + 1),
         )
 
     @property
-    def system(self) -> System:
+    def system(self) -> TransitionSystem:
         return self.theory.system
 
     def _at(self, formula: Formula, place: int) -> Formula:

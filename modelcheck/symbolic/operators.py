@@ -10,6 +10,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -17,42 +18,41 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
 )
-from modelcheck.symbolic.algebra import options
-from modelcheck.symbolic.cases import cases
-from modelcheck.symbolic.numbers import Number, known, total
-from modelcheck.symbolic.scope import Scope
+from modelcheck.symbolic.algebra import guarded_alternatives
+from modelcheck.symbolic.cases import case_split
+from modelcheck.symbolic.numbers import SymbolicInt, concrete, total
+from modelcheck.symbolic.scope import SymbolicEnv
 from modelcheck.symbolic.terms import Formula, conj, disj_all, neg
 from modelcheck.symbolic.values import (
     Counts,
     Interval,
-    Members,
     Nothing,
     Parts,
-    Pick,
-    Row,
     Stream,
     Struct,
     Symbolic,
-    Table,
+    SymbolicEnum,
+    SymbolicList,
+    SymbolicMap,
+    SymbolicSet,
     Truth,
     some_value,
 )
 
 
-def sum_of(value: Symbolic, scope: Scope) -> Number:
+def sum_of(value: Symbolic, scope: SymbolicEnv) -> SymbolicInt:
     """Give the sum of what a value gives when it is iterated."""
-    algebra, zero = scope.algebra, known(0)
+    algebra, zero = scope.algebra, concrete(0)
     items = algebra.elements(value)
     each = [algebra.numbers.either(given, algebra.number(item), zero) for given, item in items]
     return total(algebra.numbers, each)
 
 
-def compare(op: Relation, left: Symbolic, right: Symbolic, scope: Scope) -> Formula:
+def compare(op: Relation, left: Symbolic, right: Symbolic, scope: SymbolicEnv) -> Formula:
     """Give `left op right`."""
     algebra = scope.algebra
     match op:
@@ -75,34 +75,36 @@ def compare(op: Relation, left: Symbolic, right: Symbolic, scope: Scope) -> Form
 def is_instance(value: Symbolic, kinds: tuple[Type, ...]) -> Formula:
     """Give whether the value is of one of the kinds."""
     return disj_all(
-        guard for guard, each in options(value) if any(is_of(each, type_) for type_ in kinds)
+        guard
+        for guard, each in guarded_alternatives(value)
+        if any(has_kind(each, type_) for type_ in kinds)
     )
 
 
-def is_of(value: Symbolic, type_: Type) -> bool:
+def has_kind(value: Symbolic, type_: Type) -> bool:
     """Tell whether a value of one kind is of the type, without looking inside."""
     match type_:
         case BoolType():
             return isinstance(value, Truth)
         case IntType():
-            return isinstance(value, Number | Truth)
+            return isinstance(value, SymbolicInt | Truth)
         case NoneType():
             return isinstance(value, Nothing)
         case EnumType(name) | SortType(name):
-            return isinstance(value, Pick) and value.type_name == name
+            return isinstance(value, SymbolicEnum) and value.type_name == name
         case RecordType(name):
             return isinstance(value, Struct) and value.type_name == name
         case UnionType(kinds):
-            return any(is_of(value, each) for each in kinds)
+            return any(has_kind(value, each) for each in kinds)
         case SetType():
-            return isinstance(value, Members)
+            return isinstance(value, SymbolicSet)
         case MapType():
-            return isinstance(value, Table)
+            return isinstance(value, SymbolicMap)
         case BagType():
             return isinstance(value, Counts)
         case ListType():
-            return isinstance(value, Row)
-        case TupleType() | StreamType():
+            return isinstance(value, SymbolicList)
+        case TupleType() | IterableType():
             return isinstance(value, Parts | Stream | Interval)
         case NeverType():
             return False
@@ -110,9 +112,9 @@ def is_of(value: Symbolic, type_: Type) -> bool:
             assert_never(type_)
 
 
-def narrowed(value: Symbolic, type_: Type, scope: Scope) -> Symbolic:
+def narrow(value: Symbolic, type_: Type, scope: SymbolicEnv) -> Symbolic:
     """Give the value as what its context knows it to be."""
-    of = [(guard, each) for guard, each in options(value) if is_of(each, type_)]
+    of = [(guard, each) for guard, each in guarded_alternatives(value) if has_kind(each, type_)]
     if not of:
         # Where it is known to be `None` instead, nothing comes of this: any value will do.
         return some_value(type_) if isinstance(value, Nothing) else value
@@ -120,7 +122,7 @@ def narrowed(value: Symbolic, type_: Type, scope: Scope) -> Symbolic:
     return scope.algebra.first(others, last)
 
 
-def arith(op: ArithOp, left: Number, right: Number, scope: Scope) -> Number:
+def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, scope: SymbolicEnv) -> SymbolicInt:
     """Give `left op right` of numbers; a division by zero is noted."""
     numbers = scope.algebra.numbers
     match op:
@@ -131,37 +133,43 @@ def arith(op: ArithOp, left: Number, right: Number, scope: Scope) -> Number:
         case ArithOp.MUL:
             return numbers.times(left, right)
         case ArithOp.FLOORDIV | ArithOp.MOD:
-            scope.raises(numbers.equal(right, known(0)))
+            scope.raises(numbers.equal(right, concrete(0)))
             divide = numbers.floordiv if op is ArithOp.FLOORDIV else numbers.mod
             return divide(left, right)
         case _:
             assert_never(op)
 
 
-def or_default(
-    value: Symbolic | None, there: Formula, default: Symbolic | None, scope: Scope, type_: Type
+def unwrap_or(
+    value: Symbolic | None,
+    there: Formula,
+    default: Symbolic | None,
+    scope: SymbolicEnv,
+    type_: Type,
 ) -> Symbolic:
     """Give the value where there is one, and else the default; without one, that is noted."""
     if default is None:
         scope.raises(neg(there))
         return some_value(type_) if value is None else value
-    return default if value is None else scope.algebra.either(there, value, default)
+    return default if value is None else scope.algebra.ite(there, value, default)
 
 
-def range_of(start: Number, stop: Number, step: Number, scope: Scope) -> Symbolic:
+def range_of(
+    start: SymbolicInt, stop: SymbolicInt, step: SymbolicInt, scope: SymbolicEnv
+) -> Symbolic:
     """Give `range(start, stop, step)`; a step of 0 is noted."""
     algebra = scope.algebra
-    scope.raises(algebra.numbers.equal(step, known(0)))
+    scope.raises(algebra.numbers.equal(step, concrete(0)))
     if step.known == 1:
         if start.known is not None and stop.known is not None:
-            return Stream(tuple((True, known(n)) for n in range(start.known, stop.known)))
+            return Stream(tuple((True, concrete(n)) for n in range(start.known, stop.known)))
         return Interval(start, stop)
     ways = [
         (conj(first, last, stride), range(low, high, by))
-        for first, low in cases(start, algebra)
-        for last, high in cases(stop, algebra)
-        for stride, by in cases(step, algebra)
+        for first, low in case_split(start, algebra)
+        for last, high in case_split(stop, algebra)
+        for stride, by in case_split(step, algebra)
         if isinstance(low, int) and isinstance(high, int) and isinstance(by, int) and by
     ]
-    items = [(given, known(n)) for given, numbers in ways for n in numbers]
+    items = [(given, concrete(n)) for given, numbers in ways for n in numbers]
     return Stream(tuple((given, each) for given, each in items if given is not False))

@@ -8,19 +8,19 @@ from ctypes import ArgumentError
 from threading import Event, Lock
 from typing import Final, TypeAlias
 
-from modelcheck.host.aside import aside
-from modelcheck.host.machine import own_bytes
+from modelcheck.host.aside import start_daemon_thread
+from modelcheck.host.machine import resident_bytes
 from modelcheck.semantics.verdict import Reason
 from modelcheck.symbolic.terms import Z3Error, z3
 
-_EVERY_S: Final = 0.02
+_POLL_INTERVAL_S: Final = 0.02
 """How often the memory of the process is looked at."""
 
-Tick: TypeAlias = Callable[[], None]
-"""Called between pieces of work; raises `StoppedError` where there is to be no more of them."""
+CancellationCheck: TypeAlias = Callable[[], None]
+"""Called between pieces of work; raises `CancelledError` where there is to be no more of them."""
 
 
-class StoppedError(Exception):
+class CancelledError(Exception):
     """The work is not finished, for this reason."""
 
     def __init__(self, reason: Reason) -> None:
@@ -29,7 +29,7 @@ class StoppedError(Exception):
         self.reason = reason
 
 
-def no_hurry() -> None:
+def never_cancel() -> None:
     """Let the work go on."""
 
 
@@ -39,7 +39,7 @@ def never() -> bool:
 
 
 @contextmanager
-def watched_memory(most_bytes: int | None) -> Generator[Callable[[], bool]]:
+def memory_watchdog(most_bytes: int | None) -> Generator[Callable[[], bool]]:
     """Interrupt z3 once the process has more than this; tell whether it was.  `None` is no limit.
 
     z3 has a limit of its own, but ends the process where it reaches that while it cleans up.
@@ -54,9 +54,9 @@ def watched_memory(most_bytes: int | None) -> Generator[Callable[[], bool]]:
     """Released when the work, and the watch, are over."""
 
     def watch() -> Generator[None]:
-        while not over.acquire(timeout=_EVERY_S):
+        while not over.acquire(timeout=_POLL_INTERVAL_S):
             with suppress(MemoryError):  # there may be some at the next look
-                if own_bytes() > most_bytes:
+                if resident_bytes() > most_bytes:
                     full.set()
                     with suppress(Z3Error):  # the last error of the thread that is interrupted
                         context.interrupt()
@@ -65,7 +65,7 @@ def watched_memory(most_bytes: int | None) -> Generator[Callable[[], bool]]:
 
     over.acquire()
     ended.acquire()
-    aside(watch())
+    start_daemon_thread(watch())
     try:
         yield full.is_set
     finally:
@@ -77,17 +77,17 @@ def watched_memory(most_bytes: int | None) -> Generator[Callable[[], bool]]:
 
 
 @contextmanager
-def at_work(is_full: Callable[[], bool] = never) -> Generator[None]:
+def translate_z3_errors(is_full: Callable[[], bool] = never) -> Generator[None]:
     """Tell want of memory and Ctrl-C from errors, as which they come out of z3.
 
-    Raises: `StoppedError` where z3 was interrupted for want of memory while it made a term;
+    Raises: `CancelledError` where z3 was interrupted for want of memory while it made a term;
     `KeyboardInterrupt`, which is an error of an argument where it comes as z3 is called.
     """
     try:
         yield
     except (Z3Error, ArgumentError) as error:
         if is_full():
-            raise StoppedError(Reason.MEMORY) from None
+            raise CancelledError(Reason.MEMORY) from None
         if KeyboardInterrupt.__name__ in str(error):
             raise KeyboardInterrupt from None
         raise

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.smtlib import decide, legal_name
-from modelcheck.symbolic.solving import Answer, Clock, Unknown
+from modelcheck.symbolic.smtlib import check_script, legal_name
+from modelcheck.symbolic.solving import Answer, Deadline, Unknown
 from modelcheck.symbolic.terms import Formula, Term, as_term, z3
 
 _OPERATORS: Final = {
@@ -54,20 +54,20 @@ def quantified_script(formulas: Iterable[Formula], about: str) -> str:
     return "\n".join((f"; {about}", logic, *printer.declarations, *assertions, "(check-sat)\n"))
 
 
-def decide_quantified(text: str, clock: Clock, context: Term) -> Answer:
-    """Answer a script as `decide` does, with restarts, since it may be undecidable.
+def decide_quantified(text: str, clock: Deadline, context: Term) -> Answer:
+    """Answer a script as `check_script` does, with restarts, since it may be undecidable.
 
     The time that quantifier instantiation takes varies by orders of magnitude with the seed, and
     with whether E-matching is on.  With a deadline, a last attempt has the time that is left.
     """
     for seed, seconds in enumerate(_RESTARTS_S):
         soon = replace(clock, deadline=clock.now() + min(seconds, clock.seconds))
-        answer = decide(text, soon, context, random_seed=seed, ematching=seed % 2 == 0)
+        answer = check_script(text, soon, context, random_seed=seed, ematching=seed % 2 == 0)
         if not isinstance(answer, Unknown) or clock.is_over:
             return answer
     if clock.deadline is None:
         return Unknown(Reason.UNKNOWN, f"after {len(_RESTARTS_S)} attempts")
-    return decide(text, clock, context)
+    return check_script(text, clock, context)
 
 
 @dataclass(eq=False)

@@ -10,34 +10,41 @@ from dataclasses import dataclass
 from math import gcd
 from typing import Final
 
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.linear import Condition, Sign, Sum, atoms, condition_of, number_sum
-from modelcheck.symbolic.shorter import parts_of, pushed
-from modelcheck.symbolic.spoken import Names
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.linear import (
+    ConstraintKind,
+    LinearConstraint,
+    LinearTerm,
+    atoms,
+    constraint_of,
+    number_sum,
+)
+from modelcheck.symbolic.shorter import junction_operands, to_nnf
+from modelcheck.symbolic.spoken import SourceNames
 from modelcheck.symbolic.terms import Formula, Term, as_term, conj, conj_all, disj, z3
 
-_MIRRORED: Final = {">=": "<=", ">": "<", "==": "==", "!=": "!="}
+_SWAPPED_RELATION: Final = {">=": "<=", ">": "<", "==": "==", "!=": "!="}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Sentence:
+class PrintedFormula:
     """A formula, and the Python for it; where the formula is true, the Python does not raise."""
 
     text: str
     formula: Formula
 
 
-def sentence(formula: Formula, names: Names) -> Sentence:
+def to_python(formula: Formula, names: SourceNames) -> PrintedFormula:
     """Give a formula over the state before a step as Python.
 
-    Raises: `BeyondError` for what has no text, as a formula with quantifiers.
+    Raises: `EncodingError` for what has no text, as a formula with quantifiers.
     """
-    writer = _Writer(names)
-    ordered = writer.ordered(pushed(without_enums(formula, names)))
-    return Sentence(writer.text(ordered), conj(ordered, writer.is_defined(ordered)))
+    writer = _Printer(names)
+    ordered = writer.ordered(to_nnf(expand_enum_comparisons(formula, names)))
+    return PrintedFormula(writer.text(ordered), conj(ordered, writer.is_defined(ordered)))
 
 
-def without_enums(formula: Formula, names: Names) -> Formula:
+def expand_enum_comparisons(formula: Formula, names: SourceNames) -> Formula:
     """Give a formula in which members of enums are compared with one member each."""
     if isinstance(formula, bool):
         return formula
@@ -49,7 +56,7 @@ def without_enums(formula: Formula, names: Names) -> Formula:
     return z3.substitute(formula, *pairs)
 
 
-def _split(atom: Term, picks: list[Term], names: Names) -> Term:
+def _split(atom: Term, picks: list[Term], names: SourceNames) -> Term:
     """Give the atom as cases, one for each member that a constant may be."""
     if not picks:
         return z3.simplify(atom)
@@ -68,7 +75,7 @@ def _is_choice(atom: Term) -> bool:
     return bool(is_equal and z3.is_const(atom.arg(0)) and z3.is_int_value(atom.arg(1)))
 
 
-def _members(term: Term, names: Names) -> tuple[str, ...]:
+def _members(term: Term, names: SourceNames) -> tuple[str, ...]:
     said = names.get(term.get_id())
     return () if said is None or said.members is None else said.members
 
@@ -81,17 +88,17 @@ def _constants(term: Term) -> list[Term]:
 
 
 @dataclass(frozen=True, slots=True)
-class _Writer:
+class _Printer:
     """Writes formulas in which only conditions are negated."""
 
-    names: Names
+    names: SourceNames
 
     def ordered(self, formula: Formula) -> Formula:
         """Give the formula with comparisons of numbers before all else, which is read easily."""
         if isinstance(formula, bool):
             return formula
         for of_and in (True, False):
-            parts = parts_of(formula, of_and=of_and)
+            parts = junction_operands(formula, of_and=of_and)
             if len(parts) > 1:
                 parts = sorted(map(self.ordered, parts), key=self._rank)
                 return z3.And(parts) if of_and else z3.Or(parts)
@@ -102,7 +109,7 @@ class _Writer:
         text = self.text(formula)
         if is_whole:
             return (2, len(text), text)
-        condition = condition_of(_bare(formula))
+        condition = constraint_of(_bare(formula))
         parts = 0 if condition is None else len(condition.sum.parts)
         return (0 if condition else 1, parts, text)
 
@@ -111,7 +118,7 @@ class _Writer:
         if isinstance(formula, bool):
             return str(formula)
         for of_and, word in ((True, " and "), (False, " or ")):
-            parts = parts_of(formula, of_and=of_and)
+            parts = junction_operands(formula, of_and=of_and)
             if len(parts) > 1:
                 return word.join(self._inner(each) for each in parts)
         return self._literal(_bare(formula), positive=not z3.is_not(formula))
@@ -127,32 +134,32 @@ class _Writer:
         if said is not None:
             return said.text if positive else said.negation or f"not {said.text}"
         if _is_comparison(atom) and z3.is_bool(atom.arg(0)):
-            left, right = (self._inner(pushed(each)) for each in atom.children())
+            left, right = (self._inner(to_nnf(each)) for each in atom.children())
             return f"({left}) {'==' if positive else '!='} ({right})"
         if _is_choice(atom) and _members(atom.arg(0), self.names):
             pick = self.names[atom.arg(0).get_id()]
             member = _members(atom.arg(0), self.names)[int(atom.arg(1).as_long())]
             return f"{pick.text} {'is' if positive else 'is not'} {member}"
-        condition = condition_of(atom)
+        condition = constraint_of(atom)
         if condition is None:
-            raise _unspoken(atom)
+            raise _unprintable_error(atom)
         return self._comparison(condition if positive else condition.negation)
 
-    def _comparison(self, condition: Condition) -> str:
+    def _comparison(self, condition: LinearConstraint) -> str:
         """Give a condition with nothing subtracted: what counts less than 0 changes sides."""
         parts, number = condition.sum.parts, condition.sum.number
-        left = Sum({key: each for key, each in parts.items() if each[1] > 0}, 0)
-        right = Sum({key: (t, -n) for key, (t, n) in parts.items() if n < 0}, 0)
+        left = LinearTerm({key: each for key, each in parts.items() if each[1] > 0}, 0)
+        right = LinearTerm({key: (t, -n) for key, (t, n) in parts.items() if n < 0}, 0)
         word = condition.sign.value
-        if word == Sign.AT_LEAST_ZERO.value and number == -1:
+        if word == ConstraintKind.AT_LEAST_ZERO.value and number == -1:
             word, number = ">", 0
         left = left.plus(number_sum(max(number, 0)))
         right = right.plus(number_sum(max(-number, 0)))
         if self._states(left) == 0 and (self._states(right) or not left.parts):
-            left, right, word = right, left, _MIRRORED[word]
+            left, right, word = right, left, _SWAPPED_RELATION[word]
         return f"{self._sum(left)} {word} {self._sum(right)}"
 
-    def _states(self, side: Sum) -> int:
+    def _states(self, side: LinearTerm) -> int:
         """Count the terms that are of the state."""
         return sum(not self._is_constant(term) for term, _ in side.parts.values())
 
@@ -160,10 +167,10 @@ class _Writer:
         said = self.names.get(term.get_id())
         return said is not None and not said.text.startswith("self.")
 
-    def _sum(self, side: Sum) -> str:
+    def _sum(self, side: LinearTerm) -> str:
         common = gcd(side.number, *(often for _, often in side.parts.values()))
         if common > 1 and len(side.parts) > 1:
-            inner = Sum({key: (t, n // common) for key, (t, n) in side.parts.items()}, 0)
+            inner = LinearTerm({key: (t, n // common) for key, (t, n) in side.parts.items()}, 0)
             return f"{common} * ({self._sum(inner.plus(number_sum(side.number // common)))})"
         ordered = sorted(side.parts.values(), key=lambda part: self._is_constant(part[0]))
         parts = [(often, self._term(term)) for term, often in ordered]
@@ -187,10 +194,10 @@ class _Writer:
             return said.text
         word = "//" if z3.is_idiv(term) else "%" if z3.is_mod(term) else None
         if word is None or not z3.is_int_value(term.arg(1)) or term.arg(1).as_long() <= 0:
-            raise _unspoken(term)
-        condition = condition_of(term.arg(0) >= 0)
+            raise _unprintable_error(term)
+        condition = constraint_of(term.arg(0) >= 0)
         if condition is None:
-            raise _unspoken(term)
+            raise _unprintable_error(term)
         return f"(({self._sum(condition.sum)}) {word} {term.arg(1).as_long()})"
 
     def is_defined(self, formula: Formula) -> Formula:
@@ -198,7 +205,7 @@ class _Writer:
         if isinstance(formula, bool):
             return True
         for of_and in (True, False):
-            first, *others = parts_of(formula, of_and=of_and)
+            first, *others = junction_operands(formula, of_and=of_and)
             if others:
                 rest = z3.And(others) if of_and else z3.Or(others)
                 rest = others[0] if len(others) == 1 else rest
@@ -216,5 +223,5 @@ def _is_comparison(atom: Term) -> bool:
     return bool(z3.is_app(atom) and atom.num_args() == 2)  # noqa: PLR2004  # left and right
 
 
-def _unspoken(term: Term) -> BeyondError:
-    return BeyondError(z3.simplify(term).sexpr())
+def _unprintable_error(term: Term) -> EncodingError:
+    return EncodingError(z3.simplify(term).sexpr())

@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from modelcheck.symbolic.exists import constants_in
-from modelcheck.symbolic.system import System, Transition
+from modelcheck.symbolic.exists import free_constant_ids
+from modelcheck.symbolic.system import Transition, TransitionSystem
 from modelcheck.symbolic.terms import Formula, conj, conj_all, disj_all, neg
 
 
@@ -30,7 +30,7 @@ class _Footprint:
         return not (self.writes & theirs or other.writes & mine)
 
 
-def in_order(system: System) -> Formula:
+def peephole_constraint(system: TransitionSystem) -> Formula:
     """Give that a step and the next one are not independent in the wrong order.
 
     Requires: every state is explored further, or what is outside depends on the order.
@@ -50,6 +50,6 @@ def in_order(system: System) -> Formula:
 
 def _footprint(transition: Transition, places: dict[int, int]) -> _Footprint:
     changed = [term for term in transition.after if term is not None]
-    used = constants_in(transition.enabled, *changed)
+    used = free_constant_ids(transition.enabled, *changed)
     reads = frozenset(places[each] for each in used if each in places)
     return _Footprint(reads, transition.writes)

@@ -7,18 +7,18 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final
 
-from modelcheck.symbolic.algebra import Algebra, BeyondError
-from modelcheck.symbolic.numbers import Number, Numbers, at_most, known
+from modelcheck.symbolic.algebra import Algebra, EncodingError
+from modelcheck.symbolic.numbers import IntEncoding, SymbolicInt, at_most, concrete
 from modelcheck.symbolic.terms import Formula, conj, disj, disj_all, neg
-from modelcheck.symbolic.values import Found, Parts, Row, Symbolic, kind
+from modelcheck.symbolic.values import PartialValue, Parts, Symbolic, SymbolicList, kind
 
-MOST_OPEN: Final = 128
+MAX_GUARDED_ELEMENTS: Final = 128
 """How many elements of a list may be missing: making it takes the square of that."""
 
 
 def item(
-    of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]], index: Number, algebra: Algebra
-) -> Found:
+    of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]], index: SymbolicInt, algebra: Algebra
+) -> PartialValue:
     """Give the item of a list at the index."""
     cases = [
         (conj(is_it, is_place), items[place])
@@ -27,26 +27,26 @@ def item(
     ]
     cases = [(test, item) for test, item in cases if test is not False]
     if not cases:
-        return Found(Parts(()), fault=True)
+        return PartialValue(Parts(()), fault=True)
     *others, (_, last) = cases
-    return Found(algebra.first(others, last), neg(disj_all(test for test, _ in cases)))
+    return PartialValue(algebra.first(others, last), neg(disj_all(test for test, _ in cases)))
 
 
-def _places(index: Number, length: int, algebra: Algebra) -> list[tuple[int, Formula]]:
+def _places(index: SymbolicInt, length: int, algebra: Algebra) -> list[tuple[int, Formula]]:
     """Give the places of a list of this length, each with whether the index means it."""
     equal = algebra.numbers.equal
     return [
-        (at, disj(equal(index, known(at)), equal(index, known(at - length))))
+        (at, disj(equal(index, concrete(at)), equal(index, concrete(at - length))))
         for at in range(length)
     ]
 
 
 def with_item(
     of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]],
-    index: Number,
+    index: SymbolicInt,
     value: Symbolic,
     algebra: Algebra,
-) -> Found:
+) -> PartialValue:
     """Give the list with `value` at the index."""
     fault: list[Formula] = []
     rows: dict[int, tuple[Formula, tuple[Symbolic, ...]]] = {}
@@ -54,15 +54,15 @@ def with_item(
         places = _places(index, length, algebra)
         rows[length] = (
             is_it,
-            tuple(algebra.either(test, value, items[at]) for at, test in places),
+            tuple(algebra.ite(test, value, items[at]) for at, test in places),
         )
         fault.append(conj(is_it, neg(disj_all(test for _, test in places))))
-    return Found(Row(rows), disj_all(fault))
+    return PartialValue(SymbolicList(rows), disj_all(fault))
 
 
 def without_item(
-    of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]], index: Number, algebra: Algebra
-) -> Found:
+    of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]], index: SymbolicInt, algebra: Algebra
+) -> PartialValue:
     """Give the list without the item at the index."""
     faults: list[Formula] = []
     rows: dict[int, tuple[Formula, tuple[Symbolic, ...]]] = {}
@@ -74,18 +74,18 @@ def without_item(
         left: list[Symbolic] = []
         for at in range(length - 1):
             before = disj_all(test for place, test in places if place <= at)
-            left.append(algebra.either(before, items[at + 1], items[at]))
+            left.append(algebra.ite(before, items[at + 1], items[at]))
         rows[length - 1] = (is_it, tuple(left))
-    return Found(Row(rows), disj_all(faults))
+    return PartialValue(SymbolicList(rows), disj_all(faults))
 
 
-def row_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Row:
+def make_list(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> SymbolicList:
     """Give the list of these elements, each there or not, in this order.
 
-    Raises: `BeyondError` where more than `MOST_OPEN` of them may be missing.
+    Raises: `EncodingError` where more than `MAX_GUARDED_ELEMENTS` of them may be missing.
     """
     _limit([given for given, _ in elements])
-    queue = _Queue()
+    queue = _ListBuilder()
     for given, element in elements:
         if given is not False:
             queue = queue.longer(given, element, algebra)
@@ -93,29 +93,29 @@ def row_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Row:
 
 
 def _limit(formulas: list[Formula]) -> None:
-    if sum(not isinstance(each, bool) for each in formulas) > MOST_OPEN:
-        message = f"a list of more than {MOST_OPEN} elements that may be missing"
-        raise BeyondError(message)
+    if sum(not isinstance(each, bool) for each in formulas) > MAX_GUARDED_ELEMENTS:
+        message = f"a list of more than {MAX_GUARDED_ELEMENTS} elements that may be missing"
+        raise EncodingError(message)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Queue:
+class _ListBuilder:
     """A list being made: its items, each with whether there are so many; where not, it is any."""
 
     items: tuple[tuple[Formula, Symbolic], ...] = ()
 
-    def longer(self, given: Formula, element: Symbolic, algebra: Algebra) -> _Queue:
+    def longer(self, given: Formula, element: Symbolic, algebra: Algebra) -> _ListBuilder:
         """Give the list with the element at its end, if it is given."""
         sure = self._sure()
-        items = [(there, algebra.either(there, item, element)) for there, item in self.items[sure:]]
-        return _Queue(self.items[:sure] + _counted(given, (*items, (False, element))))
+        items = [(there, algebra.ite(there, item, element)) for there, item in self.items[sure:]]
+        return _ListBuilder(self.items[:sure] + _counted(given, (*items, (False, element))))
 
-    def row(self) -> Row:
+    def row(self) -> SymbolicList:
         """Give the list."""
         sure, of = self._sure(), [item for _, item in self.items]
         there = [True, *(there for there, _ in self.items), False]
         lengths = ((n, conj(there[n], neg(there[n + 1]))) for n in range(sure, len(of) + 1))
-        return Row({n: (is_it, tuple(of[:n])) for n, is_it in lengths})
+        return SymbolicList({n: (is_it, tuple(of[:n])) for n, is_it in lengths})
 
     def _sure(self) -> int:
         """Give how many items there are in any case."""
@@ -133,12 +133,12 @@ def _counted(
     )
 
 
-def concatenated(left: Symbolic, right: Symbolic, algebra: Algebra) -> Row:
+def concatenated(left: Symbolic, right: Symbolic, algebra: Algebra) -> SymbolicList:
     """Give `left + right` of two lists."""
     mine, theirs = _row(left).of, _row(right).of
     if len(mine) > 1 and len(theirs) > 1:
-        return row_of([*algebra.elements(left), *algebra.elements(right)], algebra)
-    return Row(
+        return make_list([*algebra.elements(left), *algebra.elements(right)], algebra)
+    return SymbolicList(
         {
             n + m: (conj(one, other), (*first, *second))
             for n, (one, first) in mine.items()
@@ -149,7 +149,7 @@ def concatenated(left: Symbolic, right: Symbolic, algebra: Algebra) -> Row:
 
 def _rows_joined(
     found: Mapping[int, list[tuple[Formula, tuple[Symbolic, ...]]]], algebra: Algebra
-) -> Row:
+) -> SymbolicList:
     rows: dict[int, tuple[Formula, tuple[Symbolic, ...]]] = {}
     for length, ways in sorted(found.items()):
         *others, (_, last) = ways
@@ -158,17 +158,19 @@ def _rows_joined(
             for at in range(length)
         )
         rows[length] = (disj_all(test for test, _ in ways), items)
-    return Row(rows)
+    return SymbolicList(rows)
 
 
-def _row(value: Symbolic) -> Row:
-    if isinstance(value, Row):
+def _row(value: Symbolic) -> SymbolicList:
+    if isinstance(value, SymbolicList):
         return value
     message = f"{kind(value)[0]} as a list"
-    raise BeyondError(message)
+    raise EncodingError(message)
 
 
-def sliced(container: Symbolic, start: Number | None, stop: Number | None, algebra: Algebra) -> Row:
+def sliced(
+    container: Symbolic, start: SymbolicInt | None, stop: SymbolicInt | None, algebra: Algebra
+) -> SymbolicList:
     """Give `container[start:stop]` of a list."""
     row = _row(container)
     if (start is None or start.known is not None) and (stop is None or stop.known is not None):
@@ -178,53 +180,54 @@ def sliced(container: Symbolic, start: Number | None, stop: Number | None, algeb
             found.setdefault(len(items[part]), []).append((is_it, items[part]))
         return _rows_joined(found, algebra)
     numbers, length = algebra.numbers, algebra.size(row)
-    low = known(0) if start is None else _from_start(start, length, numbers)
+    low = concrete(0) if start is None else _from_start(start, length, numbers)
     high = length if stop is None else _from_start(stop, length, numbers)
     kept = [
-        (conj(there, at_most(numbers, low, known(at)), numbers.less(known(at), high)), item)
+        (conj(there, at_most(numbers, low, concrete(at)), numbers.less(concrete(at), high)), item)
         for at, (there, item) in enumerate(algebra.elements(row))
     ]
-    return row_of(kept, algebra)
+    return make_list(kept, algebra)
 
 
-def _from_start(bound: Number, length: Number, numbers: Numbers) -> Number:
+def _from_start(bound: SymbolicInt, length: SymbolicInt, numbers: IntEncoding) -> SymbolicInt:
     """Give a bound of a slice, which is counted from the end if it is negative."""
-    return numbers.either(numbers.less(bound, known(0)), numbers.plus(bound, length), bound)
+    return numbers.either(numbers.less(bound, concrete(0)), numbers.plus(bound, length), bound)
 
 
-def position(container: Symbolic, element: Symbolic, algebra: Algebra) -> Found:
+def index_of(container: Symbolic, element: Symbolic, algebra: Algebra) -> PartialValue:
     """Give `container.index(element)` of a list."""
     items = algebra.elements(container)
     tests = [conj(given, algebra.equal(item, element)) for given, item in items]
-    result = known(max(len(items) - 1, 0))
+    result = concrete(max(len(items) - 1, 0))
     for at, test in reversed(list(enumerate(tests))):
-        result = algebra.numbers.either(test, known(at), result)
-    return Found(result, neg(disj_all(tests)))
+        result = algebra.numbers.either(test, concrete(at), result)
+    return PartialValue(result, neg(disj_all(tests)))
 
 
-def reversed_row(container: Symbolic) -> Row:
+def reverse_list(container: Symbolic) -> SymbolicList:
     """Give the list, the last element first."""
     row = _row(container)
-    return Row({length: (is_it, items[::-1]) for length, (is_it, items) in row.of.items()})
+    return SymbolicList({length: (is_it, items[::-1]) for length, (is_it, items) in row.of.items()})
 
 
-def ordered_row(
+def sort_list(
     elements: list[tuple[Formula, Symbolic]], algebra: Algebra, *, descending: bool
-) -> Row:
+) -> SymbolicList:
     """Give the list of these elements in their order: each is put before those that are above.
 
-    Raises: `BeyondError` where there are more than `MOST_OPEN`, and not in order as they are.
+    Raises: `EncodingError` where there are more than `MAX_GUARDED_ELEMENTS`, and not in order as
+    they are.
     """
     some = [each for each in elements if each[0] is not False]
     if _is_in_order([element for _, element in some], algebra, descending=descending):
-        return row_of(some, algebra)
-    if len(some) > MOST_OPEN:
-        message = f"more than {MOST_OPEN} elements in order"
-        raise BeyondError(message)
-    queue = _Queue()
+        return make_list(some, algebra)
+    if len(some) > MAX_GUARDED_ELEMENTS:
+        message = f"more than {MAX_GUARDED_ELEMENTS} elements in order"
+        raise EncodingError(message)
+    queue = _ListBuilder()
     for given, element in some:
         items = _inserted(queue.items, given, element, algebra, descending=descending)
-        queue = _Queue(_counted(given, items))
+        queue = _ListBuilder(_counted(given, items))
     return queue.row()
 
 
@@ -256,7 +259,7 @@ def _inserted(
     before = element
     for there, item in items:
         after = disj(neg(there), _is_after(item, element, algebra, descending=descending))
-        now = algebra.either(moved, before, algebra.either(after, element, item))
-        result.append((there, algebra.either(given, now, item)))
+        now = algebra.ite(moved, before, algebra.ite(after, element, item))
+        result.append((there, algebra.ite(given, now, item)))
         moved, before = after, item
-    return (*result, (False, algebra.either(moved, before, element)))
+    return (*result, (False, algebra.ite(moved, before, element)))

@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
-from modelcheck.symbolic.facts import Facts
-from modelcheck.symbolic.induction import Goal, Theory
-from modelcheck.symbolic.linear import sum_of, without_division
-from modelcheck.symbolic.shorter import parts_of, shortened
+from modelcheck.symbolic.facts import AuxiliaryInvariants
+from modelcheck.symbolic.induction import Goal, ProofContext
+from modelcheck.symbolic.linear import eliminate_division, linearise
+from modelcheck.symbolic.shorter import junction_operands, simplify_in_context
 from modelcheck.symbolic.solving import Solver
-from modelcheck.symbolic.system import System, Transition
+from modelcheck.symbolic.system import Transition, TransitionSystem
 from modelcheck.symbolic.terms import (
     Formula,
     Substitution,
@@ -24,9 +24,9 @@ from modelcheck.symbolic.terms import (
     as_term,
     conj,
     conj_all,
-    decided,
     disj,
     disj_all,
+    fold_constant,
     z3,
 )
 
@@ -41,11 +41,11 @@ class Rule:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Rules:
+class RuleSystem:
     """The rules of a theory, and the constants over which they are."""
 
-    theory: Theory
-    facts: Facts
+    theory: ProofContext
+    facts: AuxiliaryInvariants
     constants: tuple[Term, ...]
     start: Rule
     steps: tuple[Rule, ...]
@@ -59,7 +59,7 @@ class Rules:
         """What is known of every state."""
         return self.plain(conj(self.theory.system.domain, *(g.formula for g in self.facts.all)))
 
-    def knowing(self, others: tuple[Goal, ...]) -> Rules:
+    def assuming(self, others: tuple[Goal, ...]) -> RuleSystem:
         """Give the rules where these are known as well."""
         facts = replace(self.facts, others=others)
         known = conj_all(self.plain(each.formula) for each in others)
@@ -68,16 +68,16 @@ class Rules:
 
     def shortened(self, formula: Formula) -> Formula:
         """Give a formula over the constants of the rules that says no more than it must."""
-        return shortened(self.plain(formula), self.solver)
+        return simplify_in_context(self.plain(formula), self.solver)
 
 
-def rules_of(theory: Theory, facts: Facts) -> Rules:
+def simplify_system(theory: ProofContext, facts: AuxiliaryInvariants) -> RuleSystem:
     """Give the rules of a theory, of which the facts are known."""
     system = theory.system
     solved = {now.get_id() for now, _ in facts.solved}
     places = [at for at, now in enumerate(system.now) if now.get_id() not in solved]
     solver = Solver(theory.clock, finite=False)
-    plain = _plainly(system, facts)
+    plain = _make_simplifier(system, facts)
     known = conj(system.domain, *(each.formula for each in facts.all))
     solver.add(theory.assumed, plain(known))
 
@@ -93,33 +93,36 @@ def rules_of(theory: Theory, facts: Facts) -> Rules:
             changes = after(each)
             key = tuple(term.get_id() for _, term in changes)
             alike.setdefault(key, (changes, []))[1].append(enabled)
-    return Rules(
+    return RuleSystem(
         theory=theory,
         facts=facts,
         constants=tuple(system.now[at] for at in places),
         start=Rule(plain(system.start.enabled), after(system.start)),
         steps=tuple(
-            Rule(shortened(disj_all(ways), solver), changes) for changes, ways in alike.values()
+            Rule(simplify_in_context(disj_all(ways), solver), changes)
+            for changes, ways in alike.values()
         ),
         solver=solver,
         plain=plain,
     )
 
 
-def _plainly(system: System, facts: Facts) -> Callable[[Formula], Formula]:
+def _make_simplifier(
+    system: TransitionSystem, facts: AuxiliaryInvariants
+) -> Callable[[Formula], Formula]:
     """Give what puts the solutions of constants into a formula, and makes it simpler."""
-    after = Substitution(list(zip(system.now, system.then, strict=True)))
+    after = Substitution(list(zip(system.now, system.primed, strict=True)))
     solved = Substitution([*facts.solved, *((after(a), after(b)) for a, b in facts.solved)])
 
     def plain(formula: Formula) -> Formula:
         if isinstance(formula, bool):
             return formula
-        return without_division(decided(z3.simplify(solved(formula))))
+        return eliminate_division(fold_constant(z3.simplify(solved(formula))))
 
     return plain
 
 
-def guesses(rules: Rules) -> Iterator[Goal]:
+def candidate_invariants(rules: RuleSystem) -> Iterator[Goal]:
     """Give what may be true of every state, as the conditions of the steps suggest.
 
     What a step asks for was so when it was first taken, and often stays so: either a counter is
@@ -130,25 +133,25 @@ def guesses(rules: Rules) -> Iterator[Goal]:
     choices = {each.term.get_id() for each in rules.theory.system.start.inputs}
     for rule in rules.steps:
         changed = [(now, term) for now, term in rule.after if not now.eq(term)]
-        back = [(now, _before(now, term)) for now, term in changed if not z3.is_bool(now)]
+        back = [(now, _pre_image(now, term)) for now, term in changed if not z3.is_bool(now)]
         for each in _conditions(rule.enabled):
             if all(term is not None for _, term in back):
-                yield Goal("bound", decided(z3.simplify(z3.substitute(each, *back))))
+                yield Goal("bound", fold_constant(z3.simplify(z3.substitute(each, *back))))
             for now, _ in changed:
                 first = start[now.get_id()]
-                if not choices & set(sum_of(first).parts if z3.is_int(first) else ()):
-                    yield Goal("guess", disj(decided(z3.simplify(now == first)), each))
+                if not choices & set(linearise(first).parts if z3.is_int(first) else ()):
+                    yield Goal("guess", disj(fold_constant(z3.simplify(now == first)), each))
 
 
 def _conditions(enabled: Formula) -> Iterator[Formula]:
-    for part in parts_of(enabled, of_and=True):
+    for part in junction_operands(enabled, of_and=True):
         if not isinstance(part, bool):
             yield part
-            options = parts_of(part, of_and=False)
+            options = junction_operands(part, of_and=False)
             yield from options if len(options) > 1 else ()
 
 
-def _before(now: Term, after: Term) -> Term | None:
+def _pre_image(now: Term, after: Term) -> Term | None:
     """Give what a counter was before a step to `now`, if the step adds a number to it."""
-    change = sum_of(after).plus(sum_of(now), -1)
+    change = linearise(after).plus(linearise(now), -1)
     return None if change.parts else z3.simplify(now - change.number)

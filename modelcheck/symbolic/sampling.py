@@ -8,24 +8,24 @@ from itertools import islice
 from random import Random
 from typing import Final
 
-from modelcheck.ir.module import Normal
+from modelcheck.ir.module import NormalModule
 from modelcheck.semantics.normal import normal_initial_states, normal_successors
 from modelcheck.semantics.trace import State, Step
 
 _WALKS: Final = 6
-_LONGEST: Final = 24
-_MOST_STEPS: Final = 16
+_MAX_WALK_LENGTH: Final = 24
+_MAX_SUCCESSORS: Final = 16
 """How many steps of an action are looked at: choices may make any number of them."""
 
 
-def sampled_states(normal: Normal) -> Iterator[State]:
+def sample_states(normal: NormalModule) -> Iterator[State]:
     """Give states of a few random runs, always the same ones; none twice in a row."""
     random = Random(0)  # noqa: S311  # no secret: it only saves work
     starts = _states(normal_initial_states(normal))
     alone = [replace(normal, actions=(each,)) for each in normal.actions]
     for _ in range(_WALKS if starts else 0):
         state = random.choice(starts)
-        for _ in range(_LONGEST):
+        for _ in range(_MAX_WALK_LENGTH):
             yield state
             # What other actions do is not found out once one of them leads on.
             ways = (
@@ -39,5 +39,5 @@ def sampled_states(normal: Normal) -> Iterator[State]:
 
 
 def _states(steps: Iterator[Step]) -> list[State]:
-    found = islice(steps, _MOST_STEPS)
+    found = islice(steps, _MAX_SUCCESSORS)
     return [each.state for each in found if each.state is not None and each.error is None]

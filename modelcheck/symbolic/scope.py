@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.containers import part_values
-from modelcheck.symbolic.leaves import Bit, Figure, Leaf
-from modelcheck.symbolic.numbers import Number
+from modelcheck.symbolic.containers import unpack as part_values
+from modelcheck.symbolic.leaves import BoolLeaf, IntLeaf, Leaf
+from modelcheck.symbolic.numbers import SymbolicInt
 from modelcheck.symbolic.terms import Formula, Term, conj, disj, disj_all, neg, z3
 from modelcheck.symbolic.values import Symbolic
 
@@ -23,7 +23,7 @@ class Input:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Chosen:
+class GuardedChoice:
     """A choice that is made where `path` is true, and what is chosen."""
 
     path: Formula
@@ -31,7 +31,7 @@ class Chosen:
 
 
 @dataclass
-class Notes:
+class SideConditions:
     """What the evaluation of one body has met.
 
     `faults` say when CPython raises; `limits` are true of every choice that can be made.
@@ -41,7 +41,7 @@ class Notes:
     faults: list[Formula] = field(default_factory=list[Formula])
     limits: list[Formula] = field(default_factory=list[Formula])
     inputs: list[Input] = field(default_factory=list[Input])
-    chosen: list[Chosen] = field(default_factory=list[Chosen])
+    chosen: list[GuardedChoice] = field(default_factory=list[GuardedChoice])
 
     @property
     def fault(self) -> Formula:
@@ -52,11 +52,11 @@ class Notes:
         """Give a formula that is free."""
         name = f"{self.prefix}{wish}#{len(self.inputs)}"
         term = z3.Bool(name)
-        self.inputs.append(Input(Bit(name), term))
+        self.inputs.append(Input(BoolLeaf(name), term))
         return term
 
 
-class Asking(Protocol):
+class ActionOracle(Protocol):
     """Tells of the steps to and from a moment."""
 
     def happened(self, action: str | None, first: Sequence[Symbolic], /) -> Formula:
@@ -69,41 +69,41 @@ class Asking(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Scope:
+class SymbolicEnv:
     """A moment of an evaluation; it comes to pass where `path` is true."""
 
     algebra: Algebra
     constants: Mapping[str, Symbolic]
     """Those that are not known: the others have their values in the IR."""
     fields: Mapping[str, Symbolic]
-    notes: Notes
+    notes: SideConditions
     before: Mapping[str, Symbolic] | None = None
     locals: Mapping[str, Symbolic] = field(default_factory=dict[str, Symbolic])
     path: Formula = True
-    asking: Asking | None = None
+    asking: ActionOracle | None = None
     """What tells of steps: claims may ask."""
 
-    def under(self, test: Formula) -> Scope:
+    def assuming(self, test: Formula) -> SymbolicEnv:
         """Give the moment where `test` is true as well."""
         return self if test is True else self._at(self.locals, conj(self.path, test))
 
-    def with_local(self, name: str, value: Symbolic) -> Scope:
+    def with_local(self, name: str, value: Symbolic) -> SymbolicEnv:
         """Give the moment after `name = value`."""
         return self._at({**self.locals, name: value}, self.path)
 
-    def with_locals(self, names: Sequence[str], values: Sequence[Symbolic]) -> Scope:
+    def with_locals(self, names: Sequence[str], values: Sequence[Symbolic]) -> SymbolicEnv:
         """Give the moment after `names` got `values`, one each."""
         return self._at({**self.locals, **dict(zip(names, values, strict=True))}, self.path)
 
-    def bound(self, targets: tuple[str, ...], element: Symbolic, *, unpack: bool) -> Scope:
+    def bound(self, targets: tuple[str, ...], element: Symbolic, *, unpack: bool) -> SymbolicEnv:
         """Give the moment after `targets` got the element, taken apart if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
         return self.with_locals(targets, part_values(element, self.algebra))
 
-    def _at(self, own: Mapping[str, Symbolic], path: Formula) -> Scope:
+    def _at(self, own: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
         given = self.algebra, self.constants, self.fields, self.notes, self.before
-        return Scope(*given, own, path, self.asking)
+        return SymbolicEnv(*given, own, path, self.asking)
 
     def raises(self, test: Formula) -> None:
         """Note that CPython raises here where `test` is true."""
@@ -117,10 +117,10 @@ class Scope:
         if limit is not True:
             self.notes.limits.append(limit)
 
-    def figure(self, wish: str, low: int | None, high: int | None) -> Number:
+    def fresh_int(self, wish: str, low: int | None, high: int | None) -> SymbolicInt:
         """Give a number that is free within its bounds."""
         name = f"{self.notes.prefix}{wish}#{len(self.notes.inputs)}"
         term, number = self.algebra.numbers.variable(name, low, high)
         self.notes.limits.append(self.algebra.numbers.within(term, low, high))
-        self.notes.inputs.append(Input(Figure(name, low, high), term))
+        self.notes.inputs.append(Input(IntLeaf(name, low, high), term))
         return number

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from modelcheck.symbolic.leaves import Bit
-from modelcheck.symbolic.solving import Clock, Satisfied, Solver, Unknown
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.leaves import BoolLeaf
+from modelcheck.symbolic.solving import Deadline, Sat, Solver, Unknown
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Formula, Term, conj_all, is_true_in, neg, z3
 from modelcheck.symbolic.unrolling import Unrolling
 
 SIZES: Final = ((0, 4), (0, 7), (0, 10), (-3, 4))
 """How small and large sizes may be, tried in this order: few can be checked by hand."""
-_MOST_QUESTIONS: Final = 400
+_MAX_QUERIES: Final = 400
 """So often z3 is asked for less."""
 
 
-def values_in(model: Term, system: System) -> dict[str, int]:
+def parameter_values(model: Term, system: TransitionSystem) -> dict[str, int]:
     """Give the values of the unknown constants in a model."""
     return _values(model, system.unknowns)
 
@@ -28,34 +28,34 @@ def _values(model: Term, terms: Mapping[str, Term]) -> dict[str, int]:
     }
 
 
-def of_sizes(system: System, least: int, most: int) -> Formula:
+def parameter_range(system: TransitionSystem, least: int, most: int) -> Formula:
     """Give that the unknown constants are no smaller and no larger than this."""
     terms = system.unknowns.values()
     return conj_all(conj_all((each >= least, each <= most)) for each in terms)
 
 
-def smaller_model(solver: Solver, unrolling: Unrolling, place: int, model: Term) -> Term:
+def minimise_model(solver: Solver, unrolling: Unrolling, place: int, model: Term) -> Term:
     """Give a model of what `solver` knows in which state `place` has little in it.
 
     `model` is one; the solver knows more when this is done, and is not to be used any more.
     """
-    model = of_small_sizes(solver, unrolling.system, model)
+    model = minimise_parameters(solver, unrolling.system, model)
     bits = [
-        unrolling.called(each.now, place)
+        unrolling.variable_at(each.now, place)
         for each in unrolling.system.variables
-        if isinstance(each.leaf, Bit)
+        if isinstance(each.leaf, BoolLeaf)
     ]
     open_ = _true(bits, model)
     _forbid(solver, bits, model)
     waiting = [open_]
-    for _ in range(_MOST_QUESTIONS):
+    for _ in range(_MAX_QUERIES):
         if not waiting:
             break
         some = [each for each in waiting.pop() if is_true_in(model, each)]
         if not some:
             continue
-        match solver.ask(*map(neg, some)):
-            case Satisfied(smaller):
+        match solver.check(*map(neg, some)):
+            case Sat(smaller):
                 model = smaller
                 _forbid(solver, bits, model)
             case Unknown():
@@ -68,21 +68,21 @@ def smaller_model(solver: Solver, unrolling: Unrolling, place: int, model: Term)
     return model
 
 
-def of_small_sizes(solver: Solver, system: System, model: Term) -> Term:
+def minimise_parameters(solver: Solver, system: TransitionSystem, model: Term) -> Term:
     """Give a model of what `solver` knows, of small sizes if there is one; `model` is another."""
     if not system.unknowns:
         return model
     for least, most in SIZES:
-        small = of_sizes(system, least, most)
-        found = solver.ask(small)
-        if isinstance(found, Satisfied):
+        small = parameter_range(system, least, most)
+        found = solver.check(small)
+        if isinstance(found, Sat):
             solver.add(small)
             return found.model
     return model
 
 
 def smallest_values(
-    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], clock: Clock
+    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], clock: Deadline
 ) -> dict[str, int] | None:
     """Return the solution nearest to 0 that keeps each term above its floor, where it can be.
 
@@ -91,11 +91,11 @@ def smallest_values(
     solver = Solver(clock, finite=False)
     solver.add(formula)
     for name, term in terms.items():
-        if isinstance(solver.ask(term >= floors[name]), Satisfied):
+        if isinstance(solver.check(term >= floors[name]), Sat):
             solver.add(term >= floors[name])
     distance = z3.Sum([z3.If(each < 0, -each, each) for each in terms.values()])
     best: dict[str, int] | None = None
-    while isinstance(answer := solver.ask(), Satisfied):
+    while isinstance(answer := solver.check(), Sat):
         best = _values(answer.model, terms)
         solver.add(distance < sum(map(abs, best.values())))
     return best

@@ -12,22 +12,22 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from modelcheck.symbolic.solving import Answer, Clock, ask_once
-from modelcheck.symbolic.terms import Formula, Term, Z3Error, as_term, parts_made_by, z3
+from modelcheck.symbolic.solving import Answer, Deadline, ask_once
+from modelcheck.symbolic.terms import Formula, Term, Z3Error, as_term, subterms_with_op, z3
 
-_PLAIN: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)
+_SAFE_SYMBOL: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)
 """Names that mean nothing in any theory: those of most parameters, and of the parts of states."""
-_TELLING: Final = frozenset(
+_LOGIC_OPERATORS: Final = frozenset(
     {z3.Z3_OP_UNINTERPRETED, z3.Z3_OP_ANUM, z3.Z3_OP_MUL, z3.Z3_OP_IDIV, z3.Z3_OP_MOD}
 )
 """The operations that tell which logic a formula is of, constants and numbers among them."""
 _RESERVED: Final = frozenset({"BINARY", "DECIMAL", "HEXADECIMAL", "NUMERAL", "STRING"})
 
 
-def script(formulas: Iterable[Formula], about: str) -> str:
+def to_smtlib(formulas: Iterable[Formula], about: str) -> str:
     """Give a script that asks whether all formulas can be true; `about` is a line of comment."""
     terms = [as_term(each) for each in formulas if each is not True]
-    nodes = [*parts_made_by(_TELLING, terms)]
+    nodes = [*subterms_with_op(_LOGIC_OPERATORS, terms)]
     quotients = [each for each in nodes if _is_quotient(each)]
     named = [(each, z3.Int(f"quotient {n}@")) for n, each in enumerate(quotients, start=1)]
     pairs = [*_renamings(nodes), *named]
@@ -41,13 +41,13 @@ def script(formulas: Iterable[Formula], about: str) -> str:
     return f"; {about}\n(set-logic {_logic(nodes)})\n{solver.sexpr()}(check-sat)\n"
 
 
-def apart() -> Term:
+def fresh_context() -> Term:
     """Give a context of z3 for scripts: it shares nothing with that of the formulas."""
     return z3.Context()
 
 
-def decide(text: str, clock: Clock, context: Term, **options: int) -> Answer:
-    """Let a solver that knows nothing else answer a script, in a context that is `apart`.
+def check_script(text: str, clock: Deadline, context: Term, **options: int) -> Answer:
+    """Let a solver that knows nothing else answer a script, in a context that is `fresh_context`.
 
     Raises: `ValueError` where the text is not a script.
     """
@@ -60,9 +60,9 @@ def decide(text: str, clock: Clock, context: Term, **options: int) -> Answer:
     return ask_once(solver, clock)
 
 
-def legal(terms: list[Term]) -> list[Term]:
+def sanitise_symbols(terms: list[Term]) -> list[Term]:
     """Rename the constants whose names mean something in SMT-LIB, or cannot be written there."""
-    pairs = _renamings(parts_made_by({z3.Z3_OP_UNINTERPRETED}, terms))
+    pairs = _renamings(subterms_with_op({z3.Z3_OP_UNINTERPRETED}, terms))
     return [_replaced(each, pairs) for each in terms]
 
 
@@ -90,7 +90,7 @@ def _replaced(term: Term, pairs: list[tuple[Term, Term]]) -> Term:
 
 def legal_name(name: str) -> str:
     """Return a name that no theory reserves, and that can stand between bars."""
-    if not _PLAIN.fullmatch(name) or name in _RESERVED:
+    if not _SAFE_SYMBOL.fullmatch(name) or name in _RESERVED:
         name = f"{name}@"
     return name.replace("|", "/").replace("\\", "/")
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.interruptible import checked
-from modelcheck.symbolic.pace import StoppedError, never
+from modelcheck.symbolic.interruptible import interruptible_check
+from modelcheck.symbolic.pace import CancelledError, never
 from modelcheck.symbolic.terms import Formula, Term, Z3Error, as_term, z3
 
 _NO_LIMIT_MS: Final = 2**32 - 1
@@ -18,14 +18,14 @@ _NO_LIMIT_MS: Final = 2**32 - 1
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Satisfied:
+class Sat:
     """There is a model."""
 
     model: Term
 
 
 @dataclass(frozen=True, slots=True)
-class Unsatisfiable:
+class Unsat:
     """There is none."""
 
 
@@ -37,11 +37,11 @@ class Unknown:
     says: str
 
 
-Answer: TypeAlias = Satisfied | Unsatisfiable | Unknown
+Answer: TypeAlias = Sat | Unsat | Unknown
 
 
 @dataclass(frozen=True, slots=True)
-class Clock:
+class Deadline:
     """The moment, of `time.monotonic()`, at which there is no more time; `None` is never.
 
     `is_interrupted` tells whether somebody wants the work to end before, `is_full` whether there
@@ -54,10 +54,10 @@ class Clock:
     now: Callable[[], float] = time.monotonic
 
     @staticmethod
-    def of(seconds: float | None, is_interrupted: Callable[[], bool] = never) -> Clock:
+    def of(seconds: float | None, is_interrupted: Callable[[], bool] = never) -> Deadline:
         """Give a clock that stops in so many seconds from now."""
         deadline = None if seconds is None else time.monotonic() + seconds
-        return Clock(deadline, is_interrupted)
+        return Deadline(deadline, is_interrupted)
 
     @property
     def milliseconds(self) -> int:
@@ -81,14 +81,14 @@ class Clock:
     def tick(self) -> None:
         """End the work, if it is to end: called between its pieces.
 
-        Raises: `StoppedError` without time or memory; `KeyboardInterrupt` if there was one.
+        Raises: `CancelledError` without time or memory; `KeyboardInterrupt` if there was one.
         """
         if self.is_interrupted():
             raise KeyboardInterrupt
         if self.is_full():
-            raise StoppedError(Reason.MEMORY)
+            raise CancelledError(Reason.MEMORY)
         if self.is_over:
-            raise StoppedError(Reason.TIME)
+            raise CancelledError(Reason.TIME)
 
 
 class Solver:
@@ -97,7 +97,7 @@ class Solver:
     `finite` is for formulas over Booleans and bit-vectors only: a SAT solver decides these.
     """
 
-    def __init__(self, clock: Clock, *, finite: bool) -> None:
+    def __init__(self, clock: Deadline, *, finite: bool) -> None:
         """Begin without assertions."""
         self._solver = z3.SolverFor("QF_FD") if finite else z3.Solver()
         self._clock = clock
@@ -108,10 +108,10 @@ class Solver:
             if each is not True:
                 self._solver.add(as_term(each))
 
-    def ask(self, *formulas: Formula) -> Answer:
+    def check(self, *formulas: Formula) -> Answer:
         """Tell whether the formulas can be true together with all that is asserted."""
         if any(each is False for each in formulas):
-            return Unsatisfiable()
+            return Unsat()
         if self._clock.is_over:
             return Unknown(Reason.TIME, "")
         # A question is asserted under a name of its own: what is learned of the rest stays.
@@ -122,21 +122,19 @@ class Solver:
         finally:
             self._solver.add(z3.Not(question))
 
-    def enough(
-        self, question: Term, parts: Sequence[Term]
-    ) -> tuple[int, ...] | Satisfied | Unknown:
+    def unsat_core(self, question: Term, parts: Sequence[Term]) -> tuple[int, ...] | Sat | Unknown:
         """Give the places of a few parts that cannot be true together with the question.
 
         The question and the parts are Boolean constants of z3, or negations of these.
         """
         answer = ask_once(self._solver, self._clock, question, *parts)
-        if not isinstance(answer, Unsatisfiable):
+        if not isinstance(answer, Unsat):
             return answer
         core = self._solver.unsat_core()
         needed = {each.get_id() for each in core}
         return tuple(at for at, each in enumerate(parts) if each.get_id() in needed)
 
-    def implied(self, parts: Sequence[Term], others: Sequence[Term]) -> tuple[Term, ...]:
+    def consequences(self, parts: Sequence[Term], others: Sequence[Term]) -> tuple[Term, ...]:
         """Give those of the `others`, constants of z3, that are true or false where the parts are.
 
         A constant that is false is given negated.  Where there is no time, none is given.
@@ -148,7 +146,7 @@ class Solver:
         return tuple(each.arg(1) for each in found) if answer == z3.sat else ()
 
 
-def ask_once(solver: Term, clock: Clock, *questions: Term) -> Answer:
+def ask_once(solver: Term, clock: Deadline, *questions: Term) -> Answer:
     """Let a solver of z3 tell whether what it knows can be true, and the questions with it.
 
     Raises: `KeyboardInterrupt`, even where its own exception was lost as z3 was freeing a term.
@@ -160,17 +158,17 @@ def ask_once(solver: Term, clock: Clock, *questions: Term) -> Answer:
     if clock.is_over:
         return Unknown(Reason.TIME, "")
     try:
-        found = checked(solver, clock.milliseconds, *questions)
+        found = interruptible_check(solver, clock.milliseconds, *questions)
         if found == z3.sat:
-            return Satisfied(solver.model())
+            return Sat(solver.model())
         if found == z3.unsat:
-            return Unsatisfiable()
+            return Unsat()
         return _unknown(solver.reason_unknown(), clock)
     except Z3Error as error:
         return _unknown(str(error), clock)
 
 
-def _unknown(says: str, clock: Clock) -> Unknown:
+def _unknown(says: str, clock: Deadline) -> Unknown:
     if clock.is_full():
         return Unknown(Reason.MEMORY, "")
     if "memory" in says:

@@ -18,14 +18,14 @@ from modelcheck.ir.types import (
     show_type,
 )
 from modelcheck.ir.values import Atom, Value
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.leaves import keys
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Term
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Spoken:
+class SourceName:
     """An expression of Python for a constant of z3.
 
     `there` are bits that must be true, or the expression raises.
@@ -42,37 +42,37 @@ class Spoken:
     """Of a bit: its opposite, where that is not `not` and the text."""
 
 
-Names = Mapping[int, Spoken]
+SourceNames = Mapping[int, SourceName]
 """For each constant of z3, by its id, what it is called."""
 
 
-def names_of(system: System) -> Names:
+def source_names(system: TransitionSystem) -> SourceNames:
     """Give what the constants of a state, and the unknown ones, are called.
 
-    Raises: `BeyondError` for a field that is not made of integers, Booleans and enums.
+    Raises: `EncodingError` for a field that is not made of integers, Booleans and enums.
     """
-    said = [Spoken(term, name) for name, term in system.unknowns.items()]
+    said = [SourceName(term, name) for name, term in system.unknowns.items()]
     terms = iter(system.now)
     for each, type_ in zip(system.normal.module.fields, system.types, strict=True):
-        said += _Place(each.name, f"self.{each.name}", terms).said(type_)
+        said += _AccessPath(each.name, f"self.{each.name}", terms).said(type_)
     return {each.term.get_id(): each for each in said}
 
 
-def is_counted(module: Module) -> bool:
+def is_counter_system(module: Module) -> bool:
     """Tell whether every part of the state is an integer, Boolean or enum with a name."""
-    return all(_is_spoken(each.type) for each in module.fields)
+    return all(_has_source_name(each.type) for each in module.fields)
 
 
-def _is_spoken(type_: Type) -> bool:
+def _has_source_name(type_: Type) -> bool:
     match type_:
         case BoolType() | IntType() | NoneType() | EnumType():
             return True
         case RecordType(fields=fields):
-            return all(_is_spoken(of) for _, of in fields)
+            return all(_has_source_name(of) for _, of in fields)
         case SetType(element):
             return _is_key(element)
         case MapType(key, held):
-            return _is_key(key) and _is_spoken(held)
+            return _is_key(key) and _has_source_name(held)
         case _:
             return False
 
@@ -82,7 +82,7 @@ def _is_key(type_: Type) -> bool:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Place:
+class _AccessPath:
     """A part of a field, what it is called, and the constants from there on."""
 
     field: str
@@ -91,19 +91,19 @@ class _Place:
     there: tuple[Term, ...] = ()
     table: str | None = None
 
-    def said(self, type_: Type) -> Iterator[Spoken]:
+    def said(self, type_: Type) -> Iterator[SourceName]:
         """Give what the constants of a value of this type are called, in their order."""
         match type_:
             case BoolType():
-                yield Spoken(next(self.terms), self.text, self.there)
+                yield SourceName(next(self.terms), self.text, self.there)
             case IntType():
                 term = next(self.terms)
-                yield Spoken(term, self.text, self.there, all_values_of=self.table)
+                yield SourceName(term, self.text, self.there, all_values_of=self.table)
             case NoneType():
                 return
             case EnumType(name, members):
                 texts = tuple(f"{name}.{each}" for each in members)
-                yield Spoken(next(self.terms), self.text, self.there, texts)
+                yield SourceName(next(self.terms), self.text, self.there, texts)
             case RecordType(fields=fields):
                 for part, of in fields:
                     yield from replace(self, text=f"{self.text}.{part}", table=None).said(of)
@@ -117,16 +117,16 @@ class _Place:
                 why = f"values of {show_type(type_)}, which are not integers, Booleans and enums"
                 raise self._beyond(why)
 
-    def _entry(self, key: str, held: Type) -> Iterator[Spoken]:
+    def _entry(self, key: str, held: Type) -> Iterator[SourceName]:
         is_there = self._membership(key)
         yield is_there
         there = (*self.there, is_there.term)
         text = f"{self.text}[{key}]"
         yield from replace(self, text=text, there=there, table=self.text).said(held)
 
-    def _membership(self, key: str) -> Spoken:
+    def _membership(self, key: str) -> SourceName:
         text, negation = f"{key} in {self.text}", f"{key} not in {self.text}"
-        return Spoken(next(self.terms), text, self.there, negation=negation)
+        return SourceName(next(self.terms), text, self.there, negation=negation)
 
     def _key(self, key: Value, of: Type) -> str:
         match key:
@@ -138,5 +138,5 @@ class _Place:
                 why = f"keys of {show_type(of)}, which have no names in the source"
                 raise self._beyond(why)
 
-    def _beyond(self, why: str) -> BeyondError:
-        return BeyondError(f"the field `{self.field}` has {why}")
+    def _beyond(self, why: str) -> EncodingError:
+        return EncodingError(f"the field `{self.field}` has {why}")

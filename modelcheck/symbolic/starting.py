@@ -14,57 +14,63 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.exists import MOST_WAYS, constants_in, values_of
-from modelcheck.symbolic.linear import Sum, atoms, condition_of, number_sum
-from modelcheck.symbolic.numbers import Numbers
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.exists import MAX_ASSIGNMENTS, domain_of, free_constant_ids
+from modelcheck.symbolic.linear import LinearTerm, atoms, constraint_of, number_sum
+from modelcheck.symbolic.numbers import IntEncoding
 from modelcheck.symbolic.scope import Input
-from modelcheck.symbolic.system import System
-from modelcheck.symbolic.terms import Formula, Term, decided, disj_all, z3
+from modelcheck.symbolic.system import TransitionSystem
+from modelcheck.symbolic.terms import Formula, Term, disj_all, fold_constant, z3
 
 
-def starts(system: System) -> Formula:
+def init_exists_condition(system: TransitionSystem) -> Formula:
     """Give a formula over the unknown constants that is true only where there is an initial state.
 
     Where that takes too many choices, it is false.
     """
     ways: list[Formula] = [system.start.enabled]
     for each in system.start.inputs:
-        ways = [way for one in ways for way in _chosen(one, each, system.algebra.numbers)]
-        if len(ways) > MOST_WAYS:
+        ways = [
+            way
+            for one in ways
+            for way in _substitute_test_points(one, each, system.algebra.numbers)
+        ]
+        if len(ways) > MAX_ASSIGNMENTS:
             return False
     return disj_all(ways)
 
 
-def _chosen(formula: Formula, each: Input, numbers: Numbers) -> Iterator[Formula]:
+def _substitute_test_points(
+    formula: Formula, each: Input, numbers: IntEncoding
+) -> Iterator[Formula]:
     """Give the formula for each value of the input that is worth a try."""
-    if isinstance(formula, bool) or each.term.get_id() not in constants_in(formula):
+    if isinstance(formula, bool) or each.term.get_id() not in free_constant_ids(formula):
         yield formula
         return
     for value in _values(formula, each, numbers):
-        way = decided(z3.substitute(formula, (each.term, value)))
+        way = fold_constant(z3.substitute(formula, (each.term, value)))
         if way is not False:
             yield way
 
 
-def _values(formula: Term, each: Input, numbers: Numbers) -> list[Term]:
+def _values(formula: Term, each: Input, numbers: IntEncoding) -> list[Term]:
     try:
-        return values_of(each, numbers)
-    except BeyondError:
-        return list(_edges(formula, each.term))
+        return domain_of(each, numbers)
+    except EncodingError:
+        return list(_test_points(formula, each.term))
 
 
-def _edges(formula: Term, chosen: Term) -> Iterator[Term]:
+def _test_points(formula: Term, chosen: Term) -> Iterator[Term]:
     """Give the values at which a condition on what is chosen becomes true, or false."""
     seen: set[tuple[frozenset[tuple[int, int]], int]] = set()
     for atom in atoms(formula):
-        condition = condition_of(atom)
+        condition = constraint_of(atom)
         if condition is None:
             continue
         _, often = condition.sum.parts.get(chosen.get_id(), (chosen, 0))
-        rest = condition.sum.plus(Sum({chosen.get_id(): (chosen, 1)}, 0), -often)
+        rest = condition.sum.plus(LinearTerm({chosen.get_id(): (chosen, 1)}, 0), -often)
         parts = [term for term, _ in rest.parts.values()]
-        if abs(often) != 1 or chosen.get_id() in constants_in(*parts):
+        if abs(often) != 1 or chosen.get_id() in free_constant_ids(*parts):
             continue
         edge = rest.scaled(-often)
         for by in (0, 1, -1):
@@ -72,10 +78,10 @@ def _edges(formula: Term, chosen: Term) -> Iterator[Term]:
             key = frozenset((of, times) for of, (_, times) in near.parts.items()), near.number
             if key not in seen:
                 seen.add(key)
-                yield _written(near)
+                yield _canonical_term(near)
 
 
-def _written(total: Sum) -> Term:
+def _canonical_term(total: LinearTerm) -> Term:
     """Give a sum as a term that is the same whatever was made before: certificates compare text."""
     term = z3.IntVal(total.number)
     for each, often in total.parts.values():

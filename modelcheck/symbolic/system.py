@@ -20,14 +20,14 @@ from functools import cached_property
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.module import Claim, Normal
+from modelcheck.ir.module import Claim, NormalModule
 from modelcheck.ir.types import Type
 from modelcheck.semantics.trace import Binding
 from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.evaluate import truth
-from modelcheck.symbolic.exists import exists
+from modelcheck.symbolic.evaluate import evaluate_bool
+from modelcheck.symbolic.exists import expand_exists
 from modelcheck.symbolic.leaves import Leaf
-from modelcheck.symbolic.scope import Chosen, Input, Notes, Scope
+from modelcheck.symbolic.scope import GuardedChoice, Input, SideConditions, SymbolicEnv
 from modelcheck.symbolic.terms import (
     Formula,
     Term,
@@ -69,7 +69,7 @@ class Transition:
     """For each parameter its name, its type, and the constants that it is made of."""
     binding: Binding = ()
     """The values of the parameters, where the transition is for these alone."""
-    chosen: tuple[Chosen, ...] = ()
+    chosen: tuple[GuardedChoice, ...] = ()
     """The choices in the step, in the order in which they are made."""
     given: tuple[Symbolic, ...] = ()
     """What the parameters are."""
@@ -80,7 +80,7 @@ class Transition:
         return frozenset(at for at, term in enumerate(self.after) if term is not None)
 
 
-def leading(variables: tuple[Variable, ...], transition: Transition) -> Formula:
+def transition_formula(variables: tuple[Variable, ...], transition: Transition) -> Formula:
     """Give that a step of the transition leads from `now` to `then`."""
     after = zip(variables, transition.after, strict=True)
     return conj(
@@ -127,10 +127,10 @@ class ClaimTerms:
 
 
 @dataclass(frozen=True, eq=False)
-class System:
+class TransitionSystem:
     """A spec as formulas, and what it takes to read values off their models."""
 
-    normal: Normal
+    normal: NormalModule
     algebra: Algebra
     types: tuple[Type, ...]
     """Those of the fields, without bounds where constants are unknown."""
@@ -150,7 +150,9 @@ class System:
 
     def of_constants(self, condition: Expr) -> Formula:
         """Give a condition that reads constants only as a formula."""
-        return truth(condition, Scope(self.algebra, self.constants, {}, Notes("")))
+        return evaluate_bool(
+            condition, SymbolicEnv(self.algebra, self.constants, {}, SideConditions(""))
+        )
 
     def of_kind(self, kind: ClaimKind) -> tuple[ClaimTerms, ...]:
         """Give the claims of `kind`, in the order of the source."""
@@ -184,7 +186,7 @@ class System:
         return neg(conj_all(equal(each.now, each.then) for each in self.variables))
 
     @cached_property
-    def begins(self) -> Formula:
+    def init(self) -> Formula:
         """Whether `now` is an initial state."""
         pairs = zip(self.now, self.start.after, strict=True)
         return conj(self.start.enabled, conj_all(equal(now, after) for now, after in pairs))
@@ -202,9 +204,9 @@ class System:
     def _number(self, name: str) -> Term:
         return z3.BitVec(name, max(1, len(self.transitions).bit_length()))
 
-    def leads(self, transition: Transition) -> Formula:
+    def action_relation(self, transition: Transition) -> Formula:
         """Give that a step of the transition leads from `now` to `then`."""
-        return leading(self.variables, transition)
+        return transition_formula(self.variables, transition)
 
     @cached_property
     def step(self) -> Formula:
@@ -226,14 +228,14 @@ class System:
         )
 
     @cached_property
-    def is_stuck(self) -> Formula:
+    def is_deadlocked(self) -> Formula:
         """Whether there is no step out of `now`, not even one that raises.
 
         Raises: `BeyondError` where steps have too many arguments and choices to tell.
         """
         numbers = self.algebra.numbers
         return conj_all(
-            neg(exists(disj(each.enabled, each.raises), each.inputs, numbers))
+            neg(expand_exists(disj(each.enabled, each.raises), each.inputs, numbers))
             for each in self.transitions
         )
 
@@ -243,6 +245,6 @@ class System:
         return tuple(each.now for each in self.variables)
 
     @cached_property
-    def then(self) -> tuple[Term, ...]:
+    def primed(self) -> tuple[Term, ...]:
         """The constants of a state after a step."""
         return tuple(each.then for each in self.variables)

@@ -87,7 +87,7 @@ def implies(left: Formula, right: Formula) -> Formula:
     return z3.BoolRef(z3.Z3_mk_implies(context.ref(), left.as_ast(), right.as_ast()), context)
 
 
-def same(left: Formula, right: Formula) -> Formula:
+def iff(left: Formula, right: Formula) -> Formula:
     """Give whether both are true, or neither."""
     if isinstance(left, bool):
         left, right = right, left
@@ -106,7 +106,7 @@ def equal(left: Term, right: Term) -> Term:
     return z3.BoolRef(z3.Z3_mk_eq(context.ref(), left.as_ast(), right.as_ast()), context)
 
 
-def either(test: Formula, then: Formula, otherwise: Formula) -> Formula:
+def ite(test: Formula, then: Formula, otherwise: Formula) -> Formula:
     """Give `then` where `test` is true, and else `otherwise`."""
     if isinstance(test, bool):
         return then if test else otherwise
@@ -116,17 +116,17 @@ def either(test: Formula, then: Formula, otherwise: Formula) -> Formula:
         return disj(test, otherwise) if then else conj(neg(test), otherwise)
     if isinstance(otherwise, bool):
         return disj(neg(test), then) if otherwise else conj(test, then)
-    return then if then.eq(otherwise) else choice(test, then, otherwise, z3.BoolRef)
+    return then if then.eq(otherwise) else ite_term(test, then, otherwise, z3.BoolRef)
 
 
-def choice(test: Term, then: Term, otherwise: Term, kind: Callable[..., object]) -> Term:
+def ite_term(test: Term, then: Term, otherwise: Term, kind: Callable[..., object]) -> Term:
     """Give `then` or `otherwise`, which are of one sort, terms of a `kind`; as `z3.If`."""
     context = test.ctx
     parts = (test.as_ast(), then.as_ast(), otherwise.as_ast())
     return kind(z3.Z3_mk_ite(context.ref(), *parts), context)
 
 
-def bits(value: int, width: int) -> Term:
+def bv_value(value: int, width: int) -> Term:
     """Give a number as a bit-vector; as `z3.BitVecVal`."""
     context = z3.main_ctx()
     sort = z3.Z3_mk_bv_sort(context.ref(), width)
@@ -139,7 +139,7 @@ def width_of(term: Term) -> int:
     return int(z3.z3.Z3_get_bv_sort_size(context, z3.z3.Z3_get_sort(context, term.as_ast())))
 
 
-def parts_made_by(operations: Collection[int], terms: Iterable[Term]) -> Iterator[Term]:
+def subterms_with_op(operations: Collection[int], terms: Iterable[Term]) -> Iterator[Term]:
     """Give the parts of terms that these operations of z3 make, each once, as they are met.
 
     Constants are made by `z3.Z3_OP_UNINTERPRETED`, as is what a function gives.
@@ -176,7 +176,7 @@ def is_true_in(model: Term, formula: Formula) -> bool:
     return bool(z3.is_true(model.eval(formula, model_completion=True)))
 
 
-def decided(term: Term) -> Formula:
+def fold_constant(term: Term) -> Formula:
     """Give a term of z3 as a formula: `True` or `False` where it is that constant."""
     if z3.is_true(term):
         return True

@@ -14,24 +14,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from modelcheck.symbolic.scope import Input
-from modelcheck.symbolic.smtlib import legal
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.smtlib import sanitise_symbols
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Formula, Term, as_term
 
 
-def show_system(system: System) -> str:
+def show_system(system: TransitionSystem) -> str:
     """Give the formulas of a system, each in a section of its own."""
     return "\n".join(_lines(system))
 
 
-def _lines(system: System) -> Iterator[str]:
+def _lines(system: TransitionSystem) -> Iterator[str]:
     yield "; state"
     for each in system.variables:
-        yield from _declared([each.now, each.then])
+        yield from _declaration([each.now, each.then])
     yield from _section("domain", (), system.domain)
-    yield from _section("start", system.start.inputs, system.begins)
+    yield from _section("start", system.start.inputs, system.init)
     for step in system.transitions:
-        yield from _section(f"step {step.action}", step.inputs, system.leads(step))
+        yield from _section(f"step {step.action}", step.inputs, system.action_relation(step))
         yield from _section(f"error in {step.action}", (), step.raises)
     for claim in system.claims:
         yield from _section(f"claim {claim.claim.name}", (), claim.everywhere)
@@ -39,11 +39,11 @@ def _lines(system: System) -> Iterator[str]:
 
 def _section(name: str, inputs: tuple[Input, ...], formula: Formula) -> Iterator[str]:
     yield f"; {name}"
-    yield from _declared([each.term for each in inputs])
-    (term,) = legal([as_term(formula)])
+    yield from _declaration([each.term for each in inputs])
+    (term,) = sanitise_symbols([as_term(formula)])
     yield f"(define-fun |{name}| () Bool\n  {term.sexpr()})"
 
 
-def _declared(constants: list[Term]) -> Iterator[str]:
-    for each in legal(constants):
+def _declaration(constants: list[Term]) -> Iterator[str]:
+    for each in sanitise_symbols(constants):
         yield each.decl().sexpr()

@@ -9,17 +9,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from modelcheck.ir.types import MapType, Type
-from modelcheck.semantics.proof import KEYS
+from modelcheck.semantics.proof import TOTALITY_LEMMA_PREFIX
 from modelcheck.symbolic.leaves import keys
 from modelcheck.symbolic.terms import Formula, conj_all, disj, neg
-from modelcheck.symbolic.values import Symbolic, Table
+from modelcheck.symbolic.values import Symbolic, SymbolicMap
 
 
-def total(type_: Type, value: Symbolic, name: str) -> Iterator[tuple[str, Formula]]:
+def totality_invariants(type_: Type, value: Symbolic, name: str) -> Iterator[tuple[str, Formula]]:
     """Give, for each level of dicts in a field, that all of them have every key."""
     level: list[tuple[Formula, Symbolic]] = [(True, value)]
     while isinstance(type_, MapType):
-        tables = [(guard, each) for guard, each in level if isinstance(each, Table)]
+        tables = [(guard, each) for guard, each in level if isinstance(each, SymbolicMap)]
         every = keys(type_.key)
         whole = conj_all(
             disj(
@@ -29,6 +29,6 @@ def total(type_: Type, value: Symbolic, name: str) -> Iterator[tuple[str, Formul
             for guard, table in tables
         )
         if whole is not True:
-            yield f"{KEYS}{name}", whole
+            yield f"{TOTALITY_LEMMA_PREFIX}{name}", whole
         level = [table.of[key] for _, table in tables for key in every if key in table.of]
         type_, name = type_.value, f"{name}[..]"

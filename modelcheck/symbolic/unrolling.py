@@ -6,14 +6,14 @@ from dataclasses import dataclass, field
 
 from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import Binding, State, Step, Trace
-from modelcheck.symbolic.leaves import Bit, Figure, Leaf, decode
-from modelcheck.symbolic.models import Reading
-from modelcheck.symbolic.system import System, Transition
+from modelcheck.symbolic.leaves import BoolLeaf, IntLeaf, Leaf, decode
+from modelcheck.symbolic.models import ModelEvaluator
+from modelcheck.symbolic.system import Transition, TransitionSystem
 from modelcheck.symbolic.terms import Formula, Substitution, Term, conj, is_true_in, z3
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Renaming:
+class _TimeFrame:
     """What the constants of a system are called at one place of a run."""
 
     renamed: Substitution
@@ -24,8 +24,8 @@ class _Renaming:
 class Unrolling:
     """The runs of a system from some state: `at` speaks of one of their states or steps."""
 
-    system: System
-    _renamings: dict[int, _Renaming] = field(default_factory=dict[int, _Renaming])
+    system: TransitionSystem
+    _renamings: dict[int, _TimeFrame] = field(default_factory=dict[int, _TimeFrame])
     _states: dict[int, tuple[Term, ...]] = field(default_factory=dict[int, tuple[Term, ...]])
     _made: dict[tuple[int, int], tuple[Term, Term]] = field(
         default_factory=dict[tuple[int, int], tuple[Term, Term]]
@@ -50,7 +50,7 @@ class Unrolling:
         last = self.at(system.keeps_step, length - 1) if length else True
         return conj(self.at(system.constraint, length), last)
 
-    def called(self, constant: Term, place: int) -> Term:
+    def variable_at(self, constant: Term, place: int) -> Term:
         """Give what a constant of the system is called there."""
         return self._renaming(place).by_id[constant.get_id()]
 
@@ -69,16 +69,16 @@ class Unrolling:
     def state(self, model: Term, place: int) -> State:
         """Give state `place` of the run that a model is."""
         system = self.system
-        terms = [self.called(each.now, place) for each in system.variables]
+        terms = [self.variable_at(each.now, place) for each in system.variables]
         found = [each.leaf for each in system.variables]
         parts = iter([self._read(model, *pair) for pair in zip(found, terms, strict=True)])
         return tuple(decode(type_, parts, self._atom) for type_ in system.types)
 
     def _taken(self, model: Term, place: int) -> tuple[str | None, Binding, tuple[Value, ...]]:
-        chosen = self.called(self.system.chosen, place)
+        chosen = self.variable_at(self.system.chosen, place)
         number = int(model.eval(chosen, model_completion=True).as_long())
         transition = self.system.transitions[number]
-        return *self.taken(model, transition, place), self._choices(model, transition, place)
+        return *self.decode_step(model, transition, place), self._choices(model, transition, place)
 
     def _choices(self, model: Term, transition: Transition, place: int) -> tuple[Value, ...]:
         """Give the choices that a model makes in a step, in the order in which they are made."""
@@ -87,23 +87,25 @@ class Unrolling:
             return is_true_in(model, self.at(formula, place))
 
         def figure(term: Term) -> int:
-            value = model.eval(self.renamed(term, place), model_completion=True)
+            value = model.eval(self.term_at(term, place), model_completion=True)
             signed = z3.is_bv_value(value)
             return int(value.as_signed_long() if signed else value.as_long())
 
-        reading = Reading(self.system.algebra, truth, figure)
+        reading = ModelEvaluator(self.system.algebra, truth, figure)
         return tuple(reading.value(each.value) for each in transition.chosen if truth(each.path))
 
-    def renamed(self, term: Term, place: int) -> Term:
+    def term_at(self, term: Term, place: int) -> Term:
         """Give a term that is not a formula as one of the step from state `place`."""
         return self._renaming(place).renamed(term)
 
-    def taken(self, model: Term, transition: Transition, place: int) -> tuple[str | None, Binding]:
+    def decode_step(
+        self, model: Term, transition: Transition, place: int
+    ) -> tuple[str | None, Binding]:
         """Give the step of a transition from state `place` with the arguments of a model."""
         by_term = {each.term.get_id(): each.leaf for each in transition.inputs}
         arguments: list[tuple[str, Value]] = []
         for name, type_, terms in transition.arguments:
-            pairs = [(by_term[term.get_id()], self.called(term, place)) for term in terms]
+            pairs = [(by_term[term.get_id()], self.variable_at(term, place)) for term in terms]
             parts = iter([self._read(model, leaf, term) for leaf, term in pairs])
             arguments.append((name, decode(type_, parts, self._atom)))
         return transition.action, (*transition.binding, *arguments)
@@ -111,9 +113,9 @@ class Unrolling:
     def _read(self, model: Term, leaf: Leaf, term: Term) -> bool | int:
         value = model.eval(term, model_completion=True)
         match leaf:
-            case Bit():
+            case BoolLeaf():
                 return bool(z3.is_true(value))
-            case Figure(low=low, high=high):
+            case IntLeaf(low=low, high=high):
                 if low is not None and low == high:
                     return low
                 return self.system.algebra.numbers.read(value, low)
@@ -121,18 +123,18 @@ class Unrolling:
     def _atom(self, name: str, index: int) -> Value:
         return self.system.algebra.atoms[name][index]
 
-    def _renaming(self, place: int) -> _Renaming:
+    def _renaming(self, place: int) -> _TimeFrame:
         if place not in self._renamings:
             system = self.system
             chosen = system.chosen
             pairs = [(chosen, _renamed(chosen, place))]
             pairs.append((system.chosen_next, _renamed(chosen, place + 1)))
             pairs += zip(system.now, self._state(place), strict=True)
-            pairs += zip(system.then, self._state(place + 1), strict=True)
+            pairs += zip(system.primed, self._state(place + 1), strict=True)
             for transition in (system.start, *system.transitions):
                 pairs += [(each.term, _renamed(each.term, place)) for each in transition.inputs]
             by_id = {constant.get_id(): called for constant, called in pairs}
-            self._renamings[place] = _Renaming(Substitution(pairs), by_id)
+            self._renamings[place] = _TimeFrame(Substitution(pairs), by_id)
         return self._renamings[place]
 
     def _state(self, place: int) -> tuple[Term, ...]:

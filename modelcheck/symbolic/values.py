@@ -15,6 +15,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -22,13 +23,20 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
 )
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, order_key, ordered
-from modelcheck.symbolic.numbers import Number, known
+from modelcheck.ir.values import (
+    Atom,
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    canonical_key,
+    sorted_canonically,
+)
+from modelcheck.symbolic.numbers import SymbolicInt, concrete
 from modelcheck.symbolic.terms import Formula
 
 
@@ -45,11 +53,11 @@ class Nothing:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Pick:
+class SymbolicEnum:
     """An element of a sort, or a member of an enum, by its index."""
 
     type_name: str
-    index: Number
+    index: SymbolicInt
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -62,28 +70,28 @@ class Struct:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class OneKind:
+class GuardedUnion:
     """A value of one of several kinds: exactly one of the formulas is true."""
 
     options: tuple[tuple[Formula, Symbolic], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Members:
+class SymbolicSet:
     """A set: whether each value is in it; those without a formula are not."""
 
     of: Mapping[Value, Formula]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Table:
+class SymbolicMap:
     """A map: whether there is something under each key, and what."""
 
     of: Mapping[Value, tuple[Formula, Symbolic]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Row:
+class SymbolicList:
     """A list: for every length that it may have, whether it has that, and its elements then."""
 
     of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
@@ -93,7 +101,7 @@ class Row:
 class Counts:
     """A bag: how often each value is there."""
 
-    of: Mapping[Value, Number]
+    of: Mapping[Value, SymbolicInt]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -114,20 +122,20 @@ class Stream:
 class Interval:
     """A range of step 1 between numbers that may have no bounds."""
 
-    start: Number
-    stop: Number
+    start: SymbolicInt
+    stop: SymbolicInt
 
 
 Symbolic: TypeAlias = (
     Truth
-    | Number
+    | SymbolicInt
     | Nothing
-    | Pick
+    | SymbolicEnum
     | Struct
-    | OneKind
-    | Members
-    | Table
-    | Row
+    | GuardedUnion
+    | SymbolicSet
+    | SymbolicMap
+    | SymbolicList
     | Counts
     | Parts
     | Stream
@@ -136,7 +144,7 @@ Symbolic: TypeAlias = (
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Found:
+class PartialValue:
     """A value, and where there is none: `fault` says when CPython raises."""
 
     value: Symbolic
@@ -149,21 +157,21 @@ def lift(value: Value) -> Symbolic:
         case bool():
             return Truth(value)
         case int():
-            return known(value)
+            return concrete(value)
         case None:
             return Nothing()
         case Atom(type_name, _, index):
-            return Pick(type_name, known(index))
+            return SymbolicEnum(type_name, concrete(index))
         case Record(type_name, names, values):
             return Struct(type_name, names, tuple(map(lift, values)))
         case frozenset():
-            return Members(dict.fromkeys(ordered(value), True))
+            return SymbolicSet(dict.fromkeys(sorted_canonically(value), True))
         case tuple():
-            return Row({len(value): (True, tuple(map(lift, value)))})
+            return SymbolicList({len(value): (True, tuple(map(lift, value)))})
         case MapValue(items):
-            return Table({key: (True, lift(each)) for key, each in items})
+            return SymbolicMap({key: (True, lift(each)) for key, each in items})
         case BagValue(counts):
-            return Counts({each: known(number) for each, number in counts})
+            return Counts({each: concrete(number) for each, number in counts})
 
 
 def some_value(type_: Type) -> Symbolic:
@@ -172,25 +180,25 @@ def some_value(type_: Type) -> Symbolic:
         case BoolType():
             return Truth(formula=False)
         case IntType(low):
-            return known(low or 0)
+            return concrete(low or 0)
         case EnumType(name) | SortType(name):
-            return Pick(name, known(0))
+            return SymbolicEnum(name, concrete(0))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
             return Struct(name, names, tuple(some_value(of) for _, of in fields))
         case UnionType(kinds):
             return some_value(kinds[0])
         case SetType():
-            return Members({})
+            return SymbolicSet({})
         case MapType():
-            return Table({})
+            return SymbolicMap({})
         case ListType():
-            return Row({0: (True, ())})
+            return SymbolicList({0: (True, ())})
         case BagType():
             return Counts({})
         case TupleType(items):
             return Parts(tuple(map(some_value, items)))
-        case StreamType():
+        case IterableType():
             return Stream(())
         case NoneType() | NeverType():
             return Nothing()
@@ -200,13 +208,13 @@ def some_value(type_: Type) -> Symbolic:
 
 def in_order(keys: Mapping[Value, object]) -> list[Value]:
     """Give the keys in canonical order."""
-    return sorted(keys, key=order_key)
+    return sorted(keys, key=canonical_key)
 
 
 def kind(value: Symbolic) -> tuple[str, ...]:
     """Give what a value must share with another to be put into one of its kind."""
     match value:
-        case Pick(type_name):
+        case SymbolicEnum(type_name):
             return ("pick", type_name)
         case Struct(type_name, names):
             return ("struct", type_name, *names)

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from modelcheck.api.asking import Checker
-from modelcheck.frontend.ancestry import Ancestry, Told
+from modelcheck.frontend.ancestry import BaseClassResolver, Classification
 from modelcheck.frontend.outline import outlines
 from modelcheck.frontend.text import parse, read_source
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.testing.marks import marks_of
-from modelcheck.testing.models import check_patterns, configured, marked
-from modelcheck.testing.tests import Search, SpecTest
+from modelcheck.testing.marks import parse_marks
+from modelcheck.testing.models import check_patterns, parameters_from_config, parameters_from_marks
+from modelcheck.testing.tests import SharedCheck, SpecTest
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,7 +35,7 @@ def is_spec(path: Path) -> bool:
     Nothing is executed: where only that would tell, the file is left alone.
     """
     try:
-        return Ancestry().of_file(path) is Told.SPEC
+        return BaseClassResolver().of_file(path) is Classification.SPEC
     except (SpecError, ConfigError):
         return True
 
@@ -64,9 +64,9 @@ class SpecFile(pytest.File):
         except (SpecError, ConfigError):  # its check says what is wrong
             tree = ast.Module([], [])
         try:
-            marks = marks_of(tree)
+            marks = parse_marks(tree)
             lines: list[str] = self.config.getini("spec_parameters")
-            models = [*marked(marks), *configured(lines, self.path)]
+            models = [*parameters_from_marks(marks), *parameters_from_config(lines, self.path)]
             if _PATTERNS_CHECKED not in self.config.stash:
                 self.config.stash[_PATTERNS_CHECKED] = True  # One error fails the whole run.
                 check_patterns(lines, self._project_specs())
@@ -74,7 +74,7 @@ class SpecFile(pytest.File):
             raise self.CollectError(str(error)) from None
         for parameters in models or [{}]:
             words = " ".join(f"{name}={value}" for name, value in parameters.items())
-            search = Search(self.path, tuple(parameters.items()), self._checker())
+            search = SharedCheck(self.path, tuple(parameters.items()), self._checker())
             for each in self._tests(tree, search, f"[{words}]" if words else ""):
                 for mark in marks:
                     each.add_marker(mark)
@@ -104,7 +104,7 @@ class SpecFile(pytest.File):
             self.config.add_cleanup(stash[_CHECKER].end)
         return stash[_CHECKER]
 
-    def _tests(self, tree: ast.Module, search: Search, model: str) -> Iterator[SpecTest]:
+    def _tests(self, tree: ast.Module, search: SharedCheck, model: str) -> Iterator[SpecTest]:
         found = outlines(tree)
         for spec in found:
             name = spec.name
@@ -119,7 +119,7 @@ class SpecFile(pytest.File):
     def _test(
         self,
         name: str,
-        search: Search,
+        search: SharedCheck,
         line: int,
         spec: str | None,
         claim: str | None = None,

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 _MARKS = "pytestmark"
 
 
-def marks_of(tree: ast.Module) -> list[pytest.MarkDecorator]:
+def parse_marks(tree: ast.Module) -> list[pytest.MarkDecorator]:
     """Return the marks that top-level `=` and `+=` statements assign to `pytestmark`.
 
     Raises: `ValueError` for a mark that is not a literal, and for any other use of `pytestmark`
@@ -90,18 +90,18 @@ def _marks(value: ast.expr, generators: set[str]) -> Iterator[pytest.MarkDecorat
             named = {str(each.arg): _literal(each.value) for each in keywords}
             yield getattr(pytest.mark, name).with_args(*given, **named)
         case _:
-            raise ValueError(_unread(value))
+            raise ValueError(_non_literal_message(value))
 
 
 def _literal(value: ast.expr) -> object:
     try:
         literal: object = ast.literal_eval(value)
     except ValueError:
-        raise ValueError(_unread(value)) from None
+        raise ValueError(_non_literal_message(value)) from None
     return literal
 
 
-def _unread(value: ast.expr) -> str:
+def _non_literal_message(value: ast.expr) -> str:
     return (
         f"line {value.lineno}: `{ast.unparse(value)}` in `{_MARKS}` is not a literal, and the file "
         "of a spec is not executed to see: write the value itself"

@@ -24,7 +24,7 @@ _MISSPELLINGS: Final = ("paramet", "params")
 Parameters: TypeAlias = dict[str, object]
 
 
-def marked(marks: Iterable[pytest.MarkDecorator]) -> Iterator[Parameters]:
+def parameters_from_marks(marks: Iterable[pytest.MarkDecorator]) -> Iterator[Parameters]:
     """Yield the parameters that marks have.
 
     Raises: `ValueError` for a mark of another form.
@@ -40,7 +40,7 @@ def marked(marks: Iterable[pytest.MarkDecorator]) -> Iterator[Parameters]:
             raise ValueError(message)
 
 
-def configured(lines: Iterable[str], path: Path) -> Iterator[Parameters]:
+def parameters_from_config(lines: Iterable[str], path: Path) -> Iterator[Parameters]:
     """Yield the parameters that the configuration has for a file.
 
     Raises: `ValueError` for a line of another form.

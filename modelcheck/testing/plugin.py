@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from modelcheck.testing.collecting import SpecFile
 
 _PARAMETERS = "spec_parameters"
-_NAMED = b"modelcheck"
+_SPEC_MARKER = b"modelcheck"
 """What the text of a spec has in it, and few other texts."""
 
 
@@ -50,7 +50,7 @@ def _spec_file(path: Path, parent: pytest.Collector) -> SpecFile | None:
         return None
     try:
         with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # in a third of the time
-            if _NAMED not in file.readall():
+            if _SPEC_MARKER not in file.readall():
                 return None
     except OSError:
         return None

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from modelcheck.api.errors import CheckError, Finding
-from modelcheck.api.question import Question
+from modelcheck.api.question import WorkerRequest
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from _pytest._code import ExceptionInfo  # pytest gives it no public name
 
     from modelcheck.api.asking import Checker
-    from modelcheck.api.question import Answer
+    from modelcheck.api.question import WorkerResponse
     from modelcheck.api.result import CheckResult
 
 
-class NotWell(Exception):
+class SpecFailure(Exception):
     """What a test is about is not as it should be; the text says why."""
 
 
@@ -29,7 +29,7 @@ class UntestedWarning(pytest.PytestWarning):
     """A claim holds, and says nothing."""
 
 
-class Search:
+class SharedCheck:
     """Checks the specs of a file under its parameters, each of them and of their twins once."""
 
     def __init__(
@@ -39,7 +39,7 @@ class Search:
         self._checker = checker
         self._path = path
         self._parameters = parameters
-        self._answers: dict[tuple[str | None, str | None], Answer] = {}
+        self._answers: dict[tuple[str | None, str | None], WorkerResponse] = {}
 
     def result(self, spec: str | None, twin: str | None) -> CheckResult:
         """Give the result of a spec, or of a twin of it as declared; `None` is the only spec.
@@ -48,7 +48,7 @@ class Search:
         """
         if (spec, twin) not in self._answers:
             path = os.path.relpath(self._path)
-            question = Question(
+            question = WorkerRequest(
                 spec=path if spec is None else f"{path}::{spec}",
                 parameters=self._parameters,
                 variant=twin,
@@ -73,7 +73,7 @@ class SpecTest(pytest.Item):
     def __init__(
         self,
         *,
-        search: Search,
+        search: SharedCheck,
         line: int,
         spec: str | None,
         claim: str | None,
@@ -91,7 +91,7 @@ class SpecTest(pytest.Item):
     def runtest(self) -> None:
         """Check the spec, or look at what its check has told.
 
-        Raises: `NotWell` or `CheckError`, whose texts are the report.
+        Raises: `SpecFailure` or `CheckError`, whose texts are the report.
         """
         try:
             result = self.search.result(self.spec, self.twin)
@@ -99,7 +99,7 @@ class SpecTest(pytest.Item):
             if not self._is_told(error):
                 raise
             message = f"{error.code}: `{self.spec}` cannot be checked, and its own test says why"
-            raise NotWell(message) from error
+            raise SpecFailure(message) from error
         if self.claim is None:
             # A variant is broken on purpose, so a vacuous clause says nothing about the spec.
             if self.twin is None and result.breaks is None:
@@ -114,12 +114,12 @@ class SpecTest(pytest.Item):
                     if self.twin
                     else {each.claim for each in self._beside() if each.claim}
                 )
-                raise NotWell(_without(result, apart))
+                raise SpecFailure(_report_excluding(result, apart))
         elif self.claim not in result.claims:
             message = f"nothing was established of `{self.claim}`: {result!r}"
-            raise NotWell(message)
+            raise SpecFailure(message)
         elif result.claims[self.claim].verdict not in {"holds", "holds within"}:
-            raise NotWell(result.report(only={self.claim}))
+            raise SpecFailure(result.report(only={self.claim}))
 
     def _warn_without_failing(self, warning: Warning) -> None:
         """Issue a warning that filters may hide, but cannot turn into an error."""
@@ -150,7 +150,7 @@ class SpecTest(pytest.Item):
         style: Any = None,  # noqa: ANN401  # pytest's own
     ) -> Any:  # noqa: ANN401
         """Give the report alone, where it is one."""
-        if isinstance(excinfo.value, NotWell | CheckError):
+        if isinstance(excinfo.value, SpecFailure | CheckError):
             return str(excinfo.value)
         return super().repr_failure(excinfo, style)
 
@@ -160,7 +160,7 @@ class SpecTest(pytest.Item):
         return self.path, self.line - 1, what
 
 
-def _without(result: CheckResult, apart: set[str]) -> str:
+def _report_excluding(result: CheckResult, apart: set[str]) -> str:
     """Give the report without the claims `apart`, which have tests of their own in this run."""
     claims = result.claims.values()
     told = [each.name for each in claims if each.verdict == "violated" and each.name in apart]

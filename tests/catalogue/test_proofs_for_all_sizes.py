@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.opening import Ready, one_target, opened, ready
+from modelcheck.commands.opening import PreparedSpec, load_target, one_target, prepare_spec
 from modelcheck.commands.proofs.prove import prove_all
-from modelcheck.commands.proofs.refuting import at_sizes, violated
+from modelcheck.commands.proofs.refuting import instantiate_spec, violated
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Completeness, Holds, Method, Violated
@@ -75,16 +75,16 @@ def test_the_assumptions_that_carry_a_claim(name: str, claim: str, carried_by: s
             assert isinstance(f, int)
             is_resilient, is_within = n > 3 * t, f <= t
             assert (is_resilient, is_within) == (need.text != RESILIENCE, need.text != FAULTS)
-            again = at_sizes(spec_of(name), {"N": n, "T": t, "F": f})
+            again = instantiate_spec(spec_of(name), {"N": n, "T": t, "F": f})
             replayed = violated(again, claim, need.shown_by.trace)
             assert replayed is not None
             assert replayed.trace == need.shown_by.trace
 
 
-def spec_of(name: str) -> Ready:
+def spec_of(name: str) -> PreparedSpec:
     target = one_target(str(ALL_N / name))
-    file, (found,) = opened(target, ())
-    return ready(target, (), file, found)
+    file, (found,) = load_target(target, ())
+    return prepare_spec(target, (), file, found)
 
 
 @pytest.mark.no_cover

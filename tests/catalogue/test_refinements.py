@@ -8,7 +8,7 @@ import pytest
 from engines import program_of
 
 from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.explore import Native, explore
+from modelcheck.explicit.native.explore import NativeOptions, explore
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import Completeness, Holds, Method
@@ -29,7 +29,7 @@ def test_every_step_is_one_of_the_counted_form_and_all_its_actions_are_taken(
     stem: str, name: str, abstract: str, n: int, t: int
 ) -> None:
     program = program_of(SPECS / f"{stem}.py", name, N=str(n), T=str(t), F=str(t))
-    result = explore(program, ONLY_THE_MAPPING, Native(cache=Cache(None)))
+    result = explore(program, ONLY_THE_MAPPING, NativeOptions(cache=Cache(None)))
     (found,) = result.properties
     assert (found.name, found.kind) == ("counted", ClaimKind.REFINEMENT)
     assert found.verdict == Holds(Completeness(Method.EXHAUSTIVE, None))

@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.init import new_files
+from modelcheck.commands.init import starter_files
 
 ROOT = Path(__file__).parents[2]
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="the action brings its own shell there")
 def test_the_action_shows_what_is_wrong_at_its_line_and_ends_as_the_check(tmp_path: Path) -> None:
-    for path, text in new_files("lease").items():
+    for path, text in starter_files("lease").items():
         (tmp_path / path).parent.mkdir(exist_ok=True)
         (tmp_path / path).write_text(text, encoding="utf-8")
     script = ROOT / ".github" / "actions" / "check" / "check"

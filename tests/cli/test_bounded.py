@@ -12,7 +12,7 @@ import pexpect
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 ROOT = Path(__file__).parents[2]
 MC = str(Path(sys.executable).parent / "mc")
@@ -113,7 +113,7 @@ def test_where_an_initial_state_breaks_a_claim_no_length_was_looked_at_to_its_en
     # One run of no step was found, not all of them were looked at; the report said they were.
     path = tmp_path / "tank.py"
     path.write_text(FULL_AT_ONCE, encoding="utf-8")
-    assert run(["bmc", str(path)]) == Exit.SAFETY
+    assert run(["bmc", str(path)]) == ExitCode.SAFETY
     printed = capsys.readouterr().out
     assert "none was looked at to its end; stopped at the first violation" in printed
 
@@ -168,12 +168,12 @@ def test_runs_are_looked_for_that_end_too_soon(
 ) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(ENDLESS, encoding="utf-8")
-    assert run(["bmc", str(path)]) == Exit.LIVENESS
+    assert run(["bmc", str(path)]) == ExitCode.LIVENESS
     assert "fair       the run stops here; no action is fair\n" in capsys.readouterr().out
     path.write_text(ENDLESS.replace("@action", '@action(fair="weak")'), encoding="utf-8")
-    assert run(["bmc", str(path)]) == Exit.HOLDS  # no run is longer than one step
+    assert run(["bmc", str(path)]) == ExitCode.HOLDS  # no run is longer than one step
     path.write_text(
         ENDLESS.replace("self.burns)", "lambda: 1 // (1 if self.on else 0) > 0)"), encoding="utf-8"
     )
-    assert run(["bmc", str(path)]) == Exit.EVALUATION
+    assert run(["bmc", str(path)]) == ExitCode.EVALUATION
     assert "because    lit raises ZeroDivisionError" in capsys.readouterr().out

@@ -14,20 +14,20 @@ import pytest
 from modelcheck.commands import check as checking
 from modelcheck.commands import remembering
 from modelcheck.commands.again import check
-from modelcheck.commands.means import Engine, Means
+from modelcheck.commands.means import Engine, EngineOptions
 from modelcheck.commands.request import CheckRequest
 from modelcheck.explicit.reference import liveness
-from modelcheck.explicit.reference.watch import TimeOver
+from modelcheck.explicit.reference.watch import TimeLimitExceeded
 from modelcheck.report.check_text import text_report
 from modelcheck.report.json_report import json_report
 from modelcheck.report.outcome import Outcome
-from modelcheck.report.rows import Page
-from modelcheck.report.style import plain
+from modelcheck.report.rows import RenderOptions
+from modelcheck.report.style import no_color
 from modelcheck.semantics.verdict import Limits
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 SPECS = Path(__file__).parents[2] / "specs"
-NATIVE = Means(Engine.NATIVE, workers=1)
+NATIVE = EngineOptions(Engine.NATIVE, workers=1)
 
 SHOP = """\
 from __future__ import annotations
@@ -136,7 +136,7 @@ def told(request: CheckRequest) -> list[str]:
     (found,) = check(request)
     assert isinstance(found, Outcome)
     assert found.engine == "native"
-    texts = [text_report(found, Page(100, plain)), json_report(found)]
+    texts = [text_report(found, RenderOptions(100, no_color)), json_report(found)]
     return [re.sub(r'time .*|"seconds":.*', "", each) for each in texts]
 
 
@@ -147,7 +147,10 @@ def told(request: CheckRequest) -> list[str]:
         ("isis.py::WithoutTieBreak", {"keep_going": True}),
         ("two_phase_commit.py", {"given": (("ResourceManager", "2"),)}),
         ("two_phase_commit.py", {"limits": Limits(depth=3)}),
-        ("eager_reliable_broadcast.py", {"means": Means(Engine.NATIVE, is_symmetric=False)}),
+        (
+            "eager_reliable_broadcast.py",
+            {"means": EngineOptions(Engine.NATIVE, is_symmetric=False)},
+        ),
     ],
 )
 def test_it_says_the_same_without_reading_the_spec(
@@ -268,7 +271,7 @@ def test_another_checker_reads_the_spec_itself(
 ) -> None:
     request = CheckRequest(str(shop / "payment.py"), means=NATIVE)
     told(request)
-    monkeypatch.setattr(remembering, "build", lambda: "another")
+    monkeypatch.setattr(remembering, "build_id", lambda: "another")
     told(request)
     assert len(read) == 2
 
@@ -279,7 +282,9 @@ def test_where_nothing_is_compiled_the_spec_is_read(
     # What is kept refers to compiled code, and was read before LLVM was known to load.
     request = CheckRequest(str(shop / "payment.py"), means=NATIVE)
     told(request)
-    monkeypatch.setattr(remembering, "why_not_compiled", lambda: "llvmlite is not installed")
+    monkeypatch.setattr(
+        remembering, "native_unavailable_reason", lambda: "llvmlite is not installed"
+    )
     told(request)
     assert len(read) == 2
 
@@ -334,14 +339,14 @@ def test_a_timeout_after_the_last_liveness_verdict_is_not_cached(
         encoding="utf-8",
     )
 
-    def exit_code() -> Exit:
+    def exit_code() -> ExitCode:
         (outcome,) = check(CheckRequest(str(path), means=NATIVE))
         return outcome.exit_code
 
     def time_out(_: object) -> None:
-        raise TimeOver
+        raise TimeLimitExceeded
 
     with monkeypatch.context() as patch:
-        patch.setattr(liveness, "idle", time_out)
-        assert exit_code() == Exit.INCONCLUSIVE
-    assert exit_code() == Exit.HOLDS
+        patch.setattr(liveness, "empty_fairness_sets", time_out)
+        assert exit_code() == ExitCode.INCONCLUSIVE
+    assert exit_code() == ExitCode.HOLDS

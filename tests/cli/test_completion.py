@@ -11,7 +11,7 @@ from pathlib import Path
 import pexpect
 import pytest
 
-from modelcheck.cli.commands import commands
+from modelcheck.cli.commands import mc_group
 from modelcheck.cli.completing import candidates
 
 ROOT = Path(__file__).parents[2]
@@ -54,17 +54,17 @@ def surroundings(tmp_path: Path) -> dict[str, str]:
     ],
 )
 def test_a_line_goes_on(line: str, offered: list[str]) -> None:
-    assert candidates(commands, line) == offered
+    assert candidates(mc_group, line) == offered
 
 
 @pytest.mark.parametrize("breaks", ["", "=:"])
 def test_what_is_complete_gets_no_blank(breaks: str) -> None:
-    assert candidates(commands, f"{ISIS} -p Message=", breaks) == []
+    assert candidates(mc_group, f"{ISIS} -p Message=", breaks) == []
 
 
 def test_every_command_is_offered_and_loads(capsys: pytest.CaptureFixture[str]) -> None:
-    names = [each.strip() for each in candidates(commands, "mc ")]
-    assert names == commands.list_commands(None)
+    names = [each.strip() for each in candidates(mc_group, "mc ")]
+    assert names == mc_group.list_commands(None)
     assert "completion" in names
     assert not capsys.readouterr().err
 
@@ -73,10 +73,10 @@ def test_nothing_of_a_file_is_executed(tmp_path: Path) -> None:
     file = tmp_path / "a b.py"
     file.write_text("class A(Spec): ...\nN: Final = 1\nraise SystemExit('executed')\n")
     quoted = str(file).replace(" ", r"\ ")
-    assert candidates(commands, f"mc check {quoted}::") == [f"{quoted}::A "]
-    assert candidates(commands, f"mc check {quoted} -p ") == ["N="]
+    assert candidates(mc_group, f"mc check {quoted}::") == [f"{quoted}::A "]
+    assert candidates(mc_group, f"mc check {quoted} -p ") == ["N="]
     file.write_text("class A(Spec:")
-    assert candidates(commands, f"mc check {quoted}::") == []
+    assert candidates(mc_group, f"mc check {quoted}::") == []
 
 
 @pytest.mark.skipif(not BASH, reason="there is no bash here")

@@ -154,9 +154,9 @@ class Cutter:
         monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1e6 * self.is_over("time"))
         for module in (watch, pace):
             monkeypatch.setattr(module, "own_bytes", lambda: self.is_over("memory") << 50)
-        for owner, name in ((watch.Watch, "reached"), (solving.Clock, "tick")):
+        for owner, name in ((watch.LimitMonitor, "reached"), (solving.Deadline, "tick")):
             monkeypatch.setattr(owner, name, self._polling(getattr(owner, name)))
-        monkeypatch.setattr(watch, "watched", self._watched)
+        monkeypatch.setattr(watch, "run_with_watchdog", self._watched)
 
     def reset(self, limit, at):
         self.limit, self.at, self.polls, self.phases = limit, at, 0, []

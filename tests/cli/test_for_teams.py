@@ -11,7 +11,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.report.ci.annotations import shown
+from modelcheck.report.ci.annotations import join_annotations
 
 ROOM = '''
 """Lamps."""
@@ -151,7 +151,7 @@ def test_github_is_told_the_line_of_the_claim_and_has_the_diagram_in_the_summary
 
 def test_ten_annotations_are_shown_one_for_each_place_and_code() -> None:
     lines = [f"::error file=a.py,line={n // 2},title=MC1 in {n}::text {n}" for n in range(24)]
-    *first, last = shown(lines).splitlines()
+    *first, last = join_annotations(lines).splitlines()
     assert [re.findall(r"line=(\d+)", each) for each in first] == [[str(n)] for n in range(10)]
     assert last == "::notice::2 more errors are in the summary of the job"
 

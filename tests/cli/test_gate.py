@@ -18,7 +18,7 @@ from modelcheck.cli.main import run
 from modelcheck.gate import gating
 from modelcheck.gate.gating import run_job
 from modelcheck.gate.job import Job
-from modelcheck.report.gate import Row
+from modelcheck.report.gate import GateRow
 from modelcheck.semantics.verdict import Limits, Reason
 
 MC = str(Path(sys.executable).with_name("mc"))
@@ -120,7 +120,7 @@ def test_a_gate_that_is_killed_leaves_the_runs_that_it_has_made(
 ) -> None:
     path, report, during = write_room(tmp_path), tmp_path / "report", list[str]()
 
-    def look(job: Job, limits: Limits, workers: int | None) -> Row:
+    def look(job: Job, limits: Limits, workers: int | None) -> GateRow:
         during.append(report.read_text(encoding="utf-8"))
         return run_job(job, limits, workers)
 
@@ -536,12 +536,12 @@ def test_processes_side_by_side_say_the_same(
 def test_runs_that_need_more_memory_or_died_are_run_again_alone(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    def cut_off(jobs: list[Job], *_: object) -> dict[int, Row]:
+    def cut_off(jobs: list[Job], *_: object) -> dict[int, GateRow]:
         short = run_job(jobs[0], Limits(memory_bytes=1), 1)
         assert short.stopped is Reason.MEMORY
         return {0: short}
 
-    monkeypatch.setattr(gating, "_side_by_side", cut_off)
+    monkeypatch.setattr(gating, "_run_parallel", cut_off)
     path = write_room(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--quiet"]) == 0
     assert said(capsys, tmp_path).startswith("2 runs of 1 spec: all as declared\n")
@@ -554,7 +554,7 @@ def test_a_gate_that_is_ended_keeps_the_rows_that_are_done(
     capsys: pytest.CaptureFixture[str],
     how: signal.Signals,
 ) -> None:
-    def interrupted(job: Job, limits: Limits, workers: int | None) -> Row:
+    def interrupted(job: Job, limits: Limits, workers: int | None) -> GateRow:
         if job.class_name == "Bright":
             signal.raise_signal(how)
         return run_job(job, limits, workers)
@@ -626,13 +626,13 @@ def test_the_longest_run_begins_first_and_keeps_its_place(
     begun: list[int | None] = []
 
     def in_turn(
-        work: Callable[..., Row], pieces: Mapping[int, tuple[Job, Limits, int]], _: int
-    ) -> Iterator[tuple[int, Row]]:
+        work: Callable[..., GateRow], pieces: Mapping[int, tuple[Job, Limits, int]], _: int
+    ) -> Iterator[tuple[int, GateRow]]:
         for number, piece in pieces.items():
             begun.append(piece[0].expected.generated)
             yield number, work(*piece)
 
-    monkeypatch.setattr(gating, "side_by_side", in_turn)
+    monkeypatch.setattr(gating, "run_in_parallel", in_turn)
     path = write_room(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--fresh", "--json"]) == 0
     assert begun == [17, 9]

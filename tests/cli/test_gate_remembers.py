@@ -12,13 +12,13 @@ import pytest
 from rooms import MANIFEST, SPEC, changed, write_room
 
 from modelcheck.cli.main import run
-from modelcheck.explicit.native.cache import FOLDER
+from modelcheck.explicit.native.cache import CACHE_DIR_ENV
 
 
 @pytest.fixture
 def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Give a spec that a gate has looked at, with a cache of its own."""
-    monkeypatch.setenv(FOLDER, str(tmp_path / "cache"))
+    monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
     (tmp_path / "specs").mkdir()
     path = write_room(tmp_path / "specs")
     assert run(["gate", str(path), "--workers", "1", "--quiet"]) == 0
@@ -84,7 +84,7 @@ def test_a_spec_that_reads_the_environment_is_always_run(
 
 
 def test_a_broken_cache_is_none(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    for each in Path(os.environ[FOLDER]).iterdir():
+    for each in Path(os.environ[CACHE_DIR_ENV]).iterdir():
         each.write_bytes(each.read_bytes()[:-1])
     assert known(room, capsys) == [False, False]
     assert known(room, capsys) == [True, True]
@@ -93,7 +93,7 @@ def test_a_broken_cache_is_none(room: Path, capsys: pytest.CaptureFixture[str]) 
 def test_nothing_is_kept_where_the_cache_is_off(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv(FOLDER, "off")
+    monkeypatch.setenv(CACHE_DIR_ENV, "off")
     assert known(room, capsys) == [False, False]
     assert known(room, capsys) == [False, False]
 
@@ -103,7 +103,7 @@ def test_nothing_is_kept_where_the_cache_is_off(
 def test_two_gates_at_once_on_one_cache_are_both_right(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv(FOLDER, str(tmp_path / "cache"))
+    monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
     path = write_room(tmp_path)
     (tmp_path / "attic").mkdir()
     other = changed(MANIFEST, "stateDepth = 1", "stateDepth = 9")

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
 from modelcheck.cli.main import run
-from modelcheck.report.ci.markdown import markdown, markdown_without_result
+from modelcheck.report.ci.markdown import markdown, markdown_error_section
 from modelcheck.report.errors import NoResult
-from modelcheck.report.gate import Gated, Row
+from modelcheck.report.gate import GateResult, GateRow
 from modelcheck.report.gate_text import gate_markdown
 from modelcheck.report.markdown_syntax import code_block, code_span, escape, paragraphs, table
 
@@ -147,7 +147,7 @@ def test_a_violation_survives_the_size_limit(
 ) -> None:
     run(["check", str(spec), "--report", "markdown"])
     passing = capsys.readouterr().out.rstrip()
-    other = passing if others == "passing" else markdown_without_result("a.py", "error")
+    other = passing if others == "passing" else markdown_error_section("a.py", "error")
     spec.write_text(spec.read_text().replace("% 2", "% 3"))
     run(["check", str(spec), "--report", "markdown"])
     violated = capsys.readouterr().out.rstrip()
@@ -170,9 +170,9 @@ def test_a_violation_that_is_over_the_limit_by_itself_is_shortened(
 
 
 def test_a_gate_over_the_limit_lists_its_failures_first() -> None:
-    green = Row("specs/lease.py::Lease", "default", "holds", None, None, 0.0, (), 0)
+    green = GateRow("specs/lease.py::Lease", "default", "holds", None, None, 0.0, (), 0)
     red = replace(green, spec="broken.py::Lease", findings=(NoResult(TEXT * 2000, ""),))
-    report = gate_markdown(Gated("specs", (*[green] * 3000, red), 0.0, 14))
+    report = gate_markdown(GateResult("specs", (*[green] * 3000, red), 0.0, 14))
     assert len(report) <= GITHUB_LIMIT
     blocks = rendered(report)
     assert blocks[5].startswith("broken.py::Lease")

@@ -9,7 +9,7 @@ import pytest
 from rooms import MANIFEST, SPEC, changed, write_room
 
 from modelcheck.cli.main import run
-from modelcheck.commands.replay import found_run
+from modelcheck.commands.replay import find_trace
 
 
 @pytest.fixture(autouse=True)
@@ -76,9 +76,9 @@ def test_a_parameter_that_is_given_twice_is_still_a_mistake(
 
 
 def test_the_run_of_a_model_is_debugged() -> None:
-    found = found_run("room.py::Bright", (), "one_lamp", model="large")
+    found = find_trace("room.py::Bright", (), "one_lamp", model="large")
     assert found.ready.given == (("Lamp", "3"),)
-    called = found_run("room.py::Bright", (("Lamp", "4"),), "one_lamp", model="large")
+    called = find_trace("room.py::Bright", (("Lamp", "4"),), "one_lamp", model="large")
     assert called.ready.given == (("Lamp", "4"),)
 
 

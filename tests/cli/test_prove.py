@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 ROOT = Path(__file__).parents[2]
 MC = str(Path(sys.executable).parent / "mc")
@@ -33,7 +33,7 @@ def printed(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str, 
 
 def test_what_is_proved_is_told_with_its_lemmas(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, "specs/two_phase_commit.py")
-    assert code == Exit.HOLDS
+    assert code == ExitCode.HOLDS
     first, second, *rest = out.splitlines()
     assert first.split()[:2] == ["proved", "tc_consistent"]
     assert second == "proved     evaluation: no step raises or leaves a bound"
@@ -44,7 +44,7 @@ def test_what_is_proved_is_told_with_its_lemmas(capsys: pytest.CaptureFixture[st
 def test_what_a_proof_for_every_size_needs_is_told(capsys: pytest.CaptureFixture[str]) -> None:
     words = (f"{ALL_N}majority_vote.py", "--for-all", "N", "--property", "unanimity_when_quiet")
     code, out, _ = printed(capsys, *words)
-    assert code == Exit.HOLDS
+    assert code == ExitCode.HOLDS
     assert "  needs    2 * F < N: with 2 * F <= N, N = " in out
     assert "  unused   N >= 1, F >= 0\n" in out
     assert "model      every N of which the assumptions are true\n" in out
@@ -54,7 +54,7 @@ def test_the_json_says_how_each_claim_was_proved(capsys: pytest.CaptureFixture[s
     words = (f"{ALL_N}majority_vote.py", "--for-all", "N", "--property", "unanimity_when_quiet")
     code, out, _ = printed(capsys, *words, "--json")
     report = json.loads(out)
-    assert code == report["exit_code"] == Exit.HOLDS
+    assert code == report["exit_code"] == ExitCode.HOLDS
     assert report["method"] == "proved for all N"
     assert report["engine"] == "z3"
     assert report["distinct"] is None
@@ -74,7 +74,7 @@ def test_a_claim_that_is_not_inductive_is_inconclusive_with_the_step_in_the_way(
 ) -> None:
     words = ("specs/g_set.py", "--k", "1")
     code, out, _ = printed(capsys, *words)
-    assert code == Exit.INCONCLUSIVE
+    assert code == ExitCode.INCONCLUSIVE
     assert "not inductive  " in out
     assert "no run reaches the state before" in " ".join(out.split())
     assert "start" not in out
@@ -93,7 +93,7 @@ def test_a_broken_twin_is_violated_at_sizes_that_are_told(
 ) -> None:
     words = (f"{ALL_N}srikanth_toueg.py::AcceptanceOfTwo", "--for-all", "N,T,F")
     code, out, _ = printed(capsys, *words, "--property", "relay_when_quiet")
-    assert code == Exit.SAFETY
+    assert code == ExitCode.SAFETY
     assert out.startswith("violated   relay_when_quiet")
     assert "\nmodel      N = 4, T = 1, F = 1\n" in out
 
@@ -118,20 +118,20 @@ def test_a_wrong_call_is_refused(
     words: tuple[str, ...], says: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     code, out, err = printed(capsys, *words)
-    assert (code, out) == (Exit.USAGE, "")
+    assert (code, out) == (ExitCode.USAGE, "")
     assert says in err
     assert "Traceback" not in err
 
 
 def test_nothing_is_proved_under_a_false_assumption(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, f"{ALL_N}bracha.py", "-p", "N=3")
-    assert code == Exit.ASSUMPTION
+    assert code == ExitCode.ASSUMPTION
     assert "proved" not in out
 
 
 def test_a_folder_is_proved_spec_by_spec(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, ALL_N)
-    assert code == Exit.HOLDS
+    assert code == ExitCode.HOLDS
     assert len(out.splitlines()) == 6
 
 
@@ -161,13 +161,13 @@ def test_without_z3_the_call_is_refused(tmp_path: Path) -> None:
         text=True,
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
     )
-    assert found.returncode == Exit.USAGE
+    assert found.returncode == ExitCode.USAGE
     assert "z3 cannot be used here (no such library): install z3-solver" in found.stderr
 
 
 def test_when_the_time_is_up_the_rest_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, "specs/isis.py", "--time", "0.3")
-    assert code == Exit.INCONCLUSIVE
+    assert code == ExitCode.INCONCLUSIVE
     assert "the time limit came first" in out
     assert not re.search("^proved", out, re.MULTILINE)
 

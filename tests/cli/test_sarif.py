@@ -13,9 +13,9 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.report.ci import sarif as sarif_module
-from modelcheck.report.ci.problems import Problem, Stop
-from modelcheck.report.ci.sarif import sarif, sarif_part
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.report.ci.problems import FlowStep, Problem
+from modelcheck.report.ci.sarif import sarif, sarif_fragment
+from modelcheck.source.span import NO_SPAN, Span
 
 SPEC = '''
 from modelcheck.lang import Spec, action, init, invariant
@@ -49,7 +49,7 @@ def _repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def log_of(*problems: Problem) -> dict[str, Any]:
-    return json.loads(sarif([sarif_part(problems)]))["runs"][0]
+    return json.loads(sarif([sarif_fragment(problems)]))["runs"][0]
 
 
 @pytest.mark.parametrize("command", ["check", "gate"])
@@ -80,18 +80,18 @@ def test_braces_and_links_in_messages_are_escaped(capsys: pytest.CaptureFixture[
     run(["check", "flag.py", "--report", "sarif"])
     (result,) = json.loads(capsys.readouterr().out)["runs"][0]["results"]
     assert result["message"]["text"].endswith(r"in {{0, 1}}, as queue\[i\](j) and queue[i] do.")
-    text = sarif([sarif_part([replace(ERROR, run=(Stop(SPAN, "x: {0}"),))], "no {1}")])
+    text = sarif([sarif_fragment([replace(ERROR, run=(FlowStep(SPAN, "x: {0}"),))], "no {1}")])
     assert '"x: {{0}}"' in text
     assert '"no {{1}}"' in text
 
 
 def test_a_result_without_a_line_has_a_region() -> None:
-    (result,) = log_of(replace(ERROR, span=NOWHERE))["results"]
+    (result,) = log_of(replace(ERROR, span=NO_SPAN))["results"]
     assert set(result["locations"][0]["physicalLocation"]["region"].values()) == {1}
 
 
 def test_a_long_trace_keeps_both_ends() -> None:
-    steps = tuple(Stop(SPAN, str(each)) for each in range(10_001))
+    steps = tuple(FlowStep(SPAN, str(each)) for each in range(10_001))
     (result,) = log_of(replace(ERROR, run=steps))["results"]
     locations = result["codeFlows"][0]["threadFlows"][0]["locations"]
     texts = [each["location"]["message"]["text"] for each in locations]
@@ -100,8 +100,8 @@ def test_a_long_trace_keeps_both_ends() -> None:
 
 
 def test_warnings_give_way_to_errors_at_the_result_limit() -> None:
-    warning = sarif_part([replace(ERROR, is_open=True)])
-    (log,) = json.loads(sarif([*[warning] * 25_000, sarif_part([ERROR])]))["runs"]
+    warning = sarif_fragment([replace(ERROR, is_open=True)])
+    (log,) = json.loads(sarif([*[warning] * 25_000, sarif_fragment([ERROR])]))["runs"]
     assert len(log["results"]) == 25_000
     assert log["results"][0]["level"] == "error"
     (note,) = log["invocations"][0]["toolExecutionNotifications"]
@@ -110,8 +110,8 @@ def test_warnings_give_way_to_errors_at_the_result_limit() -> None:
 
 def test_traces_give_way_to_results_at_the_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sarif_module, "_MAX_GZIP_BYTES", 5_000)
-    steps = [Stop(SPAN, hashlib.sha256(bytes([each])).hexdigest()) for each in range(250)]
-    text = sarif([sarif_part([replace(ERROR, run=tuple(steps[n::5])) for n in range(5)])])
+    steps = [FlowStep(SPAN, hashlib.sha256(bytes([each])).hexdigest()) for each in range(250)]
+    text = sarif([sarif_fragment([replace(ERROR, run=tuple(steps[n::5])) for n in range(5)])])
     assert len(gzip.compress(text.encode())) < 5_000
     results = json.loads(text)["runs"][0]["results"]
     assert len(results) == 5

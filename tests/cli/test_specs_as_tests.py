@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.api.answering import answer
+from modelcheck.api.answering import handle_request
 from modelcheck.api.asking import Checker
-from modelcheck.api.question import Question
+from modelcheck.api.question import WorkerRequest
 from modelcheck.testing import plugin
-from modelcheck.testing.marks import marks_of
+from modelcheck.testing.marks import parse_marks
 
 SPEC = '''
 """Lamps."""
@@ -114,13 +114,13 @@ class Heard:
 
 
 @pytest.fixture
-def asked(monkeypatch: pytest.MonkeyPatch) -> list[Question]:
+def asked(monkeypatch: pytest.MonkeyPatch) -> list[WorkerRequest]:
     """Check in this process, which is sooner done; give what was asked."""
-    questions: list[Question] = []
+    questions: list[WorkerRequest] = []
 
-    def here(_: Checker, question: Question) -> object:
+    def here(_: Checker, question: WorkerRequest) -> object:
         questions.append(question)
-        return answer(question)
+        return handle_request(question)
 
     monkeypatch.setattr(Checker, "ask", here)
     return questions
@@ -138,7 +138,7 @@ def run(folder: Path, *arguments: str) -> Heard:
 
 
 def test_a_spec_its_claims_and_its_twins_are_tests_with_a_search_for_each_spec_and_twin(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC)
     (tmp_path / "helpers.py").write_text(HELPERS)
@@ -164,7 +164,7 @@ def test_a_spec_its_claims_and_its_twins_are_tests_with_a_search_for_each_spec_a
 
 
 def test_a_test_that_runs_alone_tells_all(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace("Lamp=3", ""))
     (tmp_path / "other").mkdir()
@@ -192,7 +192,7 @@ def test_a_spec_that_is_refused_says_so_once(
 
 
 def test_files_of_tests_are_left_alone(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
 ) -> None:
     (tmp_path / "test_room.py").write_text(f"{SPEC}\ndef test_it() -> None:\n    pass\n")
     monkeypatch.chdir(tmp_path)
@@ -201,7 +201,7 @@ def test_files_of_tests_are_left_alone(
 
 
 def test_a_claim_that_says_nothing_is_a_warning(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
 ) -> None:
     spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
     (tmp_path / "room.py").write_text(spec)
@@ -281,7 +281,7 @@ def test_parameters_are_read_from_every_kind_of_assignment(
 )
 def test_marks_that_cannot_be_read_are_an_error(marks: str, line: int) -> None:
     with pytest.raises(ValueError, match=f"^line {line}: .*pytestmark"):
-        marks_of(ast.parse(SPEC.replace(MARKS, marks)))
+        parse_marks(ast.parse(SPEC.replace(MARKS, marks)))
 
 
 @pytest.mark.usefixtures("asked")
@@ -323,7 +323,7 @@ class Fuse(Spec):
 
 
 def test_vacuous_liveness_is_a_warning_even_where_warnings_are_errors(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[Question]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
 ) -> None:
     (tmp_path / "fuse.py").write_text(FORCED_FAULT)
     monkeypatch.chdir(tmp_path)

@@ -11,9 +11,9 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.commands import sweep as sweeping
 from modelcheck.commands.check import check
-from modelcheck.commands.examining import Checked
+from modelcheck.commands.examining import SpecResult
 from modelcheck.commands.request import CheckRequest
-from modelcheck.commands.sweep import grid
+from modelcheck.commands.sweep import parse_grid
 from modelcheck.source.diagnostic import ConfigError
 
 POLL = '''"""Votes are counted."""
@@ -214,7 +214,7 @@ def test_ctrl_c_keeps_the_cells_that_are_done(
 ) -> None:
     begun: list[str] = []
 
-    def checked(request: CheckRequest, _: object = None) -> Iterator[Checked]:
+    def checked(request: CheckRequest, _: object = None) -> Iterator[SpecResult]:
         begun.append(request.spec)
         if len(begun) == 3:
             raise KeyboardInterrupt
@@ -249,7 +249,7 @@ def test_a_report_goes_to_a_file(poll: str, capsys: pytest.CaptureFixture[str]) 
 
 
 def test_ranges_are_told_from_other_values() -> None:
-    axes, fixed = grid((("N", "3..5"), ("T", "F"), ("F", "-1..0"), ("K", "1,2")))
+    axes, fixed = parse_grid((("N", "3..5"), ("T", "F"), ("F", "-1..0"), ("K", "1,2")))
     assert [(axis.name, list(axis.values)) for axis in axes] == [("N", [3, 4, 5]), ("F", [-1, 0])]
     assert fixed == (("T", "F"), ("K", "1,2"))
 
@@ -269,5 +269,5 @@ def test_what_makes_no_grid_is_refused(
     given: tuple[tuple[str, str], ...], codes: list[str]
 ) -> None:
     with pytest.raises(ConfigError) as raised:
-        grid(given)
+        parse_grid(given)
     assert [each.code for each in raised.value.diagnostics] == codes

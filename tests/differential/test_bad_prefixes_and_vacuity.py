@@ -22,26 +22,26 @@ from rooms import changed
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.request import CheckRequest
 from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.reference.explore import explore
-from modelcheck.report.untested import run_to
+from modelcheck.report.untested import vacuity_trace
 from modelcheck.semantics.bad_prefix import has_bad_prefix, is_refuted
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.lasso import Lasso, Moment, is_true
+from modelcheck.semantics.lasso import Lasso, Position, satisfies
 from modelcheck.semantics.trace import Trace
 from modelcheck.semantics.untested import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
 from modelcheck.semantics.verdict import Limits, Result, Violated
 
-FALSE: Final = AnyOf(())
+FALSE: Final = Disjunction(())
 MAX_OCCURRENCES: Final = 4
 MAX_STEPS: Final = 6
 OPTIONS: Final = Options(properties=frozenset({"claimed"}))
@@ -61,14 +61,14 @@ def separated(claim: Formula) -> tuple[Formula, tuple[int, ...]]:
 
     def rename(part: Formula) -> Formula:
         match part:
-            case Condition(number=number):
+            case Proposition(number=number):
                 old.append(number)
-                return Condition(len(old) - 1)
+                return Proposition(len(old) - 1)
             case Always(of=of) | Eventually(of=of):
                 return type(part)(rename(of))
             case Implies(first=first, then=then):
                 return Implies(rename(first), rename(then))
-            case AllOf(of=parts) | AnyOf(of=parts):
+            case Conjunction(of=parts) | Disjunction(of=parts):
                 return type(part)(tuple(map(rename, parts)))
 
     return rename(claim), tuple(old)
@@ -80,7 +80,7 @@ def is_bad(claim: Formula, labels: tuple[int, ...]) -> bool:
     renamed, old = separated(claim)
     prefix = [sum((label >> was & 1) << n for n, was in enumerate(old)) for label in labels]
     return not any(
-        is_true(renamed, Lasso(tuple(map(Moment, (*prefix, *rest))), len(prefix) + loop))
+        satisfies(renamed, Lasso(tuple(map(Position, (*prefix, *rest))), len(prefix) + loop))
         for length in (1, 2)
         for rest in product(range(1 << len(old)), repeat=length)
         for loop in range(length)
@@ -155,7 +155,7 @@ def results(path: Path, text: str, *, in_all_engines: bool) -> list[Result]:
     found = explore(program, OPTIONS)
     if not in_all_engines:
         return [found]
-    native = natively(program, OPTIONS, workers=1, cares=(Care.QUICK,))
+    native = natively(program, OPTIONS, workers=1, cares=(OptLevel.QUICK,))
     assert (native.properties, native.untested) == (found.properties, found.untested), text
     request = CheckRequest(str(path), limits=Limits(depth=MAX_STEPS), properties=("claimed",))
     bounded = result_of(check_bounded(request))
@@ -220,12 +220,13 @@ def expected_vacuity(asked: Question, premise: Formula, without_faults: Question
 
 
 @pytest.mark.parametrize(
-    "premise", [Condition(0), Always(Eventually(Condition(0))), Eventually(Always(Condition(0)))]
+    "premise",
+    [Proposition(0), Always(Eventually(Proposition(0))), Eventually(Always(Proposition(0)))],
 )
 def test_engines_report_vacuity_exactly_where_the_graph_has_it(
     tmp_path: Path, premise: Formula
 ) -> None:
-    claim = Implies(premise, Eventually(Condition(1)))
+    claim = Implies(premise, Eventually(Proposition(1)))
     answers: Counter[type | None] = Counter()
     wanted = examples(4, 60)
     for number in range(examples(1500, 20_000)):
@@ -236,14 +237,14 @@ def test_engines_report_vacuity_exactly_where_the_graph_has_it(
         expected = expected_vacuity(asked, premise, without_faults)
         if answers[expected] >= wanted:
             continue
-        is_thorough = answers[expected] < examples(int(premise == Condition(0)), 20)
+        is_thorough = answers[expected] < examples(int(premise == Proposition(0)), 20)
         found, *bounded = results(tmp_path / "graph.py", text, in_all_engines=is_thorough)
         notes = [each.why for each in found.untested if each.name == "claimed"]
         if not all(each.is_vacuous_liveness for each in found.untested if each.name == "claimed"):
             assert expected is UnsatisfiedPremise  # reported as a condition that is never true
             continue
         assert [*map(type, notes)] == ([] if expected is None else [expected]), text
-        traces = [trace for each in found.untested if (trace := run_to(each)) is not None]
+        traces = [trace for each in found.untested if (trace := vacuity_trace(each)) is not None]
         assert traces or expected is not NoFairBehaviour
         assert all(path_of(asked, each)[-1] == len(asked.graph.steps) for each in traces)
         for other in bounded:

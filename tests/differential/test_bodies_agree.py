@@ -17,14 +17,14 @@ from formulas import Formulas, visited
 from reached import Reachable, otherwise
 
 from modelcheck.commands.opening import program_of
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
 from modelcheck.passes.normalise import normalise
-from modelcheck.symbolic.making import system_of
-from modelcheck.symbolic.numbers import BitVectors, Integers, Numbers
+from modelcheck.symbolic.making import encode_system
+from modelcheck.symbolic.numbers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
 
 SPEC = '''
 """A spec around a body."""
@@ -406,7 +406,7 @@ self.log = [min(Node), max(Node)][: oneof([0, 1, 2])]
 self.table = {node: 1 for node in oneof(subsets(Node))}
 """
 
-NUMBERS: Final[tuple[Numbers, ...]] = (BitVectors(), Integers())
+NUMBERS: Final[tuple[IntEncoding, ...]] = (BitVectorEncoding(), UnboundedIntEncoding())
 
 Made: TypeAlias = Callable[..., LoadedSpec]
 """Gives the spec with an action of this body, and with a claim of some kind."""
@@ -430,7 +430,7 @@ def made(tmp_path_factory: pytest.TempPathFactory) -> Made:
     def spec(body: str, claim: str | None = None, kind: str = "invariant") -> LoadedSpec:
         path = tmp_path_factory.mktemp("bodies") / "made.py"
         path.write_text(written(body, claim, kind), encoding="utf-8")
-        return lower(open_spec(path, {}), "Made")
+        return lower(load_spec_file(path, {}), "Made")
 
     return spec
 
@@ -451,7 +451,7 @@ def test_a_body_as_formulas_has_the_steps_of_its_class(body: str, made: Made) ->
     normal = normalise(made(body).module)
     states = visited(normal.module, 3)
     for numbers in NUMBERS:
-        Formulas(system_of(normal, numbers)).agree(states)
+        Formulas(encode_system(normal, numbers)).agree(states)
 
 
 @pytest.mark.parametrize("claim", CLAIMS)
@@ -460,7 +460,7 @@ def test_a_claim_as_formulas_says_what_its_class_says(claim: str, made: Made) ->
     alone = normalise(otherwise(made(BUMP, claim).module, known))  # the steps have been compared
     states = [(state, ()) for state, _ in visited(known, 6)]
     for numbers in NUMBERS:
-        Formulas(system_of(alone, numbers)).agree(states)
+        Formulas(encode_system(alone, numbers)).agree(states)
 
 
 @pytest.mark.parametrize("body", BODIES)
@@ -475,6 +475,6 @@ def test_a_compiled_body_gives_the_result_of_its_class(body: str, made: Made) ->
 def test_a_compiled_claim_gives_the_result_of_its_class(claim: str, kind: str, made: Made) -> None:
     program = program_of(made(BUMP, claim, kind))
     options = Options(keep_going=True)
-    cares = (Care.QUICK, Care.FULL) if kind == "invariant" else (Care.QUICK,)
+    cares = (OptLevel.QUICK, OptLevel.FULL) if kind == "invariant" else (OptLevel.QUICK,)
     found = natively(program, options, workers=1, cares=cares)
     assert found == explore_in_python(program, options)

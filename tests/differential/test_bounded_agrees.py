@@ -8,10 +8,10 @@ import pytest
 from depth import IS_FULL
 from library import SPECS, main, opened, twins
 
-from modelcheck.commands.bmc import look
+from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.engines import explore
-from modelcheck.commands.means import DEFAULT_MEANS
-from modelcheck.commands.opening import Ready, Target, fitting, ready
+from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS
+from modelcheck.commands.opening import PreparedSpec, Target, applicable_parameters, prepare_spec
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Result, Violated
@@ -52,11 +52,11 @@ SMALL = {
 WITHOUT_TWINS = {*SMALL} - {"consensus_vote"}
 
 
-def opened_spec(path: Path, name: str) -> Ready:
+def opened_spec(path: Path, name: str) -> PreparedSpec:
     given = SMALL.get(path.stem, ())
     file = opened(path, *given)
     found = file.named(name)
-    return ready(Target(path, name), fitting(given, found), file, found)
+    return prepare_spec(Target(path, name), applicable_parameters(given, found), file, found)
 
 
 def lengths(result: Result, most: int) -> dict[str, int]:
@@ -97,8 +97,8 @@ CLASSES = [
 def test_the_shortest_runs_are_as_long_as_the_explorer_says(path: Path, name: str) -> None:
     spec = opened_spec(path, name)
     limits = Limits(depth=DEPTHS.get(path.stem, DEPTH))
-    bounded = look(spec, Options(limits, keep_going=True))
-    explored = explore(spec, Options(keep_going=True), DEFAULT_MEANS)
+    bounded = run_bmc(spec, Options(limits, keep_going=True))
+    explored = explore(spec, Options(keep_going=True), DEFAULT_ENGINE_OPTIONS)
     depth = bounded.figures.depth
     assert lengths(bounded, depth) == lengths(explored, depth)
     if bounded.complete:
@@ -114,7 +114,7 @@ def test_the_shortest_runs_are_as_long_as_the_explorer_says(path: Path, name: st
 
 def test_of_a_refinement_nothing_is_said() -> None:
     spec = opened_spec(ROOT / "specs" / "srikanth_toueg_broadcast.py", "ThreeProcesses")
-    result = look(spec, Options(keep_going=True))
+    result = run_bmc(spec, Options(keep_going=True))
     (found,) = (each for each in result.properties if each.kind is ClaimKind.REFINEMENT)
     assert result.complete
     assert found.verdict == Inconclusive(Reason.BEYOND)

@@ -9,16 +9,16 @@ from depth import IS_FULL
 from proofs import certificate_of, obligations_of
 from smt_solvers import answer_of_cvc5, read_by_cvc5
 
-from modelcheck.commands.proofs.certificates import certificate_text
+from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.manifests.reading import DEFAULT, model_named, read_manifest
+from modelcheck.manifests.reading import DEFAULT_MODEL, get_model, read_manifest
 from modelcheck.manifests.search import find_specs
 from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.certificate import Induction
-from modelcheck.symbolic.smtlib import apart, decide
-from modelcheck.symbolic.solving import Clock, Satisfied, Unsatisfiable
+from modelcheck.semantics.certificate import InductionProof
+from modelcheck.symbolic.smtlib import check_script, fresh_context
+from modelcheck.symbolic.solving import Deadline, Sat, Unsat
 
 SPECS = Path(__file__).parents[2] / "specs"
 
@@ -43,7 +43,7 @@ def test_another_solver_accepts_every_obligation(
         assert f"(set-logic {logic})" in each.smtlib
         assert answer_of_cvc5(each.smtlib) == each.answer.value, each.name
     saved = tmp_path / "proof.json"
-    saved.write_text(certificate_text(certificate), encoding="utf-8")
+    saved.write_text(serialize_certificate(certificate), encoding="utf-8")
     rechecked = recheck(saved, path, None)
     assert rechecked.open is None
     assert rechecked.answered == len(every)
@@ -57,7 +57,7 @@ DECLARED = [
     path
     for path in find_specs(SPECS)
     if (IS_FULL or path.stem in {"leases", "lock_service"})
-    and model_named(read_manifest(path), DEFAULT).expected.proved
+    and get_model(read_manifest(path), DEFAULT_MODEL).expected.proved
 ]
 
 
@@ -65,7 +65,7 @@ DECLARED = [
 def test_another_solver_contradicts_no_proof_that_a_manifest_declares(
     path: Path, tmp_path: Path
 ) -> None:
-    expected = model_named(read_manifest(path), DEFAULT).expected
+    expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
     request = ProveRequest(str(path), for_all=expected.for_all, k=1, certified=True)
     (found,) = prove_all(request)
     assert isinstance(found, Outcome)
@@ -82,21 +82,21 @@ def test_another_solver_contradicts_no_proof_that_a_manifest_declares(
     assert not told
     assert not all(answer.startswith(UNKNOWN) for answer in answers)
     saved = tmp_path / "proof.json"
-    saved.write_text(certificate_text(certificate), encoding="utf-8")
+    saved.write_text(serialize_certificate(certificate), encoding="utf-8")
     assert recheck(saved, str(path), None).answered == len(every)
 
 
-EVALUATION = [Induction(("evaluation",), 1)]
+EVALUATION = [InductionProof(("evaluation",), 1)]
 
 
 @pytest.mark.parametrize("spec", ["g_set", "perfect_links", "two_phase_set", "two_phase_commit"])
 def test_both_solvers_give_the_same_answers_whatever_these_are(spec: str) -> None:
     certificate = certificate_of(str(SPECS / f"{spec}.py"), made=EVALUATION)
-    context = apart()
+    context = fresh_context()
     for each in obligations_of(certificate):
-        found = decide(each.smtlib, Clock(None), context)
-        answer = "sat" if isinstance(found, Satisfied) else "unsat"
-        assert isinstance(found, Satisfied | Unsatisfiable)
+        found = check_script(each.smtlib, Deadline(None), context)
+        answer = "sat" if isinstance(found, Sat) else "unsat"
+        assert isinstance(found, Sat | Unsat)
         assert answer_of_cvc5(each.smtlib) == answer, each.name
 
 

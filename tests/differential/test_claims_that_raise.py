@@ -12,9 +12,15 @@ from typing import Final
 import pytest
 from proofs import obligations_of
 
-from modelcheck.commands.bmc import look
-from modelcheck.commands.opening import Ready, Target, fitting, opened, ready
-from modelcheck.commands.proofs.certificates import certificate_text
+from modelcheck.commands.bmc import run_bmc
+from modelcheck.commands.opening import (
+    PreparedSpec,
+    Target,
+    applicable_parameters,
+    load_target,
+    prepare_spec,
+)
+from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.commands.proofs.request import ProveRequest
@@ -123,10 +129,10 @@ def written(folder: Path, text: str) -> Path:
     return path
 
 
-def opened_spec(path: Path) -> Ready:
+def opened_spec(path: Path) -> PreparedSpec:
     target = Target(path, "Made")
-    file, (found,) = opened(target, ())
-    return ready(target, fitting((), found), file, found)
+    file, (found,) = load_target(target, ())
+    return prepare_spec(target, applicable_parameters((), found), file, found)
 
 
 def told(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
@@ -149,7 +155,7 @@ def proofs(path: Path) -> dict[str, Verdict]:
 @pytest.mark.parametrize("name", EVERY)
 def test_bounded_runs_end_where_the_class_raises(name: str, tmp_path: Path) -> None:
     spec = opened_spec(written(tmp_path, EVERY[name]))
-    bounded = told(look(spec, Options(Limits(depth=5), keep_going=True)))
+    bounded = told(run_bmc(spec, Options(Limits(depth=5), keep_going=True)))
     assert bounded == told(explore(spec.program, Options(keep_going=True)))
     assert ("evaluation" in bounded) == (name in RAISING)
 
@@ -209,6 +215,6 @@ def test_a_claim_on_steps_raises_at_no_size_or_at_some(least: int, tmp_path: Pat
     assert certificate is not None
     assert ("evaluation" in certificate.claims) == (least == 0)
     proof = tmp_path / "proof.json"
-    proof.write_text(certificate_text(certificate), encoding="utf-8")
+    proof.write_text(serialize_certificate(certificate), encoding="utf-8")
     assert recheck(proof, str(path), None).open is None
     assert all("BitVec" not in one.smtlib for one in obligations_of(certificate))

@@ -10,10 +10,10 @@ from engines import means, natively, one_of, program_of
 from library import opened, reachable
 
 from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.semantics.verdict import Figures, Violated
+from modelcheck.semantics.verdict import Statistics, Violated
 
 FILES = sorted((Path(__file__).parent / "specs" / "layers").glob("*.py"))
 TWINS = [
@@ -33,7 +33,7 @@ def test_compiled_layers_give_the_result_of_the_class_and_have_the_counts_of_the
     layered, flat = (program_of(path, name) for name in ("Layered", "Flat"))
     found = explore_in_python(layered, ALL)
     assert natively(layered, ALL, workers=1, cares=one_of(layered)) == found
-    assert found.figures == natively(flat, ALL, workers=1, cares=(Care.QUICK,)).figures
+    assert found.figures == natively(flat, ALL, workers=1, cares=(OptLevel.QUICK,)).figures
     assert found.complete
 
 
@@ -57,7 +57,7 @@ def test_the_three_meanings_of_layers_agree(path: Path) -> None:
 def test_a_twin_may_be_made_of_another_component_or_handler(path: Path, name: str) -> None:
     program = program_of(path, name)
     found = explore_in_python(program, ALL)
-    assert natively(program, ALL, workers=1, cares=(Care.QUICK,)) == found
+    assert natively(program, ALL, workers=1, cares=(OptLevel.QUICK,)) == found
     broken = [each.name for each in found.properties if isinstance(each.verdict, Violated)]
     mark = opened(path).named(name).variant
     assert mark is not None
@@ -69,5 +69,5 @@ def test_the_catalogue_counts_perfect_links_over_lossy_ones_as_the_layers_do() -
     good, forgetful = (
         explore_in_python(program_of(path, name), ALL) for name in ("Layered", "WithoutMemory")
     )
-    assert good.figures == Figures(25, 71, 6)
-    assert forgetful.figures == Figures(49, 141, 10)
+    assert good.figures == Statistics(25, 71, 6)
+    assert forgetful.figures == Statistics(49, 141, 10)

@@ -11,10 +11,10 @@ from engines import means, natively, program_of
 from rooms import changed
 
 from modelcheck.cli.main import run
-from modelcheck.explicit.native.jit import Care
-from modelcheck.explicit.native.walking import Compiled
+from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.explicit.native.walking import NativeStepper
 from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.simulate import Runs, simulate
+from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Result, Violated
 
 SPEC = '''"""Counters that go up by one or two, and are looked at where they go up by one."""
@@ -73,7 +73,7 @@ def explored(folder: Path, *change: str) -> Result:
     path.write_text(changed(SPEC, *change) if change else SPEC, encoding="utf-8")
     program, options = program_of(path, "Counters"), Options()
     found = explore(program, options)
-    assert natively(program, options, 1, (Care.QUICK,)) == found
+    assert natively(program, options, 1, (OptLevel.QUICK,)) == found
     return found
 
 
@@ -135,9 +135,11 @@ def test_runs_keep_to_it(tmp_path: Path) -> None:
 
 def test_random_runs_end_where_a_step_is_left_out(tmp_path: Path) -> None:
     (tmp_path / "counters.py").write_text(SPEC, encoding="utf-8")
-    program, runs = program_of(tmp_path / "counters.py", "Counters"), Runs(50, 20, 3)
+    program, runs = program_of(tmp_path / "counters.py", "Counters"), SimulationOptions(50, 20, 3)
     by_class = simulate(program, runs)
-    compiled = simulate(program, runs, walking=lambda machine: Compiled(machine, None, means()))
+    compiled = simulate(
+        program, runs, walking=lambda machine: NativeStepper(machine, None, means())
+    )
     assert by_class.figures == compiled.figures
     assert by_class.lengths == compiled.lengths
 

@@ -13,9 +13,9 @@ from made_up.pen import Pen, roll_of
 from unsized import unsized
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import ready_one
-from modelcheck.commands.proofs.declared import proved
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import prepare_single_spec
+from modelcheck.commands.proofs.declared import reprove_claims
 from modelcheck.commands.request import CheckRequest
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Limits, Violated
@@ -170,14 +170,16 @@ def write_spec(folder: Path, parts: dict[str, str]) -> Path:
 
 
 def violated(path: Path) -> set[str]:
-    means = Means(Engine.PYTHON)
+    means = EngineOptions(Engine.PYTHON)
     (outcome,) = check(CheckRequest(str(path), (), Limits(), keep_going=True, means=means))
     assert isinstance(outcome, Outcome), outcome
     return {each.name for each in outcome.result.properties if isinstance(each.verdict, Violated)}
 
 
 def proved_for_all(path: Path) -> frozenset[str]:
-    return proved(ready_one(str(path), ()), ["never", "evaluation"], 600, ("Process",))
+    return reprove_claims(
+        prepare_single_spec(str(path), ()), ["never", "evaluation"], 600, ("Process",)
+    )
 
 
 @pytest.mark.parametrize("name", [*FALSE_INVARIANTS, *FAILURES])

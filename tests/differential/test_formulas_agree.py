@@ -19,15 +19,15 @@ from made_up.specs import MadeUp
 from made_up.trying import try_specs
 from reached import Reached, different, has_otherwise, of_actions, otherwise
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.module import Module, Typed
 from modelcheck.passes.normalise import normalise
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.making import reachable_steps_of, system_of
-from modelcheck.symbolic.numbers import BitVectors, Integers, Numbers
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.making import encode_for_reachable_states, encode_system
+from modelcheck.symbolic.numbers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
+from modelcheck.symbolic.system import TransitionSystem
 
 NEAREST: Final = 40
 """The states of a spec that are looked at are among so many that are nearest to its start."""
@@ -52,14 +52,14 @@ WHY_BEYOND: Final = (
 )
 
 every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
-NUMBERS: Final = (BitVectors(), Integers())
+NUMBERS: Final = (BitVectorEncoding(), UnboundedIntEncoding())
 """Specs take turns with them, where not all is compared; so do twins, with being looked at."""
 
 
-def agree(module: Module, numbers: Numbers, found: Sequence[Reached], many: int) -> None:
+def agree(module: Module, numbers: IntEncoding, found: Sequence[Reached], many: int) -> None:
     """Compare what a spec says of so many of the states, those that differ most."""
     chosen = different(of_actions(module, found), many)
-    system = system_of(normalise(Typed(module)), numbers)
+    system = encode_system(normalise(Typed(module)), numbers)
     Formulas(system).agree((each.state, each.steps) for each in chosen)
 
 
@@ -78,17 +78,17 @@ def test_formulas_have_the_steps_that_twins_do_otherwise(path: Path) -> None:
         if IS_FULL or has_otherwise(module, known):
             found = reachable(path, name).nearest(NEAREST)
             compared = module if IS_FULL else otherwise(module, known)
-            agree(compared, BitVectors(), found, STATES_OF_TWINS)
+            agree(compared, BitVectorEncoding(), found, STATES_OF_TWINS)
 
 
-def made_of(made: MadeUp, folder: Path, number: int) -> System:
+def made_of(made: MadeUp, folder: Path, number: int) -> TransitionSystem:
     """Give a made-up spec as formulas, written in one of three ways."""
     path = folder / "made_up.py"
     path.write_text(made.text, encoding="utf-8")
-    normal = normalise(lower(open_spec(path, {}), made.name).module)
+    normal = normalise(lower(load_spec_file(path, {}), made.name).module)
     if number % EACH == 0:
-        return reachable_steps_of(normal, BitVectors(), 12).system(normal)
-    return system_of(normal, BitVectors() if number % 2 else Integers())
+        return encode_for_reachable_states(normal, BitVectorEncoding(), 12).system(normal)
+    return encode_system(normal, BitVectorEncoding() if number % 2 else UnboundedIntEncoding())
 
 
 def test_formulas_of_made_up_specs_have_their_states_and_steps(tmp_path: Path) -> None:
@@ -102,7 +102,7 @@ def test_formulas_of_made_up_specs_have_their_states_and_steps(tmp_path: Path) -
         except SpecError:
             tried["refused"] += 1
             return
-        except BeyondError as why:
+        except EncodingError as why:
             if not any(each in why.why for each in WHY_BEYOND):
                 raise
             tried["beyond"] += 1

@@ -13,20 +13,22 @@ from modelcheck.explicit.native.explore import explore as explore_natively
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import State
-from modelcheck.semantics.untested import Hidden
+from modelcheck.semantics.untested import MaskedDeadlock
 from modelcheck.semantics.verdict import Result, Violated
 
 SPEC: Final = Path(__file__).parent / "specs" / "resting.py"
 
 
-@pytest.fixture(params=[resting.MANY, 1], ids=["few", "many"], autouse=True)
+@pytest.fixture(params=[resting.NATIVE_THRESHOLD, 1], ids=["few", "many"], autouse=True)
 def _many(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Let compiled code look at what a search noted, too, as it does where that is much."""
-    monkeypatch.setattr(resting, "MANY", request.param)
+    monkeypatch.setattr(resting, "NATIVE_THRESHOLD", request.param)
 
 
-def hidden(result: Result) -> Hidden | None:
-    return next((each.why for each in result.untested if isinstance(each.why, Hidden)), None)
+def hidden(result: Result) -> MaskedDeadlock | None:
+    return next(
+        (each.why for each in result.untested if isinstance(each.why, MaskedDeadlock)), None
+    )
 
 
 def explored(name: str) -> Result:

@@ -15,7 +15,7 @@ from engines import natively, program_of
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.ir.size import bits
+from modelcheck.ir.size import bit_width
 from modelcheck.ir.types import IntType
 
 SPEC: Final = '''
@@ -144,4 +144,8 @@ def test_numbers_that_no_word_holds_are_left_to_the_class(
 # `mc dump --stage layout` said that all of them take 62 bits.
 @pytest.mark.parametrize("most", [1, 2**61, 2**62 - 1, 2**62, 2**63, 2**64, 2**70])
 def test_a_layout_has_the_bits_of_every_number(most: int) -> None:
-    assert bits(IntType(-1, most - 2)) == bits(IntType(0, most - 1)) == (most - 1).bit_length()
+    assert (
+        bit_width(IntType(-1, most - 2))
+        == bit_width(IntType(0, most - 1))
+        == (most - 1).bit_length()
+    )

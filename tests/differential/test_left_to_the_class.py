@@ -164,7 +164,7 @@ def test_that_the_class_looks_for_runs_is_said(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(RUNS, encoding="utf-8")
     program, options = program_of(path, "Lamp"), Options()
-    with patch("modelcheck.explicit.native.lassos.runs._SOON_LOOKED_AT", 0):
+    with patch("modelcheck.explicit.native.lassos.runs._NATIVE_THRESHOLD", 0):
         found = explore(program, options, means())
     assert found.note == (
         "Lamp: the class looks for the runs that break a claim, which takes long: a `set[0..9900]` "

@@ -18,7 +18,7 @@ from made_up.trying import try_specs
 from reached import Reachable
 from seen import EVERYTHING, seen_in_module, seen_in_normal
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
 from modelcheck.source.diagnostic import SpecError
 
@@ -48,7 +48,7 @@ class Tally:
 def loaded(made: MadeUp, folder: Path) -> LoadedSpec:
     path = folder / "made_up.py"
     path.write_text(made.text, encoding="utf-8")
-    return lower(open_spec(path, {}), made.name)
+    return lower(load_spec_file(path, {}), made.name)
 
 
 def compare(made: MadeUp, folder: Path, tally: Tally) -> None:

@@ -14,9 +14,9 @@ from made_up.trying import try_specs
 from orbits import reachable, renamings
 
 from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.native.symmetry.group import symmetry_group
-from modelcheck.explicit.native.symmetry.renaming import renamed_state
+from modelcheck.explicit.native.symmetry.renaming import permute_state
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.program import Program
@@ -58,7 +58,7 @@ def orbits(program: Program) -> int:
     everything = list(renamings(symmetry_group(program.module)))
     return len(
         {
-            frozenset(renamed_state(state, each) for each in everything)
+            frozenset(permute_state(state, each) for each in everything)
             for state in reachable(program, LIMITS.depth)
         }
     )
@@ -75,7 +75,7 @@ def compare(made: MadeUp, folder: Path, number: int) -> str:
     if symmetry_group(program.module).order == 1:
         return "without symmetry"
     options = Options(LIMITS, keep_going=True)
-    care = Care.FULL if number % 8 == 0 else Care.QUICK  # which takes half the time
+    care = OptLevel.FULL if number % 8 == 0 else OptLevel.QUICK  # which takes half the time
     try:
         off = explore(program, options, means(is_symmetric=False, care=care))
     except Unsupported:

@@ -10,8 +10,14 @@ from typing import Final
 
 import pytest
 
-from modelcheck.commands.bmc import look
-from modelcheck.commands.opening import Ready, Target, fitting, opened, ready
+from modelcheck.commands.bmc import run_bmc
+from modelcheck.commands.opening import (
+    PreparedSpec,
+    Target,
+    applicable_parameters,
+    load_target,
+    prepare_spec,
+)
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.explicit.reference.explore import Options, explore
@@ -148,10 +154,10 @@ def written(folder: Path, text: str) -> Path:
     return path
 
 
-def opened_spec(path: Path) -> Ready:
+def opened_spec(path: Path) -> PreparedSpec:
     target = Target(path, "Made")
-    file, (found,) = opened(target, ())
-    return ready(target, fitting((), found), file, found)
+    file, (found,) = load_target(target, ())
+    return prepare_spec(target, applicable_parameters((), found), file, found)
 
 
 def lengths(result: Result) -> dict[str, int]:
@@ -172,7 +178,7 @@ def verdicts(path: Path, for_all: tuple[str, ...] = ()) -> dict[str, bool]:
 @pytest.mark.parametrize("name", SPECS)
 def test_bounded_runs_are_those_of_the_class(name: str, tmp_path: Path) -> None:
     spec = opened_spec(written(tmp_path, SPECS[name]))
-    found = lengths(look(spec, Options(Limits(depth=3), keep_going=True)))
+    found = lengths(run_bmc(spec, Options(Limits(depth=3), keep_going=True)))
     assert found == lengths(explore(spec.program, Options(keep_going=True)))
     assert found
 

@@ -23,18 +23,18 @@ from library import main, names, spec_of
 from modelcheck.commands import opening
 from modelcheck.explicit.native.breadth_first import search
 from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.code import code_of
-from modelcheck.explicit.native.explore import NO_GROUP
-from modelcheck.explicit.native.fallback import Reference
-from modelcheck.explicit.native.memory import most_bytes
+from modelcheck.explicit.native.code import compile_spec
+from modelcheck.explicit.native.explore import TRIVIAL_GROUP
+from modelcheck.explicit.native.fallback import ReferenceFallback
+from modelcheck.explicit.native.memory import max_budget_bytes
 from modelcheck.explicit.native.packing import unpack_state
-from modelcheck.explicit.native.searched import Effort
-from modelcheck.explicit.native.starts import starts_of
+from modelcheck.explicit.native.searched import SearchConfig
+from modelcheck.explicit.native.starts import enumerate_initial_states
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.explore import explore as explore_in_python
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import Machine, initial_states, successors
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import TransitionSystem, initial_states, successors
 from modelcheck.semantics.trace import State
 from modelcheck.semantics.verdict import Limits
 
@@ -99,12 +99,12 @@ def reachable(program: Program) -> set[State]:
 @pytest.mark.parametrize("path", ["specs/isis.py", "specs/two_phase_commit.py"])
 def test_compiled_specs_visit_the_states_of_their_classes(path: str) -> None:
     program = opening.program_of(spec_of(ROOT / path, main(ROOT / path)))
-    code = code_of(program.module, NO_GROUP, Cache(None), most_bytes(None))
-    machine = Machine(program)
-    with running(machine.run):
-        reference = Reference(machine, code.layout, code.bits, None)
-        initial = starts_of(reference, Cache(None)).pieces()
-        effort = Effort(actions=len(program.module.actions), workers=2)
+    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        reference = ReferenceFallback(machine, code.layout, code.bits, None)
+        initial = enumerate_initial_states(reference, Cache(None)).pieces()
+        effort = SearchConfig(actions=len(program.module.actions), workers=2)
         found = search(code.kernel, code.bits.meaning(None), initial, reference, effort)
         visited = [unpack_state(state, code.layout) for state in found.states()]
     assert len(visited) == len(set(visited))
@@ -113,15 +113,15 @@ def test_compiled_specs_visit_the_states_of_their_classes(path: str) -> None:
 
 def test_a_better_kernel_goes_on_where_a_quick_one_was() -> None:
     program = program_of(ROOT / "specs/isis.py", "Isis")
-    code = code_of(program.module, NO_GROUP, Cache(None), most_bytes(None))
+    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     assert code.better is not None  # this spec is long
     better = cache(code.better)
-    machine = Machine(program)
-    with running(machine.run):
-        reference = Reference(machine, code.layout, code.bits, None)
-        initial = list(starts_of(reference, Cache(None)).pieces())
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        reference = ReferenceFallback(machine, code.layout, code.bits, None)
+        initial = list(enumerate_initial_states(reference, Cache(None)).pieces())
         meaning = code.bits.meaning(None)
-        effort = Effort(actions=len(program.module.actions), patience=0.0, work=100)
+        effort = SearchConfig(actions=len(program.module.actions), patience=0.0, work=100)
         quick = search(code.kernel, meaning, initial, reference, effort)
         mixed = search(code.kernel, meaning, initial, reference, effort, better=better)
         best = search(better(), meaning, initial, reference, effort)

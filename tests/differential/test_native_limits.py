@@ -14,13 +14,13 @@ import pytest
 from engines import natively, program_of
 
 from modelcheck.commands.engines import explore as explore_by
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import ready_one
-from modelcheck.explicit.native.cache import FOLDER, Cache
-from modelcheck.explicit.native.code import code_of
-from modelcheck.explicit.native.explore import NO_GROUP, Native, explore
-from modelcheck.explicit.native.jit import Care
-from modelcheck.explicit.native.kernel.indexes import NARROW, WIDE
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import prepare_single_spec
+from modelcheck.explicit.native.cache import CACHE_DIR_ENV, Cache
+from modelcheck.explicit.native.code import compile_spec
+from modelcheck.explicit.native.explore import TRIVIAL_GROUP, NativeOptions, explore
+from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.explicit.native.kernel.indexes import IDS_32, IDS_64
 from modelcheck.explicit.native.steps import compile_actions
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.explore import Options
@@ -40,20 +40,20 @@ ISIS: Final = ROOT / "specs/isis.py"
 @pytest.mark.parametrize(("file", "name"), SPECS)
 def test_wide_indexes_give_the_results_of_narrow_ones(file: str, name: str) -> None:
     program, options = program_of(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
-    narrow = natively(program, options, workers=2, cares=(Care.QUICK,))
-    with patch("modelcheck.explicit.native.code.indexes_for", return_value=WIDE):
-        assert natively(program, options, workers=2, cares=(Care.QUICK,)) == narrow
+    narrow = natively(program, options, workers=2, cares=(OptLevel.QUICK,))
+    with patch("modelcheck.explicit.native.code.indexes_for", return_value=IDS_64):
+        assert natively(program, options, workers=2, cares=(OptLevel.QUICK,)) == narrow
 
 
 def test_the_code_of_either_width_is_kept_apart(tmp_path: Path) -> None:
     program, cache = program_of(ISIS, "Isis"), Cache(tmp_path)
-    native = Native(is_symmetric=False, cache=cache)
+    native = NativeOptions(is_symmetric=False, cache=cache)
     small, large = 1 << 30, 1 << 50
     found = [
-        code_of(program.module, NO_GROUP, cache, most).kernel.indexes
+        compile_spec(program.module, TRIVIAL_GROUP, cache, most).kernel.indexes
         for most in (small, large, small, large)
     ]
-    assert found == [NARROW, WIDE, NARROW, WIDE]
+    assert found == [IDS_32, IDS_64, IDS_32, IDS_64]
     # The actions and claims of one spec, and a kernel of each width: code, and which that is.
     assert len([each for each in tmp_path.iterdir() if not each.name.startswith(".")]) == 2 * 4
     expected = explore_in_python(program, Options())
@@ -113,21 +113,21 @@ def test_claims_are_compiled_however_many_there_are(claim: str, count: int, tmp_
     program = program_of(counting(tmp_path, claim, count), "Counting")
     for keep_going in (False, True):
         options = Options(keep_going=keep_going)
-        found = natively(program, options, workers=1, cares=(Care.QUICK,))
+        found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
         assert found == explore_in_python(program, options)
 
 
 def test_of_many_claims_only_those_that_are_asked_for_are_told(tmp_path: Path) -> None:
     program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
     options = Options(properties=frozenset({"claim_5", "claim_62", "claim_69"}))
-    found = natively(program, options, workers=1, cares=(Care.QUICK,))
+    found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
     assert found == explore_in_python(program, options)
 
 
 def test_of_many_claims_one_that_is_false_is_told_where_the_search_is_cut(tmp_path: Path) -> None:
     program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
     options = Options(Limits(states=3), keep_going=True)
-    found = natively(program, options, workers=1, cares=(Care.QUICK,))
+    found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
     assert found == explore_in_python(program, options)
 
 
@@ -146,7 +146,7 @@ def test_of_more_mappings_than_bits_each_is_judged(tmp_path: Path) -> None:
     text = f"{text[:start]}{rising}\n{text[start:]}".replace("import Spec", "import Spec, refines")
     path.write_text(text, encoding="utf-8")
     program = program_of(path, "Counting")
-    found = natively(program, Options(keep_going=True), workers=1, cares=(Care.QUICK,))
+    found = natively(program, Options(keep_going=True), workers=1, cares=(OptLevel.QUICK,))
     assert found == explore_in_python(program, Options(keep_going=True))
     violated = {each.name for each in found.properties if isinstance(each.verdict, Violated)}
     assert violated == {"mapping_0", "mapping_63", "evaluation", "deadlock"}
@@ -162,10 +162,10 @@ COVER: Final = """
 def test_more_covers_than_bits_are_left_to_the_class_and_the_result_says_so(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv(FOLDER, "")
+    monkeypatch.setenv(CACHE_DIR_ENV, "")
     path = counting(tmp_path, COVER, 63)
-    spec = ready_one(str(path), ())
-    found = explore_by(spec, Options(keep_going=True), Means(Engine.AUTO))
+    spec = prepare_single_spec(str(path), ())
+    found = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
     why = "it has 63 covers, finals and constraints, and 62 are the most"
     instead = "ask for some of them at a time, by `--property`"
     line = (
@@ -175,7 +175,7 @@ def test_more_covers_than_bits_are_left_to_the_class_and_the_result_says_so(
     expected = explore_in_python(spec.program, Options(keep_going=True))
     assert replace(found, note=None) == expected
     some = Options(properties=frozenset({"cover_3", "cover_62"}))
-    fewer = natively(spec.program, some, workers=1, cares=(Care.QUICK,))
+    fewer = natively(spec.program, some, workers=1, cares=(OptLevel.QUICK,))
     assert fewer == explore_in_python(spec.program, some)
 
 

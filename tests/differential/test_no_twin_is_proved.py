@@ -8,10 +8,10 @@ from typing import Final
 import pytest
 from library import twins
 
-from modelcheck.commands.opening import Target, opened, ready
-from modelcheck.commands.proofs.every_size import EverySize
+from modelcheck.commands.opening import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.every_size import ParameterizedProver
 from modelcheck.ir.types import SortType
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.solving import Deadline
 
 SPECS: Final = Path(__file__).parents[2] / "specs"
 TWINS: Final = [
@@ -24,12 +24,12 @@ TWINS: Final = [
 @pytest.mark.parametrize(("path", "name"), TWINS, ids=[name for _, name in TWINS])
 def test_what_a_twin_breaks_is_not_proved_for_every_size(path: Path, name: str) -> None:
     target = Target(path, name)
-    file, (cls,) = opened(target, ())
+    file, (cls,) = load_target(target, ())
     variant = file.named(name).variant
     assert variant is not None
-    spec = ready(target, (), file, cls)
+    spec = prepare_spec(target, (), file, cls)
     sorts = [each.type for each in spec.loaded.module.named]
     names = tuple(each.name for each in sorts if isinstance(each, SortType))
-    proved = EverySize(spec, file, names, Clock.of(60)).proved()
+    proved = ParameterizedProver(spec, file, names, Deadline.of(60)).proved()
     assert "evaluation" in proved
     assert not proved & {*variant.breaks}

@@ -15,13 +15,13 @@ from library import SPECS, main, names, spec_of, twins
 from orbits import orbits_by_brute_force
 
 from modelcheck.commands import opening
-from modelcheck.explicit.native.explore import explore, explored
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.explore import explore, explore_and_record
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.native.symmetry.group import symmetry_group
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.explore import explore as reference
 from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.semantics.verdict import Result
 
@@ -46,7 +46,7 @@ def program_of(stem: str, parameters: Mapping[str, str], name: str | None = None
     path = PATHS[stem]
     if not parameters:
         return opening.program_of(spec_of(path, name or main(path)))
-    loaded = open_spec(path, dict(parameters))
+    loaded = load_spec_file(path, dict(parameters))
     return opening.program_of(lower(loaded, name or loaded.main().name))
 
 
@@ -87,7 +87,7 @@ def test_the_canonical_states_are_one_per_orbit(
 def test_two_phase_commit_has_as_many_orbits_as_is_known(count: int) -> None:
     program = program_of(TWO_PHASE, {"ResourceManager": str(count)})
     known = {5: 314, 6: 553, 7: 920, 8: 1461, 9: 2232, 10: 3300}
-    found = explore(program, Options(), means(care=Care.FULL))
+    found = explore(program, Options(), means(care=OptLevel.FULL))
     assert found.figures.distinct == known[count]
 
 
@@ -113,9 +113,9 @@ def test_what_is_found_with_symmetry_is_found_without(stem: str, name: str) -> N
     program = program_of(stem, ALIKE.get(stem, {}), name)
     options = Options(keep_going=True, shows_covers=len(stem + name) % 3 == 0)
     # Both kinds of code take turns; the one that is optimised takes three times the time.
-    care = Care.QUICK if len(stem + name) % 4 else Care.FULL
+    care = OptLevel.QUICK if len(stem + name) % 4 else OptLevel.FULL
     on = explore(program, options, means(care=care))
-    off = explore(program, options, means(is_symmetric=False, care=Care.QUICK))
+    off = explore(program, options, means(is_symmetric=False, care=OptLevel.QUICK))
     assert told(on, options) == told(off, options)
     assert on.figures.distinct <= off.figures.distinct
 
@@ -124,7 +124,7 @@ def test_what_is_found_with_symmetry_is_found_without(stem: str, name: str) -> N
 def test_what_one_order_of_evaluation_hides_is_found(name: str) -> None:
     program = program_of("raising", {}, name)
     options = Options(keep_going=True)
-    on = explore(program, options, means(care=Care.FULL))
+    on = explore(program, options, means(care=OptLevel.FULL))
     off = explore(program, options, means(is_symmetric=False))
     assert told(on, options) == told(off, options)
     assert (on.note is None) is (name == "Chosen")
@@ -136,10 +136,12 @@ def test_whole_runs_are_not_looked_for_again_where_every_state_was_visited(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     program, options = program_of("perfect_links", {}, name), Options(keep_going=True)
-    _, past = explored(program, options, means(is_symmetric=False))
-    _, of_another = explored(program, Options(properties=frozenset()), means(is_symmetric=False))
+    _, past = explore_and_record(program, options, means(is_symmetric=False))
+    _, of_another = explore_and_record(
+        program, Options(properties=frozenset()), means(is_symmetric=False)
+    )
     expected = explore(program, options, means())
     assert expected.states_for_runs is not None
-    assert explored(program, options, means(), every_state=of_another)[0] == expected
-    monkeypatch.delattr("modelcheck.explicit.native.lassos.runs.runs_judged")
-    assert explored(program, options, means(), every_state=past)[0] == expected
+    assert explore_and_record(program, options, means(), every_state=of_another)[0] == expected
+    monkeypatch.delattr("modelcheck.explicit.native.lassos.runs.check_liveness_natively")
+    assert explore_and_record(program, options, means(), every_state=past)[0] == expected

@@ -28,6 +28,6 @@ def test_a_proof_that_is_wrong_is_noticed(monkeypatch: pytest.MonkeyPatch) -> No
     def all_(_target: object, _given: object, names: list[str], *_: object) -> frozenset[str]:
         return frozenset(names)
 
-    monkeypatch.setattr(compare_proofs, "proved", all_)
+    monkeypatch.setattr(compare_proofs, "reprove_claims", all_)
     told = compare_all(seed=0, count=1)
     assert any(each[WRONG] for each in told.values())

@@ -11,8 +11,8 @@ from engines import means
 from library import spec_of
 
 from modelcheck.commands import opening
-from modelcheck.explicit.native.walking import Compiled
-from modelcheck.explicit.reference.simulate import Runs, simulate
+from modelcheck.explicit.native.walking import NativeStepper
+from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
 
 ROOT = Path(__file__).parents[2]
 
@@ -29,8 +29,8 @@ ROOT = Path(__file__).parents[2]
 )
 def test_one_seed_gives_one_result_by_either_engine(path: str, name: str) -> None:
     program = opening.program_of(spec_of(ROOT / path, name))
-    runs = Runs(runs=12, max_length=30, seed=5)
-    compiled = partial(Compiled, names=None, native=means())
+    runs = SimulationOptions(runs=12, max_length=30, seed=5)
+    compiled = partial(NativeStepper, names=None, native=means())
     found = simulate(program, runs, walking=compiled)
     assert found.engine == "native"
     assert replace(found, engine="python") == simulate(program, runs)

@@ -20,7 +20,7 @@ from methods import result_of, whole_runs
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.request import CheckRequest
 from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.explicit.native.jit import Care
+from modelcheck.explicit.native.jit import OptLevel
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.reference.explore import explore
 from modelcheck.semantics.verdict import Limits, Result, Violated
@@ -39,7 +39,7 @@ def compare(question: Question, folder: Path) -> bool:
     program = program_of(path, "Graph")
     options = Options(properties=frozenset({"claimed"}))
     found, expected = (
-        natively(program, options, workers=1, cares=(Care.QUICK,)),
+        natively(program, options, workers=1, cares=(OptLevel.QUICK,)),
         explore(program, options),
     )
     assert found.properties == expected.properties, f"{text}\n\n{found}\n\n{expected}"

@@ -11,8 +11,8 @@ from compare_made_up import compare_all
 from depth import made_up
 from engines import natively, program_of
 
-from modelcheck.explicit.native.jit import Care
-from modelcheck.explicit.native.sparse import with_few_members
+from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.explicit.native.sparse import sparsify_sets
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.semantics.verdict import Holds, Limits, Violated
 
@@ -32,7 +32,7 @@ def test_sets_of_messages_say_what_the_class_says(name: str, states: int) -> Non
 
 def test_claims_about_whole_runs_may_ask_of_large_sets() -> None:
     program = program_of(MESSAGES, "Delivery")
-    found = natively(program, Options(), 1, cares=(Care.QUICK,))
+    found = natively(program, Options(), 1, cares=(OptLevel.QUICK,))
     assert found == explore(program, Options())
     verdicts = {each.name: type(each.verdict) for each in found.properties}
     assert verdicts == {"one_is_heard": Holds, "all_stay": Violated}
@@ -46,4 +46,4 @@ def test_made_up_sets_say_what_their_classes_say() -> None:
 
 def test_a_spec_without_large_sets_is_unchanged() -> None:
     module = program_of(MESSAGES.parents[1] / "orders.py", "Lists").module
-    assert with_few_members(module, 8) is module
+    assert sparsify_sets(module, 8) is module

@@ -19,18 +19,18 @@ from engines import means, natively, program_of
 
 from modelcheck.explicit.native.cache import Cache
 from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.fallback import Reference
-from modelcheck.explicit.native.layout import lay_out
-from modelcheck.explicit.native.meaning import bits_of
-from modelcheck.explicit.native.starts import BAD_START, starts_of
+from modelcheck.explicit.native.fallback import ReferenceFallback
+from modelcheck.explicit.native.layout import layout_fields
+from modelcheck.explicit.native.meaning import assign_claim_bits
+from modelcheck.explicit.native.starts import BAD_START, enumerate_initial_states
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.walking import Compiled
+from modelcheck.explicit.native.walking import NativeStepper
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.explicit.reference.explore import explore as explore_in_python
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.simulate import Runs, simulate
-from modelcheck.explicit.reference.steps import Machine, Raised
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
+from modelcheck.explicit.reference.steps import StepError, TransitionSystem
 from modelcheck.semantics.verdict import Result
 
 SPEC: Final = '''
@@ -128,7 +128,7 @@ def lock(folder: Path, body: str, sort: str = "Ordered") -> Program:
 
 @pytest.fixture(autouse=True)
 def compiled() -> object:
-    with patch("modelcheck.explicit.native.starts.FEW", 0):
+    with patch("modelcheck.explicit.native.starts.JIT_THRESHOLD", 0):
         yield
 
 
@@ -148,8 +148,8 @@ def test_what_is_wrong_with_a_start_is_left_to_the_class(body: str, tmp_path: Pa
 
 @pytest.mark.parametrize("body", [*BODIES.values(), WRONG["raises"]], ids=[*BODIES, "raises"])
 def test_random_runs_begin_where_those_of_the_class_do(body: str, tmp_path: Path) -> None:
-    program, runs = lock(tmp_path, body), Runs(runs=5, max_length=5, seed=3)
-    found = simulate(program, runs, walking=partial(Compiled, names=None, native=means()))
+    program, runs = lock(tmp_path, body), SimulationOptions(runs=5, max_length=5, seed=3)
+    found = simulate(program, runs, walking=partial(NativeStepper, names=None, native=means()))
     assert replace(found, engine="python") == simulate(program, runs)
 
 
@@ -218,15 +218,15 @@ def _made_up(random: Random) -> str:
 
 def _starts(program: Program) -> tuple[bytes, bytes]:
     """Give the initial states as compiled code makes them, and as the class does."""
-    machine = Machine(program)
-    layout, bits = lay_out(program.module.fields), bits_of(program.module)
-    with running(machine.run):
-        reference = Reference(machine, layout, bits, None)
-        compiled = b"".join(starts_of(reference, Cache(None)).pieces())
+    machine = TransitionSystem(program)
+    layout, bits = layout_fields(program.module.fields), assign_claim_bits(program.module)
+    with use_context(machine.run):
+        reference = ReferenceFallback(machine, layout, bits, None)
+        compiled = b"".join(enumerate_initial_states(reference, Cache(None)).pieces())
         packed = [
             reference.packed(after).to_bytes(layout.words * 8, "little")
             for _, _, _, after in machine.initial()
-            if not isinstance(after, Raised)
+            if not isinstance(after, StepError)
         ]
     return compiled, b"".join(packed)
 

@@ -13,13 +13,13 @@ from depth import made_up
 from made_up.specs import MadeUp
 from made_up.trying import try_specs
 
-from modelcheck.commands.foreign import retraced
-from modelcheck.commands.opening import ready_one
+from modelcheck.commands.foreign import replay_external_trace
+from modelcheck.commands.opening import prepare_single_spec
 from modelcheck.explicit.reference.program import Program
 from modelcheck.explicit.reference.replay import Accepted, replay
-from modelcheck.explicit.reference.retracing import Strayed, retrace
+from modelcheck.explicit.reference.retracing import NoMatchingStep, infer_actions
 from modelcheck.explicit.reference.steps import initial_states, successors
-from modelcheck.report.runs.chosen import Chosen
+from modelcheck.report.runs.chosen import SelectedTrace
 from modelcheck.report.runs.itf import itf
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
@@ -54,7 +54,7 @@ EDGE: Final = """
 def graph_program(edges: Edges, path: Path) -> Program:
     actions = (EDGE.format(number=n, before=a, after=b) for n, (a, b) in enumerate(edges))
     path.write_text(HEADER + "".join(actions), encoding="utf-8")
-    return ready_one(str(path), ()).program
+    return prepare_single_spec(str(path), ()).program
 
 
 def matches(state: State, observed: dict[str, int]) -> bool:
@@ -93,8 +93,8 @@ def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path
                 if random.random() < 0.15:
                     each["y"] = random.randrange(3)
             loop = random.choice([None, *range(len(word))])
-            found = retrace(program, word, loop)
-            rejected_at = found.number if isinstance(found, Strayed) else None
+            found = infer_actions(program, word, loop)
+            rejected_at = found.number if isinstance(found, NoMatchingStep) else None
             assert rejected_at == brute_force(edges, word, loop), (edges, word, loop)
             verdicts[loop is None, rejected_at is None] += 1
             if rejected_at is None:
@@ -107,8 +107,8 @@ def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path
 def test_a_cycle_of_the_spec_that_is_longer_than_the_loop_does_not_close_it(tmp_path: Path) -> None:
     edges = [((0, 0), (0, 2)), ((0, 2), (1, 0)), ((1, 0), (0, 0))]
     program = graph_program(edges, tmp_path / "triangle.py")
-    assert isinstance(retrace(program, [{"x": 0}, {"x": 0}, {"x": 1}], 0), Accepted)
-    assert isinstance(retrace(program, [{"x": 0}, {"x": 0}, {"x": 1}], 1), Strayed)
+    assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 0), Accepted)
+    assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 1), NoMatchingStep)
 
 
 def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_path: Path) -> None:
@@ -119,7 +119,7 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
         path.write_text(made.text, encoding="utf-8")
         spec = f"{path}::{made.name}"
         try:
-            ready = ready_one(spec, ())
+            ready = prepare_single_spec(spec, ())
         except SpecError:
             return
         steps, options = [], initial_states(ready.program)
@@ -128,14 +128,18 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
             options = successors(ready.program, steps[-1].state)
         if not steps:
             return
-        run = Chosen(spec, ready.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False)
+        run = SelectedTrace(
+            spec, ready.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False
+        )
         trace = json.loads(itf(run))
-        found = retraced(spec, (), path, json.dumps(trace)).found
+        found = replay_external_trace(spec, (), path, json.dumps(trace)).found
         assert isinstance(found, Accepted), made.text
         assert found.trace.steps[-1].state == steps[-1].state, made.text
         hidden = random.choice(trace["vars"])
         for state in trace["states"][1:]:
             del state[hidden]
-        assert isinstance(retraced(spec, (), path, json.dumps(trace)).found, Accepted), made.text
+        assert isinstance(
+            replay_external_trace(spec, (), path, json.dumps(trace)).found, Accepted
+        ), made.text
 
     try_specs(check, 6, which=1)

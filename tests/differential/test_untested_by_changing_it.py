@@ -15,8 +15,8 @@ from engines import natively, program_of
 
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.ir.expr import Expr
-from modelcheck.passes.marked import marked
-from modelcheck.semantics.untested import Unasked
+from modelcheck.passes.marked import instrument_claims
+from modelcheck.semantics.untested import UnreachedClause
 from modelcheck.semantics.verdict import Holds, Result
 from modelcheck.source.span import Span
 
@@ -50,7 +50,9 @@ def test_a_claim_holds_whatever_stands_for_a_clause_that_is_never_asked(
     module = program.module
     result = explore(program, Options(keep_going=True))
     assert natively(program, Options(keep_going=True), workers=1) == result
-    said = [each.why.clause.span for each in result.untested if isinstance(each.why, Unasked)]
+    said = [
+        each.why.clause.span for each in result.untested if isinstance(each.why, UnreachedClause)
+    ]
 
     def still_holds(clause: Expr, claim: str, by: str) -> bool:
         changed = tmp_path / Path(path).name
@@ -59,11 +61,11 @@ def test_a_claim_holds_whatever_stands_for_a_clause_that_is_never_asked(
         return claim in holding(explore(program_of(changed, name), Options(properties=only)))
 
     free: set[str] = set()
-    for clause in marked(module).clauses:
+    for clause in instrument_claims(module).clauses:
         # One in a helper may be asked by other claims as well, and by actions.
         if not clause.is_due or clause.expr.span.line not in bodies(text)[clause.claim]:
             continue
         is_free = all(still_holds(clause.expr, clause.claim, by) for by in ("False", "True"))
         assert is_free or clause.expr.span not in said, clause
         free |= {clause.claim} if is_free else set()
-    assert free == {each.name for each in result.untested if isinstance(each.why, Unasked)}
+    assert free == {each.name for each in result.untested if isinstance(each.why, UnreachedClause)}

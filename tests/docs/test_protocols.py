@@ -12,18 +12,18 @@ from pathlib import Path
 import pytest
 from library import BY_SPEC, SPECS, opened, spec_of
 
-from modelcheck.commands.doc import documented
+from modelcheck.commands.doc import build_spec_doc
 from modelcheck.commands.opening import own_parameters
 from modelcheck.frontend.loading import SpecClass
 from modelcheck.frontend.lower import LoadedSpec
-from modelcheck.manifests.given import Given
+from modelcheck.manifests.given import RawParameters
 from modelcheck.report.doc_text import spec_page
 
 ROOT = Path(__file__).parents[2]
 PAGES = ROOT / "docs" / "protocols"
 
 
-def lowered(path: Path, spec: SpecClass, given: Given) -> LoadedSpec:
+def lowered(path: Path, spec: SpecClass, given: RawParameters) -> LoadedSpec:
     """Give a class of a file as other tests have it."""
     return spec_of(path, spec.name, *{**dict(given), **own_parameters(spec)}.items())
 
@@ -31,7 +31,7 @@ def lowered(path: Path, spec: SpecClass, given: Given) -> LoadedSpec:
 @BY_SPEC
 def test_the_page_of_a_protocol_is_up_to_date(path: Path, pytestconfig: pytest.Config) -> None:
     file = opened(path)
-    page = spec_page(documented(str(path), file, file.main(), (), partial(lowered, path)))
+    page = spec_page(build_spec_doc(str(path), file, file.main(), (), partial(lowered, path)))
     text = page.replace(f"{ROOT}{os.sep}", "")  # as from the project's folder
     kept = PAGES / f"{path.stem}.md"
     if pytestconfig.getoption("--update-golden"):

@@ -21,13 +21,13 @@ from types import SimpleNamespace
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.commands.explain import ALL, RETIRED_CODES
+from modelcheck.commands.explain import ALL_DIAGNOSTICS, RETIRED_CODES
 from modelcheck.frontend import isolation
 
 PAGES = Path(__file__).parents[2] / "docs" / "errors"
 REFUSED = (2, 150, 255)
-CODES = sorted(each.code for each in ALL)
-SEVERITIES = {each.code: each.severity for each in ALL}
+CODES = sorted(each.code for each in ALL_DIAGNOSTICS)
+SEVERITIES = {each.code: each.severity for each in ALL_DIAGNOSTICS}
 
 _FENCE = re.compile(r"^```(\w+)(?: title=\"([^\"]+)\")?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _COMMAND = re.compile(r"^\$ mc (.*)\n((?:(?!\$ mc |\[exit ).*\n)*)\[exit (\d+)\]\n", re.MULTILINE)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from modelcheck.commands.errors import FolderForOne
+from modelcheck.commands.errors import ExpectedSingleSpec
 from modelcheck.source.render import render
 
 
 def test_help_can_be_as_wide_as_a_terminal_and_breaks_at_no_hyphen() -> None:
-    finding = FolderForOne("specs/with-a-long-name/and-more-in-it")
+    finding = ExpectedSingleSpec("specs/with-a-long-name/and-more-in-it")
     assert render([finding], {}, 60).splitlines()[1:] == [
         "  = help: name one of its files, as in",
         "          `specs/with-a-long-name/and-more-in-it/spec.py`",

@@ -12,7 +12,7 @@ from reached import otherwise
 from reviewed import Golden
 
 from modelcheck.export.tla.module import export
-from modelcheck.ir.check import find_faults
+from modelcheck.ir.check import verify_module
 from modelcheck.ir.module import Typed
 from modelcheck.ir.text_module import show_normal, show_typed
 from modelcheck.passes.normalise import normalise
@@ -49,10 +49,10 @@ def test_the_module_of_a_spec_in_tla_reads_as_reviewed(name: str, golden: Golden
 @BY_SPEC
 def test_no_stage_of_a_spec_or_twin_has_faults(path: Path) -> None:
     known = spec_of(path, main(path)).module
-    assert find_faults(known) == ()
-    assert find_faults(normalise(known)) == ()
+    assert verify_module(known) == ()
+    assert verify_module(normalise(known)) == ()
     for name in twins(path)[:: 1 if IS_FULL else 2]:
         twin = spec_of(path, name).module
         module = twin if IS_FULL else otherwise(twin, known)
-        assert find_faults(module) == ()
-        assert find_faults(normalise(module)) == ()
+        assert verify_module(module) == ()
+        assert verify_module(normalise(module)) == ()

@@ -19,7 +19,7 @@ from typing import Final
 from made_up.pen import Pen
 from made_up.protocols import Deed, Field, World, protocol
 from made_up.specs import MadeUp
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.source.diagnostic import SpecError
 
@@ -245,7 +245,7 @@ def partial_protocol(pen: Pen) -> MadeUp:
             path = Path(folder) / "made_up.py"
             path.write_text(made.text, encoding="utf-8")
             try:
-                lower(open_spec(path, {}), made.name)
+                lower(load_spec_file(path, {}), made.name)
             except SpecError:  # such as a choice in a loop over a set, or `require(False)`
                 continue
         return made

@@ -10,15 +10,15 @@ from hypothesis import strategies as st
 
 from made_up.pen import Pen
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.lasso import Fairness, Lasso, Moment
+from modelcheck.semantics.lasso import Fairness, Lasso, Position
 
 CONDITIONS: Final = 3
 STATES: Final = 6
@@ -65,11 +65,11 @@ class Question:
 def formula(pen: Pen, depth: int = DEPTH) -> Formula:
     """Make a formula up, with so many words within each other at most."""
     if depth == 0 or (depth < DEPTH and pen.one_in(5)):
-        return Condition(pen.number(0, CONDITIONS - 1))
+        return Proposition(pen.number(0, CONDITIONS - 1))
     if depth > 1 and pen.one_in(5):
         outer, inner = pen.pick(((Always, Eventually), (Eventually, Always)))
         return outer(inner(formula(pen, depth - 2)))
-    word = pen.pick((Always, Eventually, Always, Eventually, Implies, AllOf, AnyOf))
+    word = pen.pick((Always, Eventually, Always, Eventually, Implies, Conjunction, Disjunction))
     if word is Always or word is Eventually:
         return word(formula(pen, depth - 1))
     if word is Implies:
@@ -80,7 +80,7 @@ def formula(pen: Pen, depth: int = DEPTH) -> Formula:
 
 def lasso(pen: Pen) -> Lasso:
     """Make a run up, without a graph behind it."""
-    moments = tuple(Moment(_bits(pen, CONDITIONS)) for _ in range(pen.number(1, 6)))
+    moments = tuple(Position(_bits(pen, CONDITIONS)) for _ in range(pen.number(1, 6)))
     return Lasso(moments, pen.number(0, len(moments) - 1))
 
 
@@ -132,8 +132,8 @@ def only_run(pen: Pen) -> tuple[Question, Lasso]:
     labels = {(a, a): (_bits(pen, CONDITIONS), 0) for a in range(many)}
     labels |= {(a, b): (_bits(pen, CONDITIONS), 1) for a, b in enumerate(ways)}
     graph = MadeGraph((0,), tuple((b,) for b in ways), labels, (1,) * many)
-    moments = [Moment(labels[0, 0][0], 0, 1)]
-    moments += [Moment(labels[step][0], 1, 1) for step in enumerate(ways)]
+    moments = [Position(labels[0, 0][0], 0, 1)]
+    moments += [Position(labels[step][0], 1, 1) for step in enumerate(ways)]
     return Question(formula(pen), ("weak",), graph), Lasso(tuple(moments), back + 1)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from made_up.world import Var, World
-from modelcheck.ir.type_relations.order import unordered_part
+from modelcheck.ir.type_relations.order import unorderable_component
 from modelcheck.ir.types import IntType, Type, UnionType
 
 
@@ -100,4 +100,4 @@ def fits(source: Type, target: Type) -> bool:
 
 def is_ordered(type_: Type) -> bool:
     """Tell whether the language has `<` on values of the type."""
-    return unordered_part(type_) is None
+    return unorderable_component(type_) is None

@@ -16,7 +16,7 @@ from depth import examples
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.interpret import initial_states, successors
@@ -187,7 +187,7 @@ def test_what_is_accepted_is_symmetric(tmp_path_factory: pytest.TempPathFactory,
     path = tmp_path_factory.getbasetemp() / "loops.py"
     path.write_text(SPEC + indent(body, " " * 8) + "\n", encoding="utf-8")
     try:
-        module = lower(open_spec(path, {}), "Loops").module
+        module = lower(load_spec_file(path, {}), "Loops").module
     except SpecError as error:
         for code in sorted({each.code for each in error.diagnostics}):
             event(code)
@@ -207,4 +207,4 @@ def test_what_is_accepted_is_symmetric(tmp_path_factory: pytest.TempPathFactory,
 def test_a_loop_that_writes_under_its_own_key_is_accepted(tmp_path: Path, head: str) -> None:
     path = tmp_path / "loops.py"
     path.write_text(f"{SPEC}        for {head}:\n            self.up[z] = True\n", encoding="utf-8")
-    assert lower(open_spec(path, {}), "Loops").module.actions
+    assert lower(load_spec_file(path, {}), "Loops").module.actions

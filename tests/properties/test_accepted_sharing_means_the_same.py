@@ -16,7 +16,7 @@ from hypothesis import event, given, settings
 from hypothesis import strategies as st
 from reached import Reachable
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.source.diagnostic import SpecError
 
@@ -145,7 +145,7 @@ def test_what_is_accepted_means_the_same(
     path = tmp_path_factory.getbasetemp() / "spec.py"
     path.write_text(SPEC + indent(body, " " * 8) + "\n", encoding="utf-8")
     try:
-        spec = lower(open_spec(path, {}), "Sharing")
+        spec = lower(load_spec_file(path, {}), "Sharing")
     except SpecError as error:
         for code in sorted({each.code for each in error.diagnostics}):
             event(code)

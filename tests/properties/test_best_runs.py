@@ -14,15 +14,15 @@ from compare_made_up import made_up
 from engines import natively, program_of
 
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.domains import listed
+from modelcheck.explicit.reference.domains import all_bindings
 from modelcheck.explicit.reference.explore import explore
-from modelcheck.explicit.reference.fairness import Fairness
-from modelcheck.explicit.reference.formulas import Asked
-from modelcheck.explicit.reference.given import breaks
-from modelcheck.explicit.reference.judge import Judge
+from modelcheck.explicit.reference.fairness import FairnessEvaluator
+from modelcheck.explicit.reference.formulas import TemporalInstance
+from modelcheck.explicit.reference.given import violates
+from modelcheck.explicit.reference.judge import ClaimEvaluator
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import INIT, Machine, Raised, Taken
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import INIT_ACTION, StepError, Transition, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.trace import Trace
@@ -39,7 +39,9 @@ def every_other_action_is_a_fault(program: Program) -> Program:
     return replace(program, module=Typed(replace(module, actions=tuple(actions))))
 
 
-def runs(machine: Machine, length: int) -> Iterator[tuple[tuple[int, ...], tuple[Taken, ...]]]:
+def runs(
+    machine: TransitionSystem, length: int
+) -> Iterator[tuple[tuple[int, ...], tuple[Transition, ...]]]:
     """Give all runs of a length in order, each with the places of its steps."""
     waiting = [((at,), (taken,)) for at, taken in enumerate(list(machine.initial()))][::-1]
     while waiting:
@@ -47,15 +49,15 @@ def runs(machine: Machine, length: int) -> Iterator[tuple[tuple[int, ...], tuple
         state = run[-1][3]
         if len(run) > length:
             yield places, run
-        elif not isinstance(state, Raised):
+        elif not isinstance(state, StepError):
             steps = list(enumerate(list(machine.steps(state))))
             waiting += [((*places, at), (*run, taken)) for at, taken in reversed(steps)]
 
 
-def worth(program: Program, run: tuple[Taken, ...]) -> tuple[int, int]:
+def worth(program: Program, run: tuple[Transition, ...]) -> tuple[int, int]:
     """Give how many faults a run has, and how often another process acts."""
     actions = program.module.actions
-    steps = [(actions[at], arguments) for at, arguments, _, _ in run if at != INIT]
+    steps = [(actions[at], arguments) for at, arguments, _, _ in run if at != INIT_ACTION]
     who = []
     for action, arguments in steps:
         names = [each.name for each in action.function.parameters]
@@ -65,11 +67,11 @@ def worth(program: Program, run: tuple[Taken, ...]) -> tuple[int, int]:
 
 
 def names_shown(
-    judge: Judge, machine: Machine, run: tuple[Taken, ...], kind: ClaimKind
+    judge: ClaimEvaluator, machine: TransitionSystem, run: tuple[Transition, ...], kind: ClaimKind
 ) -> set[str]:
     """Give the names of what of a kind the last step of a run shows, or its state."""
     last = run[-1][3]
-    if isinstance(last, Raised):
+    if isinstance(last, StepError):
         return {"evaluation"} if kind is ClaimKind.EVALUATION else set()
     hits = judge.of_state(last) + judge.outside(last)[1]
     before = run[-2][3] if len(run) > 1 else None
@@ -83,10 +85,10 @@ def best(
     program: Program, kind: ClaimKind, name: str, depth: int, asked: frozenset[str]
 ) -> Trace | None:
     """Give the best of all runs that show something; `None` if there are too many, or none."""
-    machine = Machine(program)
-    judge = Judge(machine, asked)
-    found: list[tuple[tuple[int, int], tuple[int, ...], tuple[Taken, ...]]] = []
-    with running(machine.run):
+    machine = TransitionSystem(program)
+    judge = ClaimEvaluator(machine, asked)
+    found: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
+    with use_context(machine.run):
         for number, (places, run) in enumerate(runs(machine, depth)):
             if number == MOST:
                 return None
@@ -151,26 +153,29 @@ def best_for_ever(program: Program, found: PropertyResult, most: int = MOST) -> 
     assert isinstance(found.verdict, Violated)
     assert found.verdict.loop is not None
     shown, loop = found.verdict.trace, found.verdict.loop.start
-    machine = Machine(program)
+    machine = TransitionSystem(program)
     (claim,) = [each for each in program.module.temporal if each.name == found.name]
-    alike: list[tuple[tuple[int, int], tuple[int, ...], tuple[Taken, ...]]] = []
-    with running(machine.run):
-        fairness = Fairness(machine, machine.ways)
+    alike: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
+    with use_context(machine.run):
+        fairness = FairnessEvaluator(machine, machine.ways)
         (arguments,) = [
             each
-            for each in listed(claim.head, program.classes)
+            for each in all_bindings(claim.head, program.classes)
             if machine.binding(claim.parameters, each) == found.verdict.binding
         ]
         states = [machine.instances.packed(each.state or ()) for each in shown.steps]
-        asked, has_ended = Asked(machine, claim, arguments, states[0]), loop == shown.depth
+        asked, has_ended = (
+            TemporalInstance(machine, claim, arguments, states[0]),
+            loop == shown.depth,
+        )
         for number, (places, run) in enumerate(runs(machine, shown.depth)):
             if number == most:
                 return None
-            taken = [each[3] for each in run if not isinstance(each[3], Raised)]
+            taken = [each[3] for each in run if not isinstance(each[3], StepError)]
             if len(taken) < len(run) or not (has_ended or taken[loop:] == states[loop:]):
                 continue
             once = taken if has_ended else taken[:-1]
-            if breaks(asked, once, loop, fairness) and not fairness.objections(once, loop):
+            if violates(asked, once, loop, fairness) and not fairness.objections(once, loop):
                 alike.append((worth(program, run), places, run))
         return Trace(tuple(map(machine.step, min(alike, key=lambda each: each[:2])[2])))
 

@@ -11,10 +11,10 @@ from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 from orbits import Canonical, renamings
 
-from modelcheck.explicit.native.symmetry.group import Classes, Group
-from modelcheck.explicit.native.symmetry.renaming import Renaming, renamed, renamed_state
+from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup
+from modelcheck.explicit.native.symmetry.renaming import Permutation, permute_state, permute_value
 from modelcheck.ir.module import Field
-from modelcheck.ir.size import bits, cardinality
+from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BOOL,
     NONE,
@@ -109,7 +109,7 @@ def types() -> Types:
             st.lists(inner, min_size=1, max_size=2).map(record),
         ),
         max_leaves=3,
-    ).filter(lambda each: bits(each) <= MOST_BITS)
+    ).filter(lambda each: bit_width(each) <= MOST_BITS)
 
 
 @cache
@@ -149,27 +149,32 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
 
 
 @cache
-def groups() -> tuple[Group, ...]:
+def groups() -> tuple[SymmetryGroup, ...]:
     """Give groups: one sort, several, fixed elements, several classes."""
-    whole = Classes(PROCESS, ((0, 1, 2, 3, 4),))
+    whole = SortPartition(PROCESS, ((0, 1, 2, 3, 4),))
     return (
-        Group((whole,)),
-        Group((Classes(PROCESS, ((0,), (1, 2, 3, 4))),)),
-        Group((Classes(PROCESS, ((0, 2), (1, 3, 4))),)),
-        Group((Classes(PROCESS, ((0, 3), (1,), (2,), (4,))),)),
-        Group((whole, Classes(MESSAGE, ((0, 1, 2),)))),
-        Group((Classes(PROCESS, ((0, 2, 3), (1,), (4,))), Classes(MESSAGE, ((0, 2), (1,))))),
+        SymmetryGroup((whole,)),
+        SymmetryGroup((SortPartition(PROCESS, ((0,), (1, 2, 3, 4))),)),
+        SymmetryGroup((SortPartition(PROCESS, ((0, 2), (1, 3, 4))),)),
+        SymmetryGroup((SortPartition(PROCESS, ((0, 3), (1,), (2,), (4,))),)),
+        SymmetryGroup((whole, SortPartition(MESSAGE, ((0, 1, 2),)))),
+        SymmetryGroup(
+            (
+                SortPartition(PROCESS, ((0, 2, 3), (1,), (4,))),
+                SortPartition(MESSAGE, ((0, 2), (1,))),
+            )
+        ),
     )
 
 
-def closed(value: Value, ways: list[Renaming]) -> Value:
+def closed(value: Value, ways: list[Permutation]) -> Value:
     """Give a value that has what it has under every permutation, as far as it can."""
     match value:
         case frozenset():
-            return frozenset(renamed(each, way) for each in value for way in ways)
+            return frozenset(permute_value(each, way) for each in value for way in ways)
         case MapValue(items=items):
             return MapValue(
-                (renamed(key, way), renamed(closed(item, ways), way))
+                (permute_value(key, way), permute_value(closed(item, ways), way))
                 for way in ways
                 for key, item in items
             )
@@ -177,7 +182,7 @@ def closed(value: Value, ways: list[Renaming]) -> Value:
             return value
 
 
-def powers(renaming: Renaming) -> list[Renaming]:
+def powers(renaming: Permutation) -> list[Permutation]:
     """Give the permutations that a permutation gives when it is applied again and again."""
     found = [renaming]
     while True:
@@ -195,7 +200,7 @@ SETTINGS = settings(
 )
 
 
-def check(data: st.DataObject, types_: tuple[Type, ...], group: Group) -> None:
+def check(data: st.DataObject, types_: tuple[Type, ...], group: SymmetryGroup) -> None:
     """Check some states of fields of these types, random ones and regular ones."""
     canonical = compiled(types_, group)
     everything = list(renamings(group))
@@ -206,11 +211,11 @@ def check(data: st.DataObject, types_: tuple[Type, ...], group: Group) -> None:
         ways = powers(data.draw(way))
         for state in (drawn, tuple(closed(value, ways) for value in drawn)):
             least = canonical.check(state, data.draw(st.lists(way, min_size=20, max_size=20)))
-            assert any(renamed_state(state, each) == least for each in everything)
+            assert any(permute_state(state, each) == least for each in everything)
 
 
 @cache
-def compiled(types_: tuple[Type, ...], group: Group) -> Canonical:
+def compiled(types_: tuple[Type, ...], group: SymmetryGroup) -> Canonical:
     """Give the canonical states of a state with fields of these types."""
     return Canonical.of(tuple(Field(f"field{i}", each) for i, each in enumerate(types_)), group)
 
@@ -222,7 +227,7 @@ def compiled(types_: tuple[Type, ...], group: Group) -> Canonical:
     st.sampled_from(groups()),
 )
 def test_the_canonical_state_is_the_same_all_over_an_orbit(
-    data: st.DataObject, found: list[Type], group: Group
+    data: st.DataObject, found: list[Type], group: SymmetryGroup
 ) -> None:
     check(data, tuple(found), group)
 
@@ -230,5 +235,7 @@ def test_the_canonical_state_is_the_same_all_over_an_orbit(
 @pytest.mark.parametrize("type_", USUAL, ids=show_type)
 @settings(SETTINGS, max_examples=examples(6, 25))
 @given(st.data(), st.sampled_from(groups()))
-def test_it_is_so_for_a_field_of_the_type(type_: Type, data: st.DataObject, group: Group) -> None:
+def test_it_is_so_for_a_field_of_the_type(
+    type_: Type, data: st.DataObject, group: SymmetryGroup
+) -> None:
     check(data, (type_,), group)

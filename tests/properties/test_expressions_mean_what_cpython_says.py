@@ -17,62 +17,62 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Attribute,
     BagBinary,
     BagOp,
     Compare,
     Concat,
     Conditional,
-    Construct,
     Convert,
     CountOf,
     Expr,
-    Extreme,
     Extremum,
     Generator,
     GetOr,
+    Index,
+    IndexOf,
     Items,
     Keys,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MapComprehension,
+    MapLiteral,
     MapValues,
     Membership,
     Merge,
+    MinMax,
     Negate,
     Not,
     Or,
-    PositionOf,
     Quantified,
     Quantifier,
     Range,
     Relation,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     SetOp,
     Size,
     Slice,
     Sorted,
     Sum,
-    The,
     Total,
+    UniqueElement,
 )
 from modelcheck.ir.types import (
     BOOL,
     INT,
     BagType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
-    StreamType,
     TupleType,
     Type,
 )
@@ -99,8 +99,8 @@ class Kind(Enum):
 PAIR = RecordType("Pair", (("a", INT), ("b", INT)))
 LIST, PAIRS, SET = ListType(INT), ListType(PAIR), SetType(INT)
 MAP, BAG = MapType(INT, INT), BagType(INT)
-ORDERED, UNORDERED = StreamType(INT, ordered=True), StreamType(INT, ordered=False)
-ENTRIES = StreamType(TupleType((INT, INT)), ordered=False)
+ORDERED, UNORDERED = IterableType(INT, ordered=True), IterableType(INT, ordered=False)
+ENTRIES = IterableType(TupleType((INT, INT)), ordered=False)
 
 Scope: TypeAlias = tuple[str, ...]
 """The names of integers in sight."""
@@ -160,23 +160,23 @@ def list_reversed(operand: Expr) -> Expr:
 
 
 def pair(a: Expr, b: Expr) -> Expr:
-    return Construct((a, b), PAIR)
+    return MakeRecord((a, b), PAIR)
 
 
 def integers(*elements: Expr) -> Expr:
-    return ListDisplay(elements, LIST)
+    return ListLiteral(elements, LIST)
 
 
 def listed_pairs(*elements: Expr) -> Expr:
-    return ListDisplay(elements, PAIRS)
+    return ListLiteral(elements, PAIRS)
 
 
 def members(*elements: Expr) -> Expr:
-    return SetDisplay(elements, SET)
+    return SetLiteral(elements, SET)
 
 
 def mapping(key: Expr, value: Expr, other: Expr, another: Expr) -> Expr:
-    return MapDisplay(((key, value), (other, another)), MAP)
+    return MapLiteral(((key, value), (other, another)), MAP)
 
 
 def both(*operands: Expr) -> Expr:
@@ -220,17 +220,17 @@ RULES: dict[Kind, list[Rule | Comprehension]] = {
         Rule((K.PAIR,), "{}.b", Attribute, after=("b", INT)),
         Rule((K.MAP, K.INT), "{}[{}]", Lookup, after=(INT,)),
         Rule((K.MAP, K.INT, K.INT), "{}.get({}, {})", GetOr, after=(INT,)),
-        Rule((K.LIST, K.INT), "{}[{}]", At, after=(INT,)),
+        Rule((K.LIST, K.INT), "{}[{}]", Index, after=(INT,)),
         Rule((K.LIST, K.INT), "{}.count({})", CountOf),
         Rule((K.BAG, K.INT), "{}[{}]", CountOf),
-        Rule((K.LIST, K.INT), "{}.index({})", PositionOf),
+        Rule((K.LIST, K.INT), "{}.index({})", IndexOf),
         *rules(ONE, "sum({})", Sum),
-        Rule((K.SET,), "the({})", The, after=(None, INT)),
-        *rules(ONE, "min({})", Extreme, Extremum.MIN, after=(None, INT)),
-        *rules(ONE, "max({})", Extreme, Extremum.MAX, after=(None, INT)),
-        Rule((K.SET, K.INT), "the({}, default={})", The, after=(INT,)),
-        Rule((K.SET, K.INT), "min({}, default={})", Extreme, (Extremum.MIN,), (INT,)),
-        Rule((K.ORDERED, K.INT), "max({}, default={})", Extreme, (Extremum.MAX,), (INT,)),
+        Rule((K.SET,), "the({})", UniqueElement, after=(None, INT)),
+        *rules(ONE, "min({})", MinMax, Extremum.MIN, after=(None, INT)),
+        *rules(ONE, "max({})", MinMax, Extremum.MAX, after=(None, INT)),
+        Rule((K.SET, K.INT), "the({}, default={})", UniqueElement, after=(INT,)),
+        Rule((K.SET, K.INT), "min({}, default={})", MinMax, (Extremum.MIN,), (INT,)),
+        Rule((K.ORDERED, K.INT), "max({}, default={})", MinMax, (Extremum.MAX,), (INT,)),
         Rule((K.INT, K.BOOL, K.INT), "({} if {} else {})", conditional, after=(INT,)),
     ],
     K.BOOL: [
@@ -256,7 +256,7 @@ RULES: dict[Kind, list[Rule | Comprehension]] = {
         Rule((K.SET,), "sorted({}, reverse=True)", sorted_down),
         Rule((K.LIST,), "list(reversed({}))", list_reversed),
         Rule((K.RANGE,), "list({})", Convert, after=(LIST,)),
-        Comprehension((K.INT,), "[{} {}]", ListOf, after=(LIST,)),
+        Comprehension((K.INT,), "[{} {}]", ListComprehension, after=(LIST,)),
     ],
     K.PAIRS: [
         Rule((), "[]", listed_pairs),
@@ -266,20 +266,20 @@ RULES: dict[Kind, list[Rule | Comprehension]] = {
         Rule((K.INT, K.INT), "{{{}, {}}}", members),
         *infix((K.SET,), SetBinary, SetOp, SET),
         *rules(((K.LIST,), (K.ORDERED,)), "set({})", Convert, after=(SET,)),
-        Comprehension((K.INT,), "{{{} {}}}", SetOf, after=(SET,), blind=True),
+        Comprehension((K.INT,), "{{{} {}}}", SetComprehension, after=(SET,), blind=True),
     ],
     K.MAP: [
         Rule((K.INT, K.INT, K.INT, K.INT), "{{{}: {}, {}: {}}}", mapping),
         Rule((K.MAP, K.MAP), "({} | {})", Merge, after=(MAP,)),
         Rule((K.PAIRS,), "dict({})", Convert, after=(MAP,)),
-        Comprehension((K.INT, K.INT), "{{{}: {} {}}}", MapOf, after=(MAP,)),
+        Comprehension((K.INT, K.INT), "{{{}: {} {}}}", MapComprehension, after=(MAP,)),
     ],
     K.BAG: [
         *infix((K.BAG,), BagBinary, [op for op in BagOp if op is not BagOp.UPDATE], BAG),
         Rule((K.BAG, K.BAG), "updated({}, {})", BagBinary, (BagOp.UPDATE,), (BAG,)),
         Rule((K.LIST,), "Counter({})", Convert, after=(BAG,)),
     ],
-    K.ORDERED: [Comprehension((K.INT,), "({} {})", ListOf, after=(ORDERED,))],
+    K.ORDERED: [Comprehension((K.INT,), "({} {})", ListComprehension, after=(ORDERED,))],
     K.UNORDERED: [
         Rule((K.MAP,), "{}.keys()", Keys, after=(UNORDERED,)),
         Rule((K.MAP,), "{}.values()", MapValues, after=(UNORDERED,)),

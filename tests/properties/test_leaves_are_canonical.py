@@ -23,8 +23,24 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import Value
 from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.leaves import Bit, Figure, Leaf, Piece, decode, keys, leaves, read, write
-from modelcheck.symbolic.numbers import BitVectors, Integers, Number, Numbers, known
+from modelcheck.symbolic.leaves import (
+    BoolLeaf,
+    IntLeaf,
+    Leaf,
+    LeafTerm,
+    decode,
+    flatten,
+    keys,
+    leaves,
+    unflatten,
+)
+from modelcheck.symbolic.numbers import (
+    BitVectorEncoding,
+    IntEncoding,
+    SymbolicInt,
+    UnboundedIntEncoding,
+    concrete,
+)
 from modelcheck.symbolic.values import lift
 
 PHASE: Final = EnumType("Phase", ("IDLE", "BUSY", "DONE"))
@@ -53,9 +69,9 @@ TYPES: Final[tuple[Type, ...]] = (
 )
 
 
-@pytest.mark.parametrize("numbers", [BitVectors(), Integers()])
+@pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEncoding()])
 @pytest.mark.parametrize("type_", TYPES, ids=str)
-def test_each_value_fills_its_leaves_in_one_way(type_: Type, numbers: Numbers) -> None:
+def test_each_value_fills_its_leaves_in_one_way(type_: Type, numbers: IntEncoding) -> None:
     algebra = Algebra.over(numbers, (PHASE, NODE))
     found = leaves(type_, "value")
     decoded = [
@@ -68,21 +84,21 @@ def test_each_value_fills_its_leaves_in_one_way(type_: Type, numbers: Numbers) -
     assert set(decoded) == set(every)
 
 
-@pytest.mark.parametrize("numbers", [BitVectors(), Integers()])
+@pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEncoding()])
 @pytest.mark.parametrize("type_", TYPES, ids=str)
-def test_a_value_is_written_as_it_is_read(type_: Type, numbers: Numbers) -> None:
+def test_a_value_is_written_as_it_is_read(type_: Type, numbers: IntEncoding) -> None:
     algebra = Algebra.over(numbers, (PHASE, NODE))
     for value in keys(type_):
-        pieces = write(type_, lift(value), algebra).pieces
+        pieces = flatten(type_, lift(value), algebra).pieces
         parts = iter([_known(piece) for piece in pieces])
         assert decode(type_, parts, lambda name, at: algebra.atoms[name][at]) == value
 
 
 def _fillings(leaf: Leaf) -> list[bool | int]:
     match leaf:
-        case Bit():
+        case BoolLeaf():
             return [False, True]
-        case Figure(low=int() as low, high=int() as high):
+        case IntLeaf(low=int() as low, high=int() as high):
             return list(range(low, high + 1))
         case _:
             message = f"{leaf.name} has no bounds"
@@ -93,17 +109,17 @@ def _is_canonical(
     type_: Type, found: tuple[Leaf, ...], filling: tuple[bool | int, ...], algebra: Algebra
 ) -> bool:
     """Tell whether reading and writing a filling gives it back."""
-    pieces: list[Piece] = [
-        bool(part) if isinstance(leaf, Bit) else known(part)
+    pieces: list[LeafTerm] = [
+        bool(part) if isinstance(leaf, BoolLeaf) else concrete(part)
         for leaf, part in zip(found, filling, strict=True)
     ]
-    written = write(type_, read(type_, iter(pieces), algebra), algebra)
+    written = flatten(type_, unflatten(type_, iter(pieces), algebra), algebra)
     assert written.fits is True
     return tuple(_known(piece) for piece in written.pieces) == filling
 
 
-def _known(piece: Piece) -> bool | int:
-    if isinstance(piece, Number):
+def _known(piece: LeafTerm) -> bool | int:
+    if isinstance(piece, SymbolicInt):
         assert piece.known is not None
         return piece.known
     assert isinstance(piece, bool)

@@ -12,10 +12,10 @@ from depth import examples
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from modelcheck.ir.check import find_faults
+from modelcheck.ir.check import verify_module
 from modelcheck.ir.text_module import show_normal, show_typed
 from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.env import Disabled, EvaluationError
+from modelcheck.semantics.env import ActionDisabled, EvaluationError
 from modelcheck.semantics.interpret import claim_holds, successors
 from modelcheck.semantics.normal import normal_claim_holds, normal_successors
 
@@ -69,7 +69,7 @@ def test_a_normal_claim_says_what_its_body_says(claim: Function, tried: list[Sta
 def said(holds: Callable[P, bool], /, *args: P.args, **kwargs: P.kwargs) -> bool | type[Exception]:
     try:
         return holds(*args, **kwargs)
-    except (EvaluationError, Disabled) as error:
+    except (EvaluationError, ActionDisabled) as error:
         return type(error)
 
 
@@ -77,6 +77,6 @@ def said(holds: Callable[P, bool], /, *args: P.args, **kwargs: P.kwargs) -> bool
 @given(actions(), claims())
 def test_no_faults_are_found_in_normal_forms(action: Function, claim: Function) -> None:
     spec = module(action, claims=(claim,))
-    assert find_faults(spec) == ()
+    assert verify_module(spec) == ()
     normal = normalise(spec)
-    assert find_faults(normal) == (), f"{show_typed(spec)}\n{show_normal(normal)}"
+    assert verify_module(normal) == (), f"{show_typed(spec)}\n{show_normal(normal)}"

@@ -10,13 +10,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from modelcheck.symbolic.numbers import (
-    BitVectors,
-    Integers,
-    Number,
-    Numbers,
+    BitVectorEncoding,
+    IntEncoding,
+    SymbolicInt,
+    UnboundedIntEncoding,
     at_most,
+    concrete,
     count,
-    known,
     total,
 )
 from modelcheck.symbolic.terms import Formula, Term, as_term, z3
@@ -30,7 +30,7 @@ OPERATIONS: Final[dict[str, Callable[[int, int], int]]] = {
 }
 LEAST, MOST = -40, 40
 
-kinds = pytest.mark.parametrize("numbers", [BitVectors(), Integers()])
+kinds = pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEncoding()])
 
 
 @st.composite
@@ -43,14 +43,14 @@ def ranges(draw: st.DrawFn) -> tuple[int, int, int]:
 class Free:
     """Numbers of which formulas know no more than their bounds, and what each of them is."""
 
-    def __init__(self, numbers: Numbers) -> None:
+    def __init__(self, numbers: IntEncoding) -> None:
         self.numbers = numbers
         self.values: list[tuple[Term, Term]] = []
 
-    def number(self, name: str, low: int, value: int, high: int) -> Number:
+    def number(self, name: str, low: int, value: int, high: int) -> SymbolicInt:
         """Give a number with these bounds, which is `value`."""
         constant, number = self.numbers.variable(name, low, high)
-        self.values.append((constant, self.numbers.constant(known(value), low, high)))
+        self.values.append((constant, self.numbers.constant(concrete(value), low, high)))
         assert self.is_true(self.numbers.within(constant, low, high))
         return number
 
@@ -69,19 +69,19 @@ class Free:
         assert z3.is_true(found) or z3.is_false(found)
         return bool(z3.is_true(found))
 
-    def is_value(self, number: Number, value: int) -> bool:
+    def is_value(self, number: SymbolicInt, value: int) -> bool:
         """Tell whether the number is the value, and its bounds know that it may be."""
         assert number.low is not None
         assert number.high is not None
         assert number.low <= value <= number.high
-        return self.is_true(self.numbers.equal(number, known(value)))
+        return self.is_true(self.numbers.equal(number, concrete(value)))
 
 
 @kinds
 @pytest.mark.parametrize("name", OPERATIONS)
 @given(left=ranges(), right=ranges(), knows=st.sampled_from(["neither", "left", "right", "both"]))
 def test_operations_give_what_python_gives(
-    numbers: Numbers,
+    numbers: IntEncoding,
     name: str,
     left: tuple[int, int, int],
     right: tuple[int, int, int],
@@ -89,9 +89,9 @@ def test_operations_give_what_python_gives(
 ) -> None:
     free = Free(numbers)
     a, b = left[1], right[1]
-    mine = known(a) if knows in {"left", "both"} else free.number("a", *left)
-    theirs = known(b) if knows in {"right", "both"} else free.number("b", *right)
-    made: Number = getattr(numbers, name)(mine, theirs)
+    mine = concrete(a) if knows in {"left", "both"} else free.number("a", *left)
+    theirs = concrete(b) if knows in {"right", "both"} else free.number("b", *right)
+    made: SymbolicInt = getattr(numbers, name)(mine, theirs)
     if b != 0 or name not in {"floordiv", "mod"}:
         assert free.is_value(made, OPERATIONS[name](a, b))
 
@@ -99,7 +99,7 @@ def test_operations_give_what_python_gives(
 @kinds
 @given(left=ranges(), right=ranges())
 def test_comparisons_say_what_python_says(
-    numbers: Numbers, left: tuple[int, int, int], right: tuple[int, int, int]
+    numbers: IntEncoding, left: tuple[int, int, int], right: tuple[int, int, int]
 ) -> None:
     free = Free(numbers)
     a, b = free.number("a", *left), free.number("b", *right)
@@ -111,7 +111,7 @@ def test_comparisons_say_what_python_says(
 @kinds
 @given(left=ranges(), right=ranges(), test=st.booleans(), is_known=st.booleans())
 def test_a_choice_between_numbers_gives_the_one_that_is_meant(
-    numbers: Numbers,
+    numbers: IntEncoding,
     left: tuple[int, int, int],
     right: tuple[int, int, int],
     *,
@@ -127,7 +127,7 @@ def test_a_choice_between_numbers_gives_the_one_that_is_meant(
 @kinds
 @given(each=st.lists(ranges(), max_size=5), truths=st.lists(st.booleans(), max_size=5))
 def test_sums_and_counts_are_those_of_python(
-    numbers: Numbers, each: list[tuple[int, int, int]], truths: list[bool]
+    numbers: IntEncoding, each: list[tuple[int, int, int]], truths: list[bool]
 ) -> None:
     free = Free(numbers)
     found = [free.number(f"n{at}", *bounds) for at, bounds in enumerate(each)]
@@ -139,7 +139,7 @@ def test_sums_and_counts_are_those_of_python(
 @kinds
 @given(bounds=ranges())
 def test_a_constant_is_read_as_what_was_written(
-    numbers: Numbers, bounds: tuple[int, int, int]
+    numbers: IntEncoding, bounds: tuple[int, int, int]
 ) -> None:
     low, value, high = bounds
     free = Free(numbers)

@@ -10,25 +10,30 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from modelcheck.report.errors import NoResult
-from modelcheck.report.gate import Gated, Row
-from modelcheck.report.gate_machines import gate_github, gate_json, gate_junit, unjudged_gate
+from modelcheck.report.gate import GateResult, GateRow
+from modelcheck.report.gate_machines import (
+    gate_github,
+    gate_json,
+    gate_junit,
+    no_verdict_gate_report,
+)
 from modelcheck.report.gate_text import gate_markdown, gate_text
-from modelcheck.report.rows import Page
-from modelcheck.report.runs.forms import unjudged_run
-from modelcheck.report.style import ESCAPES, Tone, coloured
-from modelcheck.report.unjudged import Unjudged, Why, unjudged_json, unjudged_text
+from modelcheck.report.rows import RenderOptions
+from modelcheck.report.runs.forms import render_no_verdict_trace
+from modelcheck.report.style import ANSI_ESCAPES, Style, ansi_color
+from modelcheck.report.unjudged import NoVerdict, NoVerdictReason, no_verdict_json, no_verdict_text
 from modelcheck.source.span import Span
-from modelcheck.source.visible import visible, visible_lines
+from modelcheck.source.visible import escape_controls, escape_controls_multiline
 
 # All of Unicode: controls, halves of pairs, what is not a character.
 ANY = st.text(st.characters(exclude_categories=()))
 NASTY = "a\nb\r\x1b[31m]]>&<\"'|`%::,\0\ud800\ufffe\u2028\x85\t\x9b2J"
 
 
-def gated(name: str, message: str) -> Gated:
+def gated(name: str, message: str) -> GateResult:
     finding = NoResult(message, "run it again", span=Span(name, 1, 1, 1, 2))
-    row = Row(f"{name}::Room", name, None, None, None, 0.0, (finding,), 14)
-    return Gated(name, (row,), 0.0, 14)
+    row = GateRow(f"{name}::Room", name, None, None, None, 0.0, (finding,), 14)
+    return GateResult(name, (row,), 0.0, 14)
 
 
 @settings(deadline=None)
@@ -37,19 +42,21 @@ def gated(name: str, message: str) -> Gated:
 def test_junit_is_xml(name: str, message: str) -> None:
     for text in (
         gate_junit(gated(name, message)),
-        unjudged_gate(Unjudged(name, Why.BUG, 255, (NoResult(message, ""),)), "junit"),
+        no_verdict_gate_report(
+            NoVerdict(name, NoVerdictReason.BUG, 255, (NoResult(message, ""),)), "junit"
+        ),
     ):
         root = ET.fromstring(text.encode())  # noqa: S314  # our own
         (problem,) = (*root.iter("failure"), *root.iter("error"))
-        assert problem.get("message") == f"there is no result: {visible(message)}"
+        assert problem.get("message") == f"there is no result: {escape_controls(message)}"
 
 
 @settings(deadline=None)
 @given(ANY, ANY)
 @example(NASTY, NASTY)
 def test_json_is_a_line_that_any_program_reads(name: str, message: str) -> None:
-    found = Unjudged(name, Why.REFUSED, 2, (NoResult(message, ""),))
-    for line in (gate_json(gated(name, message)), unjudged_json(found)):
+    found = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
+    for line in (gate_json(gated(name, message)), no_verdict_json(found)):
         assert "\n" not in line
         read = json.loads(line.encode())
         json.dumps(read, ensure_ascii=False).encode()  # no half of a pair comes out of it
@@ -59,13 +66,13 @@ def test_json_is_a_line_that_any_program_reads(name: str, message: str) -> None:
 @given(ANY, ANY)
 @example(NASTY, NASTY)
 def test_a_form_of_runs_is_what_it_says(name: str, message: str) -> None:
-    found = Unjudged(name, Why.REFUSED, 2, (NoResult(message, ""),))
-    trace = json.loads(unjudged_run(found, {}, "itf").encode())
+    found = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
+    trace = json.loads(render_no_verdict_trace(found, {}, "itf").encode())
     assert trace["states"] == []
-    graph = unjudged_run(found, {}, "dot")
+    graph = render_no_verdict_trace(found, {}, "dot")
     graph.encode()
     assert re.fullmatch(r'digraph \{\n  label="(?:[^"\\\n]|\\.)*";\n[^\0]*\n\}', graph)
-    diagram = unjudged_run(found, {}, "mermaid")
+    diagram = render_no_verdict_trace(found, {}, "mermaid")
     head, title, participant, *notes = diagram.split("\n")
     assert (head, participant, len(notes)) == ("sequenceDiagram", "  participant mc", 1)
     for row in (title, notes[0].replace("<br/>", "").replace(": ", "", 1)):
@@ -83,7 +90,7 @@ def test_an_annotation_is_one_command(name: str, message: str) -> None:
     keys = [each.partition("=")[0] for each in properties.split(",")]
     assert keys == ["file", "line", "col", "endLine", "endColumn", "title"]
     undone = told.replace("%0A", "\n").replace("%0D", "\r").replace("%25", "%")
-    assert undone == f"there is no result: {visible(message)}; run it again"
+    assert undone == f"there is no result: {escape_controls(message)}; run it again"
 
 
 @settings(deadline=None)
@@ -95,27 +102,27 @@ def test_a_table_has_a_line_for_each_run(name: str, message: str) -> None:
     head, _, row = table.split("\n")
     borders = [line.replace("\\|", "").count("|") for line in (head, row)]
     assert borders == [6, 6]
-    assert len(gate_text(gated(name, message), Page()).split("\n")) == 5
+    assert len(gate_text(gated(name, message), RenderOptions()).split("\n")) == 5
 
 
 @settings(deadline=None)
 @given(ANY)
 @example(NASTY)
 def test_what_is_shown_moves_no_cursor_and_can_be_written(text: str) -> None:
-    shown = visible(text)
+    shown = escape_controls(text)
     assert "\n" not in shown
     assert not any(character < " " or "\x7f" <= character < "\xa0" for character in shown)
     shown.encode()
-    lines = visible_lines(text)
+    lines = escape_controls_multiline(text)
     assert lines.count("\n") == text.count("\n")
     assert "\x1b" not in lines
-    found = Unjudged(text, Why.REFUSED, 2, (NoResult(text, ""),))
-    assert len(unjudged_text(found, {}).split("\n")) in {3, 4}
+    found = NoVerdict(text, NoVerdictReason.REFUSED, 2, (NoResult(text, ""),))
+    assert len(no_verdict_text(found, {}).split("\n")) in {3, 4}
 
 
 def test_our_own_colours_stay() -> None:
-    for tone in Tone:
-        painted = coloured("holds", tone)
-        assert visible_lines(painted, ESCAPES) == painted
-        assert "\x1b" not in visible_lines(painted)
-    assert visible_lines("\x1b[31m\x1b[2J", ESCAPES) == "\\x1b[31m\\x1b[2J"
+    for tone in Style:
+        painted = ansi_color("holds", tone)
+        assert escape_controls_multiline(painted, ANSI_ESCAPES) == painted
+        assert "\x1b" not in escape_controls_multiline(painted)
+    assert escape_controls_multiline("\x1b[31m\x1b[2J", ANSI_ESCAPES) == "\\x1b[31m\\x1b[2J"

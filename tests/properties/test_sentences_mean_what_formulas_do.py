@@ -9,12 +9,12 @@ from depth import examples
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from modelcheck.symbolic.readable import sentence
-from modelcheck.symbolic.spoken import Spoken
+from modelcheck.symbolic.readable import to_python
+from modelcheck.symbolic.spoken import SourceName
 from modelcheck.symbolic.terms import Formula, Term, is_true_in, z3
 
 if TYPE_CHECKING:
-    from modelcheck.symbolic.spoken import Names
+    from modelcheck.symbolic.spoken import SourceNames
 
 KEYS = ("Hue.RED", "Hue.BLUE")
 N = z3.Int("N")
@@ -24,18 +24,18 @@ THERE = {key: z3.Bool(f"{key} in pots") for key in KEYS}
 POTS = {key: z3.Int(f"pots[{key}]") for key in KEYS}
 
 
-def names() -> Names:
+def names() -> SourceNames:
     said = [
-        Spoken(N, "N"),
-        Spoken(OPEN, "self.open"),
-        Spoken(HUE, "self.hue", members=KEYS),
+        SourceName(N, "N"),
+        SourceName(OPEN, "self.open"),
+        SourceName(HUE, "self.hue", members=KEYS),
     ]
     for key in KEYS:
         negation = f"{key} not in self.pots"
-        said.append(Spoken(THERE[key], f"{key} in self.pots", negation=negation))
+        said.append(SourceName(THERE[key], f"{key} in self.pots", negation=negation))
         table = "self.pots"
         text, there = f"self.pots[{key}]", (THERE[key],)
-        said.append(Spoken(POTS[key], text, there, all_values_of=table))
+        said.append(SourceName(POTS[key], text, there, all_values_of=table))
     return {each.term.get_id(): each for each in said}
 
 
@@ -83,7 +83,7 @@ def test_python_says_what_the_formula_does(
     hue: str,
     held: dict[str, int],
 ) -> None:
-    found = sentence(formula, names())
+    found = to_python(formula, names())
     model = z3.Solver()
     model.add(n == N, is_open == OPEN, KEYS.index(hue) == HUE)
     for key in KEYS:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from modelcheck.ir.type_relations.bounds import widened, without_bounds
-from modelcheck.ir.type_relations.confusion import confusable, inseparable
-from modelcheck.ir.type_relations.joins import assignable_join, hull, unbounded_join
-from modelcheck.ir.type_relations.meeting import agree, assignable, comparable
+from modelcheck.ir.type_relations.bounds import erase_bounds, widen
+from modelcheck.ir.type_relations.confusion import is_overlapping, may_compare_equal
+from modelcheck.ir.type_relations.joins import assignable_join, interval_join, unbounded_join
+from modelcheck.ir.type_relations.meeting import is_assignable, is_comparable, is_consistent
 from modelcheck.ir.type_relations.narrowest import type_of_value
-from modelcheck.ir.type_relations.order import allows_less_than, unordered_part
+from modelcheck.ir.type_relations.order import supports_less_than, unorderable_component
 from modelcheck.ir.types import (
     BOOL,
     NONE,
@@ -26,7 +26,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
-from modelcheck.semantics.membership import all_values, fits
+from modelcheck.semantics.membership import bounds_violation, enumerate_type
 
 NODE = SortType("Node", 2, symmetric=True)
 SLOT = SortType("Slot", 3, symmetric=False)
@@ -44,7 +44,7 @@ def _union(options: list[Type]) -> Type:
     """Give the union that an annotation may have: without those that values do not tell apart."""
     kept: list[Type] = []
     for option in options:
-        if not any(inseparable(option, other) for other in kept):
+        if not any(is_overlapping(option, other) for other in kept):
             kept.append(option)
     return kept[0] if len(kept) == 1 else UnionType(tuple(kept))
 
@@ -84,22 +84,22 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
                 lambda found: BagValue(found.items())
             )
         case _:
-            return st.sampled_from(all_values(type_))
+            return st.sampled_from(enumerate_type(type_))
 
 
 typed = types.flatmap(lambda type_: st.tuples(st.just(type_), values(type_)))
 
 
 def has(type_: Type, value: Value) -> bool:
-    return fits(value, type_, "it") is None
+    return bounds_violation(value, type_, "it") is None
 
 
 @given(typed, types)
 def test_a_hull_has_the_values_of_both(one, other):
     type_, value = one
-    assert has(hull(type_, other), value)
-    assert has(hull(other, type_), value)
-    assert has(widened(other, hull(other, type_)), value)
+    assert has(interval_join(type_, other), value)
+    assert has(interval_join(other, type_), value)
+    assert has(widen(other, interval_join(other, type_)), value)
 
 
 @given(typed, types)
@@ -112,28 +112,28 @@ def test_an_unbounded_join_has_the_values_of_both(one, other):
 @given(types, types)
 def test_both_types_are_assignable_to_their_assignable_join(one, other):
     joined = assignable_join(one, other)
-    assert assignable(one, joined)
-    assert assignable(other, joined)
+    assert is_assignable(one, joined)
+    assert is_assignable(other, joined)
 
 
 @given(typed, types)
 def test_a_value_is_of_every_type_that_its_own_is_assignable_to_apart_from_bounds(one, other):
     type_, value = one
-    assert has(without_bounds(type_), value)
-    assert not assignable(type_, other) or has(without_bounds(other), value)
+    assert has(erase_bounds(type_), value)
+    assert not is_assignable(type_, other) or has(erase_bounds(other), value)
 
 
 @given(types, types)
 def test_what_is_assignable_is_comparable_and_what_is_comparable_agrees(one, other):
-    assert not assignable(one, other) or comparable(one, other)
-    assert not comparable(one, other) or agree(one, other)
+    assert not is_assignable(one, other) or is_comparable(one, other)
+    assert not is_comparable(one, other) or is_consistent(one, other)
 
 
 @given(typed, types)
 def test_types_that_share_a_value_are_confusable(one, other):
     type_, value = one
     assume(not isinstance(value, BagValue))  # `Counter()` is in every type of bags
-    assert not has(other, value) or confusable(type_, other)
+    assert not has(other, value) or may_compare_equal(type_, other)
 
 
 @given(typed)
@@ -144,4 +144,4 @@ def test_the_narrowest_type_of_a_value_has_it(one):
 
 @given(types)
 def test_what_can_be_put_in_a_row_allows_less_than(type_):
-    assert unordered_part(type_) is not None or allows_less_than(type_)
+    assert unorderable_component(type_) is not None or supports_less_than(type_)

@@ -14,10 +14,10 @@ from made_up.pen import Pen, roll_of
 from made_up.specs import written
 
 from modelcheck.commands.opening import program_of
-from modelcheck.explicit.reference.claims import assumptions
+from modelcheck.explicit.reference.claims import check_assumptions
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.export.tla.module import export
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
@@ -48,10 +48,10 @@ def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
     path = tmp_path / "generated.py"
     path.write_text(spec.text, encoding="utf-8")
     try:
-        program = program_of(lower(open_spec(path, {}), spec.name))
+        program = program_of(lower(load_spec_file(path, {}), spec.name))
     except SpecError:
         pytest.skip("the front end refuses it")
-    if not all(each.holds for each in assumptions(program)):
+    if not all(each.holds for each in check_assumptions(program)):
         pytest.skip("an assumption is false")
     found = explore(program, Options(Limits(states=MAX_STATES), keep_going=True))
     violated = {each.name for each in found.properties if isinstance(each.verdict, Violated)}

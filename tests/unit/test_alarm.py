@@ -13,7 +13,7 @@ from types import FrameType
 import pytest
 
 from modelcheck.host import alarm
-from modelcheck.host.alarm import watched
+from modelcheck.host.alarm import run_with_watchdog
 
 
 class OverError(BaseException):
@@ -42,13 +42,13 @@ def waiting() -> None:
 
 
 def test_work_gives_what_it_gives() -> None:
-    assert watched(lambda: 3, lambda: None) == 3
+    assert run_with_watchdog(lambda: 3, lambda: None) == 3
 
 
 @pytest.mark.parametrize("work", [endless, deaf, waiting])
 def test_work_is_ended_whatever_it_does(work: Callable[[], None]) -> None:
     with pytest.raises(OverError):
-        watched(work, at_once)
+        run_with_watchdog(work, at_once)
 
 
 @pytest.mark.parametrize("work", [endless, deaf])
@@ -60,7 +60,7 @@ def test_work_is_ended_without_signals_and_in_any_thread(
 
     def try_it() -> None:
         with pytest.raises(OverError):
-            watched(work, at_once)
+            run_with_watchdog(work, at_once)
         ended.append(True)
 
     try_it()
@@ -72,7 +72,7 @@ def test_work_is_ended_without_signals_and_in_any_thread(
 
 def test_what_cannot_be_ended_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alarm, "_interrupt", None)
-    monkeypatch.setattr(alarm, "LOOK_S", 0.001)
+    monkeypatch.setattr(alarm, "POLL_INTERVAL_S", 0.001)
     given_up = threading.Event()
     names: list[str] = []
 
@@ -84,26 +84,26 @@ def test_what_cannot_be_ended_is_given_up(monkeypatch: pytest.MonkeyPatch) -> No
         given_up.wait()
 
     with pytest.raises(OverError):
-        watched(blocked, at_once, give_up)
+        run_with_watchdog(blocked, at_once, give_up)
     assert names == ["wait"]
 
 
 def test_one_watch_may_be_within_another() -> None:
     def within() -> None:
-        watched(waiting, lambda: None)
+        run_with_watchdog(waiting, lambda: None)
 
     with pytest.raises(OverError):
-        watched(within, at_once)
+        run_with_watchdog(within, at_once)
 
 
 def test_nothing_is_raised_after_the_work_and_signals_are_as_before(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(alarm, "LOOK_S", 0.0001)
+    monkeypatch.setattr(alarm, "POLL_INTERVAL_S", 0.0001)
     before = signal.getsignal(signal.SIGALRM)
     for _ in range(200):
         try:
-            watched(lambda: sum(range(1000)), at_once)
+            run_with_watchdog(lambda: sum(range(1000)), at_once)
         except OverError:
             continue
     assert signal.getsignal(signal.SIGALRM) is before
@@ -144,5 +144,5 @@ def test_without_memory_for_a_thread_the_work_does_not_begin(
     monkeypatch.setattr("modelcheck.host.alarm.aside", no_thread)
     begun: list[bool] = []
     with pytest.raises(MemoryError):
-        watched(lambda: begun.append(True), lambda: None)
+        run_with_watchdog(lambda: begun.append(True), lambda: None)
     assert not begun

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.ancestry import Ancestry
-from modelcheck.frontend.discovery import Answer, Unsure, is_spec
+from modelcheck.frontend.ancestry import BaseClassResolver
+from modelcheck.frontend.discovery import Answer, Undetermined, defines_spec
 
 BESIDE = {
     "words.py": "from modelcheck.lang import Spec, init\nBase = Spec\n",
@@ -26,7 +26,7 @@ def answer(text: str, folder: Path) -> Answer:
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_text(beside, encoding="utf-8")
     (folder / "s.py").write_text(text, encoding="utf-8")
-    return is_spec(folder / "s.py", Ancestry())
+    return defines_spec(folder / "s.py", BaseClassResolver())
 
 
 @pytest.mark.parametrize(
@@ -107,8 +107,8 @@ def test_a_file_is_run_only_if_it_imports_the_language(tmp_path: Path) -> None:
 def test_what_cannot_be_told_is_said(tmp_path: Path) -> None:
     why = "a class derives from something of `no_such_package`, which is not found"
     text = "import no_such_package as n\nclass S(n.Model): ..."
-    assert answer(text, tmp_path) == Unsure(why)
-    assert isinstance(answer("print 'an old script'", tmp_path), Unsure)
+    assert answer(text, tmp_path) == Undetermined(why)
+    assert isinstance(answer("print 'an old script'", tmp_path), Undetermined)
 
 
 def test_a_test_may_import_from_the_folder_in_which_tests_are_run(tmp_path: Path) -> None:
@@ -118,14 +118,14 @@ def test_a_test_may_import_from_the_folder_in_which_tests_are_run(tmp_path: Path
     (tmp_path / "specs" / "hall.py").write_text(room, encoding="utf-8")
     test = tmp_path / "tests" / "test_hall.py"
     test.write_text("from specs.hall import Room\nclass Small(Room): ...\n", encoding="utf-8")
-    assert is_spec(test, Ancestry()) is True
+    assert defines_spec(test, BaseClassResolver()) is True
     test.write_text("from specs.hall import Room\ndef test_it(): assert Room\n", encoding="utf-8")
-    assert is_spec(test, Ancestry()) is False
+    assert defines_spec(test, BaseClassResolver()) is False
 
 
 def test_a_file_that_is_no_text_may_be_a_spec(tmp_path: Path) -> None:
     path = tmp_path / "s.py"
     path.write_text("from modelcheck.lang import Spec\nclass S(Spec): ...", encoding="utf-16")
-    assert is_spec(path, Ancestry()) is True
+    assert defines_spec(path, BaseClassResolver()) is True
     path.write_bytes(b"# coding: latin-1\n# \xe9\nimport modelcheck as m\nclass S(m.Spec): ...\n")
-    assert is_spec(path, Ancestry()) is True
+    assert defines_spec(path, BaseClassResolver()) is True

@@ -15,11 +15,11 @@ from typing import Any
 import pytest
 
 import modelcheck
-from modelcheck.api.answering import answer
-from modelcheck.api.cells import assembled
+from modelcheck.api.answering import handle_request
+from modelcheck.api.cells import assemble_module
 from modelcheck.api.errors import CheckError
-from modelcheck.api.origin import origin
-from modelcheck.api.question import Question
+from modelcheck.api.origin import locate_source
+from modelcheck.api.question import WorkerRequest
 from modelcheck.api.result import CheckResult, Figures, Record
 from modelcheck.cli.check import command
 from modelcheck.lang import Spec
@@ -65,8 +65,8 @@ CELLS = [
 ]
 
 
-def asked(question: Question) -> CheckResult:
-    found = answer(question)
+def asked(question: WorkerRequest) -> CheckResult:
+    found = handle_request(question)
     assert isinstance(found, CheckResult)
     return found
 
@@ -76,7 +76,7 @@ def sent(thing: Any) -> Any:
 
 
 def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
-    found = asked(Question(f"{SPECS}/outbox.py", symmetry=False))
+    found = asked(WorkerRequest(f"{SPECS}/outbox.py", symmetry=False))
     assert found
     assert (found.verdict, found.exit_code, found.complete) == ("holds", 0, True)
     assert found.claims["charged_at_most_once"].verdict == "holds"
@@ -87,7 +87,7 @@ def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
 
 
 def test_a_run_has_values_as_python_has_them() -> None:
-    found = asked(Question(f"{SPECS}/isis.py::WithoutTieBreak"))
+    found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     run = found.claims["total_order"].run
     assert run is not None
     assert run.depth == 12
@@ -101,7 +101,7 @@ def test_a_run_has_values_as_python_has_them() -> None:
 
 
 def test_a_result_that_is_not_well_is_false_and_raises_its_report() -> None:
-    found = asked(Question(f"{SPECS}/isis.py::WithoutTieBreak"))
+    found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     assert not found
     assert repr(found) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
     with pytest.raises(AssertionError, match="12 steps, the shortest"):
@@ -109,8 +109,8 @@ def test_a_result_that_is_not_well_is_false_and_raises_its_report() -> None:
 
 
 def test_a_twin_is_checked_beside_its_spec_or_alone() -> None:
-    both = asked(Question(f"{SPECS}/outbox.py", variant="WithoutMemory"))
-    alone = asked(Question(f"{SPECS}/outbox.py", variant="WithoutMemory", alone=True))
+    both = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory"))
+    alone = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory", alone=True))
     assert both.twins == (alone,)
     assert (alone.breaks, alone.verdict, bool(alone)) == (
         ("charged_at_most_once",),
@@ -120,14 +120,14 @@ def test_a_twin_is_checked_beside_its_spec_or_alone() -> None:
 
 
 def test_a_result_is_frozen_compares_without_its_time_and_can_be_sent() -> None:
-    found = asked(Question(f"{SPECS}/outbox.py"))
-    assert found == sent(found) == asked(Question(f"{SPECS}/outbox.py"))
+    found = asked(WorkerRequest(f"{SPECS}/outbox.py"))
+    assert found == sent(found) == asked(WorkerRequest(f"{SPECS}/outbox.py"))
     with pytest.raises(FrozenInstanceError):
         found.verdict = "violated"
 
 
 def test_a_notebook_shows_the_page_of_the_report_in_a_frame() -> None:
-    shown = asked(Question(f"{SPECS}/isis.py::WithoutTieBreak"))._repr_html_()
+    shown = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))._repr_html_()
     assert shown.startswith('<iframe srcdoc="&lt;!doctype html&gt;')
     assert shown.count('"') == 8  # nothing of the page ends an attribute
 
@@ -209,12 +209,12 @@ def test_the_cells_of_a_notebook_are_a_module_without_what_the_class_does_not_ne
     notebook = ModuleType("notebook")
     vars(notebook)["In"] = CELLS
     monkeypatch.setitem(sys.modules, "notebook", notebook)
-    name, text = origin(type("Room", (Spec,), {"__module__": "notebook"}))
+    name, text = locate_source(type("Room", (Spec,), {"__module__": "notebook"}))
     assert name == "notebook.py::Room"
     assert text is not None
     assert "print" not in text
     (tmp_path / "notebook.py").write_text(text)
-    assert asked(Question(f"{tmp_path}/{name}")).verdict == "holds"
+    assert asked(WorkerRequest(f"{tmp_path}/{name}")).verdict == "holds"
 
 
 def test_what_was_typed_at_the_prompt_counts_in_its_order(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -224,7 +224,7 @@ def test_what_was_typed_at_the_prompt_counts_in_its_order(monkeypatch: pytest.Mo
         monkeypatch.setitem(
             linecache.cache, f"<python-input-{number}>", (1, None, lines, "<stdin>")
         )
-    _, text = origin(type("Lamp", (Spec,), {"__module__": "__main__"}))
+    _, text = locate_source(type("Lamp", (Spec,), {"__module__": "__main__"}))
     assert text is not None
     assert "SIZE = 3\n\nclass Lamp" in text
 
@@ -233,16 +233,16 @@ def test_the_twins_of_a_class_are_taken_from_the_cells_where_they_are_asked_for(
     twin = '@variant(breaks="few")\nclass Bright(Room):\n    "Brighter."'
     other = twin.replace("Room", "Other")
     cells = [*CELLS, twin, other.replace("Bright", "Far")]
-    assert "class Bright" not in assembled("Room", cells)
-    assert assembled("Room", cells, with_twins=True).count("@variant") == 1
+    assert "class Bright" not in assemble_module("Room", cells)
+    assert assemble_module("Room", cells, with_twins=True).count("@variant") == 1
 
 
 def test_what_a_cell_changes_counts_and_what_it_defines_anew_after_its_use_is_refused() -> None:
-    assert "SIZE = 2\n\nSIZE += 1\n\n" in assembled("Lamp", ["SIZE = 2", "SIZE += 1", LAMP])
+    assert "SIZE = 2\n\nSIZE += 1\n\n" in assemble_module("Lamp", ["SIZE = 2", "SIZE += 1", LAMP])
     with pytest.raises(ValueError, match="run the cells below that of `SIZE` again"):
-        assembled("Lamp", ["SIZE = 2", LAMP, "SIZE = 3"])
+        assemble_module("Lamp", ["SIZE = 2", LAMP, "SIZE = 3"])
     with pytest.raises(ValueError, match="run the cells below that of `Lamp` again"):
-        assembled("Room", ["SIZE = 2", LAMP, ROOM, LAMP.replace("A lamp", "Another")])
+        assemble_module("Room", ["SIZE = 2", LAMP, ROOM, LAMP.replace("A lamp", "Another")])
 
 
 def test_a_class_without_a_source_of_its_own_is_refused() -> None:
@@ -250,6 +250,6 @@ def test_a_class_without_a_source_of_its_own_is_refused() -> None:
         pass
 
     with pytest.raises(ValueError, match="define the class at the left margin of its file"):
-        origin(Inner)
+        locate_source(Inner)
     with pytest.raises(ValueError, match="write it to a file, and import it from there"):
-        origin(type("Made", (Spec,), {"__module__": "nowhere"}))
+        locate_source(type("Made", (Spec,), {"__module__": "nowhere"}))

@@ -13,11 +13,11 @@ from modelcheck.export.tla.library import (
     BOUND_NAMES,
     DEFINITIONS,
     RESERVED,
-    modules,
+    required_modules,
     with_dependencies,
 )
-from modelcheck.export.tla.module import Exported, export, twin_of
-from modelcheck.frontend.loading import open_spec
+from modelcheck.export.tla.module import TlaModule, export, variant_module
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.source.diagnostic import SpecError
 
@@ -85,12 +85,12 @@ class Things(Spec):
 """
 
 
-def exported(tmp_path: Path, *methods: str) -> Exported:
+def exported(tmp_path: Path, *methods: str) -> TlaModule:
     """Give a spec with these methods as a module."""
     body = "\n\n".join(methods)
     path = tmp_path / "things.py"
     path.write_text(HEAD + "".join(f"    {line}\n" for line in body.splitlines()), "utf-8")
-    return export(lower(open_spec(path, {}), "Things").module)
+    return export(lower(load_spec_file(path, {}), "Things").module)
 
 
 def said(tmp_path: Path, condition: str) -> str:
@@ -196,8 +196,8 @@ def test_what_has_no_words_in_tla_is_refused_with_its_place(tmp_path: Path) -> N
 def test_a_twin_says_in_what_it_differs() -> None:
     path = next(each for each in SPECS if each.stem == "isis")
     base, twin = (export(spec_of(path, name).module) for name in ("Isis", "WithoutHoldingBack"))
-    assert "It differs from Isis in learn." in twin_of(twin, base).about
-    assert twin_of(base, base).body == "EXTENDS Isis\n"
+    assert "It differs from Isis in learn." in variant_module(twin, base).about
+    assert variant_module(base, base).body == "EXTENDS Isis\n"
 
 
 @pytest.mark.parametrize(
@@ -304,7 +304,7 @@ def test_a_library_definition_declares_what_it_uses(name: str) -> None:
     tokens = set(re.findall(r"\\\w+|[A-Za-z]\w*|:>", code))
     declared = with_dependencies([name])
     assert tokens & DEFINITIONS.keys() <= declared
-    assert set(modules(tokens)) <= set(modules(declared))
+    assert set(required_modules(tokens)) <= set(required_modules(declared))
     assert {each for each in tokens if each.isalpha()} <= RESERVED | BOUND_NAMES
 
 
@@ -313,7 +313,7 @@ def test_a_union_of_a_list_and_a_dict_is_refused(tmp_path: Path) -> None:
     either = "Annotated[list[Rank], MaxLen(1)] | dict[Rank, Rank] | None"
     path.write_text(HEAD.replace("Note | Signal | None", either), "utf-8")
     with pytest.raises(SpecError, match="the difference between"):
-        export(lower(open_spec(path, {}), "Things").module)
+        export(lower(load_spec_file(path, {}), "Things").module)
 
 
 def test_an_optional_dict_may_lack_keys(tmp_path: Path) -> None:
@@ -321,6 +321,6 @@ def test_an_optional_dict_may_lack_keys(tmp_path: Path) -> None:
     action = "    @action\n    def put(self, p: P) -> None:\n        if self.mixed is not None:\n"
     action += "            self.n = 1 if self.mixed.get(p, False) else len(self.mixed)\n"
     path.write_text(HEAD.replace("Note | Signal | None", "dict[P, bool] | None") + action, "utf-8")
-    module = export(lower(open_spec(path, {}), "Things").module)
+    module = export(lower(load_spec_file(path, {}), "Things").module)
     assert "Given(mixed, p, FALSE)" in module.definitions["put"]
     assert "Cardinality(DOMAIN mixed)" in module.definitions["put"]

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.host.alarm import raise_in
-from modelcheck.host.aside import aside
+from modelcheck.host.aside import start_daemon_thread
 
 WITHOUT_MEMORY = """
 import resource, sys, time
@@ -83,7 +83,7 @@ def test_a_thread_that_begins_runs_whatever_is_raised_in_the_one_that_began_it()
     try:
         for number in range(20):
             try:
-                aside(work(number))
+                start_daemon_thread(work(number))
                 raise_in(threading.get_ident(), OverError)
                 len("")
             except OverError:
@@ -106,6 +106,6 @@ def test_where_no_thread_can_begin_the_work_does_not(monkeypatch: pytest.MonkeyP
     ran: list[bool] = []
     monkeypatch.setattr("modelcheck.host.aside.start_new_thread", refused)
     with pytest.raises(RuntimeError, match="new thread"):
-        aside(work())
+        start_daemon_thread(work())
     gc.collect()  # what is thrown away here may complain
     assert not ran

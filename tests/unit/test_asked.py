@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from rooms import SPEC, changed
 
-from modelcheck.frontend.asked import asked_of
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.asked import claim_digest
+from modelcheck.frontend.loading import load_spec_file
 
 CLAIM = "return len(self.on) <= 1"
 SHARED = changed(SPEC, "\n\nclass Lamp", "from shared import MOST, few\n\n\nclass Lamp")
@@ -27,8 +27,8 @@ def few(n: int) -> bool:
 def asked(folder: Path, text: str, beside: str = BESIDE) -> str:
     (folder / "shared.py").write_text(beside, encoding="utf-8")
     (folder / "room.py").write_text(text, encoding="utf-8")
-    file = open_spec(folder / "room.py", {})
-    return asked_of(file, file.main().cls)
+    file = load_spec_file(folder / "room.py", {})
+    return claim_digest(file, file.main().cls)
 
 
 @pytest.mark.parametrize(
@@ -163,8 +163,8 @@ def test_the_steps_of_a_refined_spec_are_what_is_asked(tmp_path: Path) -> None:
     def digest(text: str) -> str:
         (tmp_path / "room.py").write_text(text, encoding="utf-8")
         (tmp_path / "house.py").write_text(REFINING, encoding="utf-8")
-        file = open_spec(tmp_path / "house.py", {})
-        return asked_of(file, file.main().cls)
+        file = load_spec_file(tmp_path / "house.py", {})
+        return claim_digest(file, file.main().cls)
 
     loose = changed(SPEC, "        require(len(self.on) == 0)\n", "")
     assert digest(SPEC) != digest(loose)

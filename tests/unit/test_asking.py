@@ -11,33 +11,37 @@ import pytest
 from formulas import visited
 from library import SPECS, main, spec_of
 
-from modelcheck.explicit.reference.asking import Asking
+from modelcheck.explicit.reference.asking import ClauseCoverage
 from modelcheck.ir.module import Module
-from modelcheck.passes.marked import Marks, marked
+from modelcheck.passes.marked import InstrumentedClaims, instrument_claims
 from modelcheck.semantics.env import Env, EvaluationError
 from modelcheck.semantics.execute import execute
-from modelcheck.semantics.interpret import Unbounded, bindings, claim_env
+from modelcheck.semantics.interpret import DomainError, bindings, claim_env
 from modelcheck.semantics.trace import State
 
 SOME = [each for each in SPECS if each.stem in {"two_phase_commit", "isis", "g_set"}]
 
 
-def asked_by(module: Module, marks: Marks, now: State, old: State | None = None) -> set[int]:
+def asked_by(
+    module: Module, marks: InstrumentedClaims, now: State, old: State | None = None
+) -> set[int]:
     """Give the clauses that a state asks, or a step: each claim is asked for each binding."""
     asked: set[int] = set()
     for claim in marks.claims:
         if claim.over_steps is (old is not None):
             for binding in bindings(claim.function.parameters, Env({}, {})):
-                assert not isinstance(binding, Unbounded)
+                assert not isinstance(binding, DomainError)
                 with suppress(EvaluationError):
                     moment = claim_env(module, binding, now, old)
                     execute(claim.function.body, replace(moment, marks=asked))
     return asked
 
 
-def left(module: Module, marks: Marks, seen: Sequence[State], *, by_look: bool) -> set[int]:
+def left(
+    module: Module, marks: InstrumentedClaims, seen: Sequence[State], *, by_look: bool
+) -> set[int]:
     """Give what is left after these states, told one by one or at the end."""
-    asking: Asking[State] = Asking(module, marks, None, lambda state: state)
+    asking: ClauseCoverage[State] = ClauseCoverage(module, marks, None, lambda state: state)
     for each in seen if by_look else ():
         asking.look(each)
     asking.finish(() if by_look else seen)
@@ -47,7 +51,7 @@ def left(module: Module, marks: Marks, seen: Sequence[State], *, by_look: bool) 
 @pytest.mark.parametrize("path", SOME, ids=[each.stem for each in SOME])
 def test_a_clause_is_unasked_if_no_state_asks_it(path: Path) -> None:
     module = spec_of(path, main(path)).module
-    marks = marked(module)
+    marks = instrument_claims(module)
     unasked = set(range(len(marks.clauses)))
     seen: list[State] = []
     for state, _ in visited(module, 60):
@@ -65,9 +69,9 @@ def test_a_clause_is_unasked_if_no_state_asks_it(path: Path) -> None:
 @pytest.mark.parametrize("path", SOME, ids=[each.stem for each in SOME])
 def test_a_clause_is_unasked_if_no_step_asks_it(path: Path) -> None:
     module = spec_of(path, main(path)).module
-    marks = marked(module)
+    marks = instrument_claims(module)
     unasked = set(range(len(marks.clauses)))
-    asking: Asking[State] = Asking(module, marks, None, lambda state: state)
+    asking: ClauseCoverage[State] = ClauseCoverage(module, marks, None, lambda state: state)
     for state, steps in visited(module, 60):
         for step in steps:
             if step.state is not None and step.error is None:

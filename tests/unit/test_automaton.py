@@ -6,30 +6,30 @@ import pytest
 from hypothesis import given
 from made_up.runs import formulas, lassos
 
-from modelcheck.explicit.lassos.automaton import Automaton
-from modelcheck.explicit.lassos.opposite import opposite
+from modelcheck.explicit.lassos.automaton import BuchiAutomaton
+from modelcheck.explicit.lassos.opposite import negate
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.lasso import Lasso, is_true
+from modelcheck.semantics.lasso import Lasso, satisfies
 
-p, q, r, s = (Condition(number) for number in range(4))
+p, q, r, s = (Proposition(number) for number in range(4))
 
 
 @given(formulas(), lassos())
 def test_a_formula_is_true_where_its_opposite_is_false(formula: Formula, lasso: Lasso) -> None:
-    assert is_true(opposite(formula), lasso) != is_true(formula, lasso)
+    assert satisfies(negate(formula), lasso) != satisfies(formula, lasso)
 
 
 def states_of(formula: Formula) -> int:
     """Count the states of the automaton that looks for runs which break a formula."""
-    automaton = Automaton(opposite(formula))
+    automaton = BuchiAutomaton(negate(formula))
     seen, left = {automaton.start}, [automaton.start]
     while left:
         state = left.pop()
@@ -47,9 +47,14 @@ def states_of(formula: Formula) -> int:
         (Always(Implies(p, Eventually(q))), 2),
         (Always(Eventually(p)), 2),
         (Eventually(Always(p)), 1),
-        (Implies(AllOf(tuple(Always(Eventually(each)) for each in (p, q, r))), Eventually(s)), 2),
-        (AllOf(tuple(Always(Eventually(each)) for each in (p, q, r))), 4),
-        (AnyOf(tuple(Always(Eventually(each)) for each in (p, q, r))), 2),
+        (
+            Implies(
+                Conjunction(tuple(Always(Eventually(each)) for each in (p, q, r))), Eventually(s)
+            ),
+            2,
+        ),
+        (Conjunction(tuple(Always(Eventually(each)) for each in (p, q, r))), 4),
+        (Disjunction(tuple(Always(Eventually(each)) for each in (p, q, r))), 2),
     ],
 )
 def test_few_states_are_made(formula: Formula, states: int) -> None:
@@ -58,4 +63,4 @@ def test_few_states_are_made(formula: Formula, states: int) -> None:
 
 def test_only_the_form_of_opposites_is_read() -> None:
     with pytest.raises(ValueError, match="what `opposite` gives"):
-        Automaton(Implies(p, q)).transitions(0, 1)
+        BuchiAutomaton(Implies(p, q)).transitions(0, 1)

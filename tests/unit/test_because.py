@@ -11,6 +11,7 @@ from modelcheck.ir.expr import (
     Compare,
     Conditional,
     Expr,
+    FieldRead,
     Generator,
     Let,
     Literal,
@@ -20,7 +21,6 @@ from modelcheck.ir.expr import (
     Or,
     Quantified,
     Quantifier,
-    Read,
     Relation,
 )
 from modelcheck.ir.module import Claim, Field, Module
@@ -36,16 +36,16 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.types import BOOL, INT, ListType, SetType
 from modelcheck.semantics.because import (
-    Because,
+    AllOperands,
     Branch,
+    CallExplanation,
     Element,
     Elements,
+    Explanation,
     Fact,
-    Inside,
-    Together,
     Witness,
-    because,
-    why,
+    explain_claim,
+    explain_expr,
 )
 from modelcheck.semantics.env import Env
 
@@ -81,20 +81,20 @@ def claim(*body: Stmt) -> Claim:
     return Claim(ClaimKind.INVARIANT, Function("claim", given, body, BOOL), over_steps=False)
 
 
-def of_claim(*body: Stmt) -> Because:
+def of_claim(*body: Stmt) -> Explanation:
     start = Function("start", (), (), None)
     fields = (Field("n", INT),)
     module = Module("M", "m.py", "", (), (), (), fields, start, (), ())
-    return because(module, claim(*body), (("x", 1), ("y", 2)), (3,))
+    return explain_claim(module, claim(*body), (("x", 1), ("y", 2)), (3,))
 
 
 def test_a_comparison_is_told_by_both_sides() -> None:
-    assert why(less(Y, X), ENV) == fact(less(Y, X), 2, 1)
+    assert explain_expr(less(Y, X), ENV) == fact(less(Y, X), 2, 1)
 
 
 def test_membership_is_told_by_the_element_and_the_container() -> None:
     numbers = Literal(frozenset({2, 3}), SetType(INT))
-    found = why(Membership(X, numbers), ENV)
+    found = explain_expr(Membership(X, numbers), ENV)
     assert found == Fact(
         Membership(X, numbers), held=False, values=((X, 1), (numbers, frozenset({2, 3})))
     )
@@ -102,34 +102,34 @@ def test_membership_is_told_by_the_element_and_the_container() -> None:
 
 def test_of_a_false_and_only_the_first_false_conjunct_is_named() -> None:
     expr = And((less(X, Y), less(Y, X), less(X, X)))
-    assert why(expr, ENV) == fact(less(Y, X), 2, 1)
+    assert explain_expr(expr, ENV) == fact(less(Y, X), 2, 1)
 
 
 def test_the_first_operand_may_be_the_one_that_decides() -> None:
-    assert why(And((less(Y, X), less(X, X))), ENV) == fact(less(Y, X), 2, 1)
-    assert why(Or((less(X, Y), less(X, X))), ENV) == fact(less(X, Y), 1, 2, held=True)
+    assert explain_expr(And((less(Y, X), less(X, X))), ENV) == fact(less(Y, X), 2, 1)
+    assert explain_expr(Or((less(X, Y), less(X, X))), ENV) == fact(less(X, Y), 1, 2, held=True)
 
 
 def test_of_a_false_or_every_disjunct_is_named() -> None:
     expr = Or((less(Y, X), less(X, X)))
-    assert why(expr, ENV) == Together(
+    assert explain_expr(expr, ENV) == AllOperands(
         expr, held=False, parts=(fact(less(Y, X), 2, 1), fact(less(X, X), 1, 1))
     )
 
 
 def test_a_false_negation_is_told_by_why_its_operand_is_true() -> None:
     inner = And((less(X, Y), less(X, num(5))))
-    assert why(Not(inner), ENV) == Together(
+    assert explain_expr(Not(inner), ENV) == AllOperands(
         inner,
         held=True,
         parts=(fact(less(X, Y), 1, 2, held=True), fact(less(X, num(5)), 1, 5, held=True)),
     )
-    assert why(Not(Or((less(Y, X), less(X, Y)))), ENV) == fact(less(X, Y), 1, 2, held=True)
+    assert explain_expr(Not(Or((less(Y, X), less(X, Y)))), ENV) == fact(less(X, Y), 1, 2, held=True)
 
 
 def test_a_false_all_is_told_by_the_first_witness() -> None:
     expr = quantified(Quantifier.ALL, less(Q, Y), 1, 5, 6)
-    assert why(expr, ENV) == Witness(
+    assert explain_expr(expr, ENV) == Witness(
         expr, held=False, names=(("q", 5),), body=fact(less(Q, Y), 5, 2)
     )
 
@@ -137,23 +137,23 @@ def test_a_false_all_is_told_by_the_first_witness() -> None:
 def test_a_false_any_shows_a_few_of_its_elements() -> None:
     expr = quantified(Quantifier.ANY, less(Q, X), 5, 6, 7, 8, 9)
     shown = tuple(Element((("q", q),), fact(less(Q, X), q, 1)) for q in (5, 6, 7))
-    assert why(expr, ENV) == Elements(expr, held=False, shown=shown, more=2)
+    assert explain_expr(expr, ENV) == Elements(expr, held=False, shown=shown, more=2)
 
 
 def test_a_false_any_whose_condition_lets_nothing_through_shows_the_condition() -> None:
     expr = quantified(Quantifier.ANY, TRUE, 5, 6, where=less(Q, X))
     shown = tuple(Element((("q", q),), fact(less(Q, X), q, 1)) for q in (5, 6))
-    assert why(expr, ENV) == Elements(expr, held=False, shown=shown, more=0)
+    assert explain_expr(expr, ENV) == Elements(expr, held=False, shown=shown, more=0)
 
 
 def test_a_false_any_over_nothing_shows_nothing() -> None:
     expr = quantified(Quantifier.ANY, TRUE)
-    assert why(expr, ENV) == Elements(expr, held=False, shown=(), more=0)
+    assert explain_expr(expr, ENV) == Elements(expr, held=False, shown=(), more=0)
 
 
 def test_a_true_any_under_not_is_told_by_its_witness() -> None:
     expr = quantified(Quantifier.ANY, less(X, Q), 0, 5)
-    assert why(Not(expr), ENV) == Witness(
+    assert explain_expr(Not(expr), ENV) == Witness(
         expr, held=True, names=(("q", 5),), body=fact(less(X, Q), 1, 5, held=True)
     )
 
@@ -161,7 +161,7 @@ def test_a_true_any_under_not_is_told_by_its_witness() -> None:
 def test_a_conditional_is_told_by_its_test_and_the_branch_it_takes() -> None:
     expr = Conditional(less(X, Y), less(Y, X), TRUE, BOOL)
     test = fact(less(X, Y), 1, 2, held=True)
-    assert why(expr, ENV) == Branch(
+    assert explain_expr(expr, ENV) == Branch(
         less(Y, X), held=False, tests=(test,), taken=fact(less(Y, X), 2, 1)
     )
 
@@ -169,28 +169,28 @@ def test_a_conditional_is_told_by_its_test_and_the_branch_it_takes() -> None:
 def test_a_branch_that_is_written_out_needs_no_reason() -> None:
     expr = Conditional(less(X, Y), FALSE, TRUE, BOOL)
     test = fact(less(X, Y), 1, 2, held=True)
-    assert why(expr, ENV) == Branch(FALSE, held=False, tests=(test,), taken=None)
+    assert explain_expr(expr, ENV) == Branch(FALSE, held=False, tests=(test,), taken=None)
 
 
 def test_a_helper_is_told_by_its_arguments_and_what_is_inside() -> None:
     body = (Return(less(Q, num(1))),)
     call = Call(Function("small", (Parameter("q", INT),), body, BOOL), (Y,), old=False, type=BOOL)
-    assert why(call, ENV) == Inside(
+    assert explain_expr(call, ENV) == CallExplanation(
         call, held=False, arguments=(("q", 2),), body=fact(less(Q, num(1)), 2, 1)
     )
 
 
 def test_a_boolean_local_is_told_by_its_value() -> None:
     ok = Local("ok", BOOL)
-    assert why(ok, Env({}, {"ok": False})) == Fact(ok, held=False, values=((ok, False),))
+    assert explain_expr(ok, Env({}, {"ok": False})) == Fact(ok, held=False, values=((ok, False),))
 
 
 def test_a_let_is_looked_through() -> None:
-    assert why(Let("q", num(7), less(Q, X), BOOL), ENV) == fact(less(Q, X), 7, 1)
+    assert explain_expr(Let("q", num(7), less(Q, X), BOOL), ENV) == fact(less(Q, X), 7, 1)
 
 
 def test_locals_of_a_claim_have_the_values_they_were_given() -> None:
-    mine = Assign(LocalPlace("q", INT), Arith(ArithOp.ADD, X, Read("n", old=False, type=INT)))
+    mine = Assign(LocalPlace("q", INT), Arith(ArithOp.ADD, X, FieldRead("n", old=False, type=INT)))
     assert of_claim(mine, Return(less(Q, Y))) == fact(less(Q, Y), 4, 2)
 
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.bmc import look
-from modelcheck.commands.opening import Ready, one_target, opened, ready
+from modelcheck.commands.bmc import run_bmc
+from modelcheck.commands.opening import PreparedSpec, load_target, one_target, prepare_spec
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Violated
 
@@ -41,12 +41,12 @@ class Counter(Spec):
 
 
 @pytest.fixture
-def counter(tmp_path: Path) -> Ready:
+def counter(tmp_path: Path) -> PreparedSpec:
     path = tmp_path / "counter.py"
     path.write_text(SPEC, encoding="utf-8")
     target = one_target(str(path))
-    file, (found,) = opened(target, ())
-    return ready(target, (), file, found)
+    file, (found,) = load_target(target, ())
+    return prepare_spec(target, (), file, found)
 
 
 @pytest.mark.parametrize(
@@ -54,22 +54,24 @@ def counter(tmp_path: Path) -> Ready:
     [(MemoryError, Reason.MEMORY), (KeyboardInterrupt, Reason.INTERRUPTED)],
 )
 def test_what_was_found_is_told_where_the_search_ends_early(
-    counter: Ready, error: type[BaseException], reason: Reason
+    counter: PreparedSpec, error: type[BaseException], reason: Reason
 ) -> None:
     def told(length: int, _: float) -> None:
         if length == 3:
             raise error
 
-    found = look(counter, Options(Limits(depth=10), keep_going=True), told)
+    found = run_bmc(counter, Options(Limits(depth=10), keep_going=True), told)
     verdicts = {each.name: each.verdict for each in found.properties}
     assert found.stopped is reason
     assert isinstance(verdicts["below_one"], Violated)
     assert verdicts["below_fifty"] == Inconclusive(reason)
 
 
-def test_ctrl_c_that_z3_has_lost_is_noted(counter: Ready, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ctrl_c_that_z3_has_lost_is_noted(
+    counter: PreparedSpec, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def noted(_: object) -> bool:
         return True
 
     monkeypatch.setattr("modelcheck.host.interrupts.Interrupts.are_noted", noted)
-    assert look(counter, Options(Limits(depth=10))).stopped is Reason.INTERRUPTED
+    assert run_bmc(counter, Options(Limits(depth=10))).stopped is Reason.INTERRUPTED

@@ -17,15 +17,15 @@ from proofs import certificate_of, obligations_of
 from smt_solvers import answer_of_cvc5
 
 from modelcheck.cli.main import run
-from modelcheck.commands.proofs.certificates import certificate_text, read_certificate
+from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import Rejected
-from modelcheck.semantics.certificate import Certificate, Expected, Induction, Obligation
+from modelcheck.commands.rejected import RejectedSpec
+from modelcheck.semantics.certificate import Certificate, ExpectedStatus, InductionProof, Obligation
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.pace import StoppedError
+from modelcheck.symbolic.pace import CancelledError
 
 pytestmark = pytest.mark.slow
 
@@ -128,14 +128,14 @@ def proved_anew(spec: str, *for_all: str) -> Certificate:
     """Give the certificate of the proofs of a spec as it is now."""
     request = ProveRequest(spec, k=3, for_all=for_all, certified=True)
     (found,) = prove_all(request)
-    assert not isinstance(found, Rejected), found.error
+    assert not isinstance(found, RejectedSpec), found.error
     assert found.result.certificate is not None
     return found.result.certificate
 
 
 def written(certificate: Certificate) -> Path:
     path = Path("proof.json")
-    path.write_text(certificate_text(certificate), encoding="utf-8")
+    path.write_text(serialize_certificate(certificate), encoding="utf-8")
     return path
 
 
@@ -209,9 +209,9 @@ def test_of_a_spec_elsewhere_it_has_only_the_name(
 
 
 def test_the_same_proofs_give_the_same_bytes() -> None:
-    texts = {certificate_text(proved_anew("stairs.py", "N"))}
+    texts = {serialize_certificate(proved_anew("stairs.py", "N"))}
     assert proved_anew("steps.py").claims
-    texts.add(certificate_text(proved_anew("stairs.py", "N")))
+    texts.add(serialize_certificate(proved_anew("stairs.py", "N")))
     call = ["prove", "stairs.py", "--for-all", "N", "--certificate", "proof.json"]
     script = f"from modelcheck.cli.main import run; assert run({call}) == 0"
     for seed in ("1", "2"):
@@ -230,7 +230,7 @@ def test_what_was_not_proved_is_said() -> None:
 
 
 def test_one_changed_byte_is_refused() -> None:
-    question = Obligation("start 0", Expected.UNSATISFIABLE, "(check-sat)\n")
+    question = Obligation("start 0", ExpectedStatus.UNSATISFIABLE, "(check-sat)\n")
     certificate = Certificate(
         spec="stairs.py::Stairs",
         spec_hash="sha256:0",
@@ -240,9 +240,9 @@ def test_one_changed_byte_is_refused() -> None:
         claims=("close",),
         not_proved=("behind",),
         sizes=(question,),
-        inductions=(Induction(("close",), 1, (question,)),),
+        inductions=(InductionProof(("close",), 1, (question,)),),
     )
-    good = certificate_text(certificate).encode()
+    good = serialize_certificate(certificate).encode()
     path = Path("proof.json")
     path.write_bytes(good)
     assert read_certificate(path) == certificate
@@ -310,10 +310,10 @@ def _forgeries(it: Certificate) -> dict[str, Certificate]:
         "other parameters": replace(it, parameters=(("N", "5"),), unknowns=()),
         "no lemmas": replace(it, inductions=it.inductions[1:]),
         "lemmas at the end": replace(it, inductions=it.inductions[::-1]),
-        "no claim": replace(it, inductions=(Induction(("wealth",), 1, it.sizes),)),
-        "nothing": replace(it, inductions=(Induction((), 1, it.sizes),)),
+        "no claim": replace(it, inductions=(InductionProof(("wealth",), 1, it.sizes),)),
+        "nothing": replace(it, inductions=(InductionProof((), 1, it.sizes),)),
         "a step and a state": replace(
-            it, inductions=(Induction(("behind", "never_down"), 1, it.sizes),)
+            it, inductions=(InductionProof(("behind", "never_down"), 1, it.sizes),)
         ),
     }
 
@@ -343,30 +343,30 @@ def test_a_certificate_of_the_first_schema_is_checked_as_one_of_today(
 def test_where_a_size_has_no_initial_state_no_certificate_is_a_proof() -> None:
     text = SPEC.replace("self.second = 0\n", "self.second = 0\n        require(N < 6)\n", 1)
     Path("stairs.py").write_text(text, encoding="utf-8")
-    certificate = certificate_of("stairs.py", "N", made=[Induction(("close",), 1)])
+    certificate = certificate_of("stairs.py", "N", made=[InductionProof(("close",), 1)])
     assert refused(certificate) == "MC362"
     assert refused(_of_the_first_schema(certificate)) == "MC362"
 
 
 @pytest.mark.parametrize("for_all", [(), ("N",)])
 def test_what_is_false_has_no_proof(for_all: tuple[str, ...]) -> None:
-    certificate = certificate_of("stairs.py::Ahead", *for_all, made=[Induction(("close",), 1)])
+    certificate = certificate_of("stairs.py::Ahead", *for_all, made=[InductionProof(("close",), 1)])
     assert refused(certificate) == "MC362"
     answers = [answer_of_cvc5(each.smtlib) for each in obligations_of(certificate)[-2:]]
     assert answers == ["unsat", "sat"]
 
 
 def test_what_is_true_but_not_inductive_has_no_proof() -> None:
-    alone = [Induction(("low_together",), 1)]
+    alone = [InductionProof(("low_together",), 1)]
     assert refused(certificate_of("stairs.py", made=alone)) == "MC362"
-    late = [*alone, Induction(("close",), 1)]
+    late = [*alone, InductionProof(("close",), 1)]
     assert refused(certificate_of("stairs.py", made=late)) == "MC362"
     in_order = certificate_of("stairs.py", made=late[::-1])
     assert recheck(written(in_order), None, None).open is None
 
 
 def test_a_proof_over_more_steps_has_an_obligation_for_each_start() -> None:
-    made = [Induction(("close",), 1), Induction(("together_or_one_apart",), 3)]
+    made = [InductionProof(("close",), 1), InductionProof(("together_or_one_apart",), 3)]
     certificate = certificate_of("stairs.py", made=made)
     _, last = certificate.inductions
     assert [each.name for each in last.obligations] == ["start 0", "start 1", "start 2", "step"]
@@ -430,7 +430,7 @@ def test_a_recheck_stops_in_the_middle_of_its_obligations() -> None:
 
     def tick() -> None:
         if next(ticks, None) is None:
-            raise StoppedError(Reason.TIME)
+            raise CancelledError(Reason.TIME)
 
-    with pytest.raises(StoppedError):
+    with pytest.raises(CancelledError):
         certificate_of("stairs.py", made=certificate.inductions, tick=tick)

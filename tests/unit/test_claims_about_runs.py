@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
 from modelcheck.ir.text_formula import temporal_lines
 from modelcheck.ir.text_module import show_typed
@@ -98,7 +98,7 @@ def read(folder: Path, body: str) -> LoadedSpec:
     path = folder / "spec.py"
     lines = (f"    {line}" if line else "" for line in body.strip().splitlines())
     path.write_text(SPEC + "\n".join(lines) + "\n", encoding="utf-8")
-    return lower(open_spec(path, {}, shown="spec.py"), "World")
+    return lower(load_spec_file(path, {}, shown="spec.py"), "World")
 
 
 def shown(folder: Path, body: str) -> str:
@@ -338,7 +338,7 @@ def gives(self, bundle: Bundle) -> bool:
     lines = "".join(f"    {line}\n" for line in body.strip().splitlines())
     path.write_text(SPEC.replace("class World(Spec):", bundle) + lines, encoding="utf-8")
     with pytest.raises(SpecError) as caught:
-        lower(open_spec(path, {}, shown="spec.py"), "World")
+        lower(load_spec_file(path, {}, shown="spec.py"), "World")
     assert [each.code for each in caught.value.diagnostics] == ["MC223"]
 
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.opening import ready_one
+from modelcheck.commands.opening import prepare_single_spec
 from modelcheck.passes.normalise import normalise
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.making import system_of
-from modelcheck.symbolic.numbers import BitVectors
-from modelcheck.symbolic.pace import StoppedError
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.making import encode_system
+from modelcheck.symbolic.numbers import BitVectorEncoding
+from modelcheck.symbolic.pace import CancelledError
+from modelcheck.symbolic.solving import Deadline
 
 SPECS = Path(__file__).parents[2] / "specs"
 
@@ -22,10 +22,10 @@ SPECS = Path(__file__).parents[2] / "specs"
 def looks(deadline: float) -> int:
     """Make the formulas of a spec; count how often a clock was read that each look moves on."""
     moments = count()
-    normal = normalise(ready_one(str(SPECS / "two_phase_commit.py"), ()).loaded.module)
-    clock = Clock(deadline, now=lambda: float(next(moments)))
-    with suppress(StoppedError):
-        system_of(normal, BitVectors(), tick=clock.tick)
+    normal = normalise(prepare_single_spec(str(SPECS / "two_phase_commit.py"), ()).loaded.module)
+    clock = Deadline(deadline, now=lambda: float(next(moments)))
+    with suppress(CancelledError):
+        encode_system(normal, BitVectorEncoding(), tick=clock.tick)
     return next(moments)
 
 
@@ -36,7 +36,7 @@ def test_formulas_are_made_under_the_eyes_of_the_clock() -> None:
 
 def test_a_clock_that_somebody_stops_is_told_from_one_that_runs_out() -> None:
     with pytest.raises(KeyboardInterrupt):
-        Clock(0.0, is_interrupted=lambda: True).tick()
-    with pytest.raises(StoppedError) as stopped:
-        Clock(None, is_full=lambda: True).tick()
+        Deadline(0.0, is_interrupted=lambda: True).tick()
+    with pytest.raises(CancelledError) as stopped:
+        Deadline(None, is_full=lambda: True).tick()
     assert stopped.value.reason is Reason.MEMORY

@@ -8,8 +8,8 @@ import annotated_types
 import pytest
 
 from modelcheck.frontend.closed import is_closed
-from modelcheck.frontend.execution import LocalModule
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.execution import UserModule
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.source.span import SourceFile
 
 ROOT = Path(__file__).parents[2]
@@ -55,7 +55,7 @@ class Counter(Spec):
 def closed(more: str, sizes: str = "LARGEST = 1\n", place: str = "specs/sizes.py") -> bool:
     texts = {"specs/counter.py": SPEC + more, place: sizes}
     modules = [
-        LocalModule(Path(path).stem, SourceFile(path, text), {"__file__": path})
+        UserModule(Path(path).stem, SourceFile(path, text), {"__file__": path})
         for path, text in texts.items()
     ]
     return is_closed(modules, "specs")
@@ -142,5 +142,5 @@ def test_a_name_of_a_function_that_is_given_a_meaning_is_no_longer_known() -> No
 
 @pytest.mark.parametrize("name", ["isis", "paxos", "two_phase_commit", "eager_reliable_broadcast"])
 def test_the_specs_of_the_catalogue_are_closed(name: str) -> None:
-    loaded = open_spec(ROOT / f"specs/{name}.py", {})
+    loaded = load_spec_file(ROOT / f"specs/{name}.py", {})
     assert is_closed(loaded.modules(), str(ROOT / "specs"))

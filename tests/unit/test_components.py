@@ -6,12 +6,12 @@ from pathlib import Path
 import pytest
 
 import modelcheck.components
-from modelcheck.explicit.reference.enter import Entry, enter
+from modelcheck.explicit.reference.enter import DebugCall, prepare_step
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.ir.text_stmt import called_functions
+from modelcheck.ir.text_stmt import transitive_callees
 from modelcheck.semantics.verdict import Violated
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 
@@ -69,7 +69,7 @@ class Talk(Spec):
 def lowered(folder: Path, text: str, **parameters: str) -> LoadedSpec:
     path = folder / "talk.py"
     path.write_text(text, encoding="utf-8")
-    loaded = open_spec(path, parameters, shown="talk.py")
+    loaded = load_spec_file(path, parameters, shown="talk.py")
     return lower(loaded, loaded.main().name)
 
 
@@ -95,7 +95,7 @@ def test_one_class_may_be_several_components_with_states_of_their_own(tmp_path: 
 
 def test_a_helper_of_a_component_is_known_by_the_way_to_it(tmp_path: Path) -> None:
     module = lowered(tmp_path, TWO_LINKS).module
-    helpers = [each.name for each in called_functions([each.function for each in module.actions])]
+    helpers = [each.name for each in transitive_callees([each.function for each in module.actions])]
     assert helpers == ["questions.send", "asked", "answers.send", "heard"]
 
 
@@ -106,8 +106,8 @@ def test_a_run_goes_through_components_and_can_be_entered_in_one(tmp_path: Path)
     trace = found.verdict.trace
     taken = [step.action for step in trace.steps]
     assert taken == [None, "ask", "questions.receive", "answers.receive"]
-    entry = enter(program, trace, 2)
-    assert isinstance(entry, Entry)
+    entry = prepare_step(program, trace, 2)
+    assert isinstance(entry, DebugCall)
     assert "questions=PerfectLinks(" in repr(entry.instance)
     entry.context.run(entry.method, *entry.arguments)
     assert entry.state() == trace.steps[2].state
@@ -303,7 +303,7 @@ def test_a_twin_that_makes_another_component_after_the_one_of_its_base_is_told_w
     path = tmp_path / "talk.py"
     path.write_text(f"{TWO_LINKS}\n\nclass Twin(Talk):\n{start}", encoding="utf-8")
     with pytest.raises(ModelcheckError) as raised:
-        lower(open_spec(path, {}, shown="talk.py"), "Twin")
+        lower(load_spec_file(path, {}, shown="talk.py"), "Twin")
     (found,) = raised.value.diagnostics
     assert found.code == "MC290"
     assert TWO_LINKS.splitlines()[found.span.line - 1].strip() == MADE

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.commands.opening import Target, opened
-from modelcheck.frontend.loading import open_spec
+from modelcheck.commands.opening import Target, load_target
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.module import Typed
 
@@ -72,7 +72,7 @@ def typed(folder: Path, body: str, **given: str) -> Typed:
     path = folder / "both.py"
     path.write_text(HEAD + ALWAYS + body, "utf-8")
     texts = {name.replace("__", "."): text for name, text in given.items()}
-    return lower(open_spec(path, texts), "Both").module
+    return lower(load_spec_file(path, texts), "Both").module
 
 
 def model(module: Typed) -> dict[str, object]:
@@ -141,7 +141,7 @@ def test_a_constant_from_a_file_is_shown_and_what_follows_a_parameter_is_not(
     )
     text = HEAD.replace("class Both", f"{constants}class Both") + ALWAYS + STEP
     path.write_text(text + CLAIM.format("min(MOST, TWICE)"), "utf-8")
-    module = lower(open_spec(path, {}), "Both").module
+    module = lower(load_spec_file(path, {}), "Both").module
     assert model(module) == SIZES | {"N": 2, "MOST": 7}
 
 
@@ -201,7 +201,7 @@ def test_no_parameter_is_set_by_two_names(
     # What the call says counts more than what a manifest has.
     target = Target(Path(spec), "Both")
     merged = (("Process", "4"), ("switches.N", "2"))
-    file, _ = opened(target, merged, merged[1:])
+    file, _ = load_target(target, merged, merged[1:])
     assert model(lower(file, "Both").module) == {"switches.N": 2, "Process": 2}
 
 
@@ -218,5 +218,7 @@ def test_one_spec_leaves_the_modules_that_it_changes_as_they_are_for_the_next(
     text = SWITCHES.replace("N: Final[int] = 3", "import settings\nN: Final = settings.LEAST + 3")
     one.write_text(text.replace("N: Final", "settings.LEAST = 9\nN: Final"), "utf-8")
     other.write_text(text, "utf-8")
-    found = [dict(lower(open_spec(each, {}), "Switches").module.fixed) for each in (one, other)]
+    found = [
+        dict(lower(load_spec_file(each, {}), "Switches").module.fixed) for each in (one, other)
+    ]
     assert [each["N"] for each in found] == [12, 3]

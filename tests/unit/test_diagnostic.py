@@ -10,9 +10,9 @@ from typing import ClassVar
 
 import pytest
 
-from modelcheck.commands.errors import FolderForOne
+from modelcheck.commands.errors import ExpectedSingleSpec
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 HERE = Span("spec.py", 3, 1, 3, 4)
 
@@ -42,7 +42,7 @@ def test_findings_are_equal_when_their_kinds_and_fields_are() -> None:
         number: int
         instead: int = 2
 
-    assert Odd(3) == Odd(3, 2, span=NOWHERE)
+    assert Odd(3) == Odd(3, 2, span=NO_SPAN)
     assert len({Odd(3), Odd(3), Odd(5), Odd(3, span=HERE)}) == 3
     different: Diagnostic = Strange(3)
     assert different != Odd(3)
@@ -77,7 +77,7 @@ error = pickle.loads(sys.stdin.buffer.read())
 (finding,) = error.diagnostics
 print(finding.message, finding == type(finding)(finding.path))
 """
-    sent = pickle.dumps(ModelcheckError(FolderForOne("specs")))
+    sent = pickle.dumps(ModelcheckError(ExpectedSingleSpec("specs")))
     done = subprocess.run(
         [sys.executable, "-c", program], input=sent, capture_output=True, check=True
     )

@@ -8,9 +8,9 @@ from typing import Any, Final
 
 import pytest
 
-from modelcheck.commands.elsewhere import Elsewhere, Standing
-from modelcheck.commands.replay import own_or_other
-from modelcheck.explicit.reference.replay import Disallowed, UnknownAction, WrongArguments
+from modelcheck.commands.elsewhere import ClaimStatus, CrossReplay
+from modelcheck.commands.replay import load_or_cross_replay
+from modelcheck.explicit.reference.replay import ActionDisabled, UnknownAction, WrongArguments
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC: Final = '''"""Clients ask, and are served."""
@@ -97,13 +97,13 @@ def taken(tmp_path: Path) -> Any:
     spec = tmp_path / "service.py"
     spec.write_text(SPEC, encoding="utf-8")
 
-    def take(name: str, claim: str, steps: list[dict[str, Any]], **more: object) -> Elsewhere:
+    def take(name: str, claim: str, steps: list[dict[str, Any]], **more: object) -> CrossReplay:
         entry = {"name": claim, "trace": steps, **more}
         report = {"schema": "modelcheck/1", "spec": "old.py::Old", "properties": [entry]}
         path = tmp_path / "run.json"
         path.write_text(json.dumps(report), encoding="utf-8")
-        found = own_or_other(f"{spec}::{name}", (), path, None)
-        assert isinstance(found, Elsewhere)
+        found = load_or_cross_replay(f"{spec}::{name}", (), path, None)
+        assert isinstance(found, CrossReplay)
         return found
 
     return take
@@ -112,9 +112,9 @@ def taken(tmp_path: Path) -> Any:
 def test_a_claim_is_asked_again_of_a_run_that_is_allowed(taken: Any) -> None:
     found = taken("Service", "one_at_a_time", TWO)
     assert (found.attempted.refused, found.attempted.apart) == (None, None)
-    assert found.standing is Standing.BROKEN
-    assert taken("Service", "one_at_a_time", TWO[:2]).standing is Standing.HOLDS
-    assert taken("Service", "of_the_other", TWO).standing is Standing.UNKNOWN
+    assert found.standing is ClaimStatus.BROKEN
+    assert taken("Service", "one_at_a_time", TWO[:2]).standing is ClaimStatus.HOLDS
+    assert taken("Service", "of_the_other", TWO).standing is ClaimStatus.UNKNOWN
 
 
 def test_fields_and_parameters_of_its_own_are_free(taken: Any) -> None:
@@ -137,7 +137,7 @@ def test_a_run_is_followed_beyond_the_first_difference(taken: Any) -> None:
 @pytest.mark.parametrize(
     ("last", "why"),
     [
-        (step("serve", "Client2", []), Disallowed),
+        (step("serve", "Client2", []), ActionDisabled),
         (step("pay", "Client2", []), UnknownAction),
         ({"action": "ask", "arguments": {"who": "Client2"}}, WrongArguments),
     ],
@@ -157,8 +157,10 @@ def test_a_run_without_end_breaks_a_claim_only_if_it_is_fair(
 ) -> None:
     run = [*TWO, step("serve", "Client2", ["Client1"])]
     found = taken(name, "served", run, loop=1, binding={"c": "Client1"})
-    assert found.standing is Standing[standing]
-    assert taken(name, "served", run, loop=2, binding={"c": "Client1"}).standing is Standing.HOLDS
+    assert found.standing is ClaimStatus[standing]
+    assert (
+        taken(name, "served", run, loop=2, binding={"c": "Client1"}).standing is ClaimStatus.HOLDS
+    )
 
 
 def test_a_run_of_another_protocol_is_refused(taken: Any) -> None:

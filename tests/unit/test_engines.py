@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands import engines
-from modelcheck.commands.engines import explore, llvm_text, why_not_compiled
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import Ready, ready_one
+from modelcheck.commands.engines import explore, llvm_text, native_unavailable_reason
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.semantics.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
@@ -42,16 +42,16 @@ class Clock(Spec):
 """
 
 
-def clock(folder: Path, start: int = 0, claim: int = 4) -> Ready:
+def clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
     path = folder / "clock.py"
     text = SPEC.replace("START", str(start)).replace("CLAIM", str(claim))
     path.write_text(text, encoding="utf-8")
-    return ready_one(str(path), ())
+    return prepare_single_spec(str(path), ())
 
 
 def test_a_machine_that_compiles_says_nothing(tmp_path: Path) -> None:
-    assert why_not_compiled() is None
-    result = explore(clock(tmp_path), Options(), Means())
+    assert native_unavailable_reason() is None
+    result = explore(clock(tmp_path), Options(), EngineOptions())
     assert (result.engine, result.note) == ("native", None)
 
 
@@ -68,11 +68,11 @@ def test_a_machine_that_cannot_compile_is_left_to_the_python_engine(
 ) -> None:
     spec = clock(tmp_path)
     monkeypatch.setattr(target, value)
-    result = explore(spec, Options(), Means())
+    result = explore(spec, Options(), EngineOptions())
     assert (result.engine, result.figures.distinct) == ("python", 4)
     assert result.note == f"the python engine explores: {why}"
     for refused in (
-        lambda: explore(spec, Options(), Means(Engine.NATIVE)),
+        lambda: explore(spec, Options(), EngineOptions(Engine.NATIVE)),
         lambda: llvm_text(spec),
     ):
         with pytest.raises(ConfigError) as caught:
@@ -83,7 +83,7 @@ def test_a_machine_that_cannot_compile_is_left_to_the_python_engine(
 
 def test_llvmlite_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "llvmlite.binding", None)
-    assert why_not_compiled() == "llvmlite is not installed"
+    assert native_unavailable_reason() == "llvmlite is not installed"
 
 
 @pytest.mark.parametrize("engine", [Engine.AUTO, Engine.NATIVE])
@@ -91,7 +91,7 @@ def test_an_initial_state_that_raises_is_shown_and_not_noted(
     engine: Engine, tmp_path: Path
 ) -> None:
     # The note said no more than the report, and was the only one for a mistake of the spec.
-    result = explore(clock(tmp_path, start=7), Options(), Means(engine))
+    result = explore(clock(tmp_path, start=7), Options(), EngineOptions(engine))
     assert result.note is None
     assert [each.name for each in result.properties] == ["early", "evaluation"]
 
@@ -112,7 +112,7 @@ def test_what_ends_a_search_before_it_begins_is_a_result_too(
         raise error
 
     monkeypatch.setattr(engines, "_explore_natively", compile_nothing)
-    result = explore(spec, Options(), Means())
+    result = explore(spec, Options(), EngineOptions())
     assert (result.stopped, result.complete, result.figures.distinct) == (reason, False, 0)
 
 
@@ -133,7 +133,7 @@ def test_what_ends_the_telling_of_a_run_leaves_the_figures(
         raise error
 
     monkeypatch.setattr("modelcheck.explicit.native.witnessing.confirmed", take_nothing_again)
-    result = explore(spec, Options(), Means(Engine.NATIVE))
+    result = explore(spec, Options(), EngineOptions(Engine.NATIVE))
     assert (result.stopped, result.complete) == (reason, False)
     assert result.figures.distinct == 4
     assert [(each.name, each.verdict) for each in result.properties] == [

@@ -8,51 +8,51 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Attribute,
     Compare,
     Constant,
-    Construct,
     Expr,
-    Extreme,
     Extremum,
+    FieldRead,
     Generator,
+    Index,
+    IndexOf,
     IsInstance,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
+    MakeRecord,
     Membership,
+    MinMax,
     OneOf,
     Or,
-    PositionOf,
     Range,
-    Read,
     Relation,
     Removed,
-    The,
+    UniqueElement,
 )
 from modelcheck.ir.types import (
     BOOL,
     INT,
     NONE,
     EnumType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     Type,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.semantics.env import Choices, Disabled, Env, EvaluationError
+from modelcheck.semantics.env import ActionDisabled, ChoiceSequence, Env, EvaluationError
 from modelcheck.semantics.evaluate import evaluate
 from modelcheck.semantics.order import OperationError, compare
 from modelcheck.source.span import Span
 
-LIST, SET, STREAM = ListType(INT), SetType(INT), StreamType(INT, ordered=True)
+LIST, SET, STREAM = ListType(INT), SetType(INT), IterableType(INT, ordered=True)
 RECEIVER = SortType("Receiver", 2, symmetric=False)
 R1, R2 = Atom("Receiver", "Receiver1", 0), Atom("Receiver", "Receiver2", 1)
 PAIR = RecordType("Pair", (("a", INT), ("b", INT)))
@@ -74,18 +74,18 @@ def record(*values: Value) -> Record:
     return Record("Pair", ("a", "b"), values)
 
 
-def generated(element: Expr, *values: int) -> ListOf:
+def generated(element: Expr, *values: int) -> ListComprehension:
     """Give `(element for x in [values])`."""
     source = Literal(values, LIST)
-    return ListOf(
+    return ListComprehension(
         element, (Generator(("x",), unpack=False, iterable=source, conditions=()),), STREAM
     )
 
 
 X = Local("x", INT)
 DIVIDED = Arith(ArithOp.FLOORDIV, num(6), X, span=HERE)
-PROPOSED = Read("proposed", old=False, type=LEVELS)
-LOG = Read("log", old=False, type=LIST)
+PROPOSED = FieldRead("proposed", old=False, type=LEVELS)
+LOG = FieldRead("log", old=False, type=LIST)
 BROKEN = Compare(Relation.EQ, DIVIDED, num(1))
 
 
@@ -97,21 +97,24 @@ BROKEN = Compare(Relation.EQ, DIVIDED, num(1))
             Lookup(Lookup(PROPOSED, Literal(R1, RECEIVER), LEVELS), Local("r", RECEIVER), INT),
             "Receiver2 is not a key of proposed[Receiver1]",
         ),
-        (At(LOG, num(2), INT), "2 is not an index of log, which has 2 elements"),
-        (At(LOG, num(-3), INT), "-3 is not an index of log, which has 2 elements"),
-        (PositionOf(LOG, num(7)), "7 is not in log"),
-        (Removed(Read("seen", old=False, type=SET), num(7), SET), "7 is not in seen"),
+        (Index(LOG, num(2), INT), "2 is not an index of log, which has 2 elements"),
+        (Index(LOG, num(-3), INT), "-3 is not an index of log, which has 2 elements"),
+        (IndexOf(LOG, num(7)), "7 is not in log"),
+        (Removed(FieldRead("seen", old=False, type=SET), num(7), SET), "7 is not in seen"),
         (Removed(Literal(frozenset({1}), SET), num(7), SET), "7 is not in {1}"),
         (Arith(ArithOp.MOD, num(6), num(0)), "6 % 0 divides by zero"),
         (Range(num(0), num(3), num(0), STREAM), "range(0, 3, 0) makes no steps"),
         (
-            Extreme(Extremum.MIN, Literal((), LIST), None, INT),
+            MinMax(Extremum.MIN, Literal((), LIST), None, INT),
             "min(...) of nothing, and there is no default",
         ),
-        (The(Literal((1, 2), LIST), None, INT), "the(...) found several elements: 1, 2"),
-        (The(Literal((), LIST), None, INT), "the(...) found no element, and there is no default"),
+        (UniqueElement(Literal((1, 2), LIST), None, INT), "the(...) found several elements: 1, 2"),
+        (
+            UniqueElement(Literal((), LIST), None, INT),
+            "the(...) found no element, and there is no default",
+        ),
         (Attribute(Literal(None, NONE), "a", INT), "None has no field a"),
-        (Read("missing", old=False, type=INT), "missing has no value yet"),
+        (FieldRead("missing", old=False, type=INT), "missing has no value yet"),
         (Local("missing", INT), "missing has no value yet"),
         (Compare(Relation.LT, num(1), Literal(None, NONE)), "1 and None have no order"),
         (OneOf(LOG, INT), "oneof(...) chooses on behalf of a run, and there is none here"),
@@ -125,7 +128,7 @@ def test_an_error_names_the_values(expr: Expr, message: str) -> None:
 
 def test_an_error_has_the_place_of_the_innermost_expression() -> None:
     with pytest.raises(EvaluationError) as caught:
-        evaluate(ListDisplay((Arith(ArithOp.ADD, DIVIDED, num(1)),), LIST), Env({}, {"x": 0}))
+        evaluate(ListLiteral((Arith(ArithOp.ADD, DIVIDED, num(1)),), LIST), Env({}, {"x": 0}))
     assert caught.value.span == HERE
 
 
@@ -144,31 +147,33 @@ def test_in_over_a_generator_stops_at_the_element_it_finds() -> None:
 def test_a_default_is_chosen_before_a_generator_is_drained() -> None:
     element = OneOf(Literal((7, 8), LIST), INT)
     default = OneOf(Literal((1, 2), LIST), INT)
-    choices = Choices()
-    lazily = Extreme(Extremum.MAX, generated(element, 0), default, INT)
+    choices = ChoiceSequence()
+    lazily = MinMax(Extremum.MAX, generated(element, 0), default, INT)
     assert evaluate(lazily, Env({}, {}, choices=choices)) == 7
     assert choices.taken == (1, 7)
 
 
 def test_the_options_of_a_choice_are_distinct_and_in_canonical_order() -> None:
     choice = OneOf(Literal((3, 1, 3, 2), LIST), INT)
-    found = [evaluate(choice, Env({}, {}, choices=Choices((position,)))) for position in range(3)]
+    found = [
+        evaluate(choice, Env({}, {}, choices=ChoiceSequence((position,)))) for position in range(3)
+    ]
     assert found == [1, 2, 3]
-    last = Choices((2,))
+    last = ChoiceSequence((2,))
     evaluate(choice, Env({}, {}, choices=last))
-    assert last.following() is None
+    assert last.next_sequence() is None
 
 
 def test_a_choice_without_options_disables_the_step() -> None:
-    with pytest.raises(Disabled):
-        evaluate(OneOf(Literal((), LIST), INT), Env({}, {}, choices=Choices()))
+    with pytest.raises(ActionDisabled):
+        evaluate(OneOf(Literal((), LIST), INT), Env({}, {}, choices=ChoiceSequence()))
 
 
 def test_choices_are_followed_depth_first() -> None:
-    choices = Choices((0, 1))
+    choices = ChoiceSequence((0, 1))
     choices.choose((1, 2))
     choices.choose((3, 4))
-    assert choices.following() == (1,)
+    assert choices.next_sequence() == (1,)
 
 
 @pytest.mark.parametrize(
@@ -232,4 +237,4 @@ def test_isinstance_looks_at_the_kind_of_a_value(
 
 
 def test_a_record_is_made_of_its_fields_in_order() -> None:
-    assert evaluate(Construct((num(1), num(2)), PAIR), EMPTY) == record(1, 2)
+    assert evaluate(MakeRecord((num(1), num(2)), PAIR), EMPTY) == record(1, 2)

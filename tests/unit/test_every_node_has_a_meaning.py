@@ -11,74 +11,75 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Attribute,
     BagBinary,
     BagOp,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
     Extremum,
+    FieldRead,
     Fold,
     Generator,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Quantifier,
     Range,
-    Read,
     Relation,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     SetOp,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
 from modelcheck.ir.module import Action, Field, Module
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     FieldPlace,
@@ -88,7 +89,6 @@ from modelcheck.ir.stmt import (
     KeyPlace,
     LocalPlace,
     Parameter,
-    Perform,
     Require,
     Return,
     Stmt,
@@ -99,24 +99,24 @@ from modelcheck.ir.types import (
     NONE,
     BagType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.semantics.env import Choices, Disabled, Env, EvaluationError
+from modelcheck.semantics.env import ActionDisabled, ChoiceSequence, Env, EvaluationError
 from modelcheck.semantics.evaluate import evaluate
 from modelcheck.semantics.execute import Jump, Returned, execute
 
 LIST, SET, MAP, BAG = ListType(INT), SetType(INT), MapType(INT, INT), BagType(INT)
-STREAM = StreamType(INT, ordered=True)
-UNORDERED = StreamType(INT, ordered=False)
+STREAM = IterableType(INT, ordered=True)
+UNORDERED = IterableType(INT, ordered=False)
 TWO = TupleType((INT, INT))
-ENTRIES = StreamType(TWO, ordered=False)
+ENTRIES = IterableType(TWO, ordered=False)
 PROCESS = SortType("Process", 2, symmetric=True)
 P1, P2 = Atom("Process", "Process1", 0), Atom("Process", "Process2", 1)
 VOTE = RecordType("Vote", (("round", INT), ("by", PROCESS)))
@@ -156,10 +156,10 @@ def each(name: str, iterable: Expr, *conditions: Expr) -> tuple[Generator, ...]:
 
 X, Y, N = Local("x", INT), Local("y", INT), Local("n", INT)
 TRUE, FALSE = Literal(value=True, type=BOOL), Literal(value=False, type=BOOL)
-NOW = Read("total", old=False, type=INT)
-BY_P1 = Construct((num(3), Literal(P1, PROCESS)), VOTE)
+NOW = FieldRead("total", old=False, type=INT)
+BY_P1 = MakeRecord((num(3), Literal(P1, PROCESS)), VOTE)
 VOTED = Record("Vote", ("round", "by"), (3, P1))
-PAIRS = ListOf(TupleOf((X, Negate(X)), TWO), each("x", items(2, 1)), ENTRIES)
+PAIRS = ListComprehension(MakeTuple((X, Negate(X)), TWO), each("x", items(2, 1)), ENTRIES)
 DOUBLE = Function("double", (Parameter("n", INT),), (Return(plus(N, N)),), INT)
 BUMP = Function(
     "bump",
@@ -186,10 +186,10 @@ ENV = Env({"total": 5}, {"x": 7}, before={"total": 4}, module=COUNTER)
 EXPRESSIONS: list[tuple[Expr, Value]] = [
     (num(3), 3),
     (Constant("QUORUM", 2, INT), 2),
-    (Read("total", old=False, type=INT), 5),
-    (Read("total", old=True, type=INT), 4),
+    (FieldRead("total", old=False, type=INT), 5),
+    (FieldRead("total", old=True, type=INT), 4),
     (X, 7),
-    (Domain(PROCESS, StreamType(PROCESS, ordered=False)), (P1, P2)),
+    (Domain(PROCESS, IterableType(PROCESS, ordered=False)), (P1, P2)),
     (BY_P1, VOTED),
     (Attribute(BY_P1, "by", PROCESS), P1),
     (Not(TRUE), False),
@@ -202,7 +202,7 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
     (IsInstance(BY_P1, (NONE, VOTE)), True),
     (IsInstance(BY_P1, (NONE, PROCESS)), False),
     (Narrow(X, INT), 7),
-    (Marked(TRUE, 0), True),
+    (CoverageProbe(TRUE, 0), True),
     (Arith(ArithOp.FLOORDIV, num(-7), num(2)), -4),
     (Arith(ArithOp.MOD, num(-7), num(2)), 1),
     (Negate(num(3)), -3),
@@ -217,26 +217,26 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
     (Total(bag({1: 2, 2: 3})), 5),
     (Lookup(mapping({1: 4}), num(1), INT), 4),
     (GetOr(mapping({1: 4}), num(2), num(0), INT), 0),
-    (At(items(4, 5, 6), num(-1), INT), 6),
+    (Index(items(4, 5, 6), num(-1), INT), 6),
     (Slice(items(4, 5, 6), num(-2), None, LIST), (5, 6)),
     (Slice(items(4, 5, 6), None, num(9), LIST), (4, 5, 6)),
     (CountOf(items(1, 2, 1), num(1)), 2),
     (CountOf(bag({1: 2}), num(3)), 0),
-    (PositionOf(items(1, 2, 1), num(2)), 1),
-    (SetDisplay((num(1), num(1)), SET), frozenset({1})),
-    (ListDisplay((num(1), num(1)), LIST), (1, 1)),
-    (MapDisplay(((num(1), num(2)), (num(1), num(3))), MAP), MapValue([(1, 3)])),
-    (SetOf(plus(Y, X), each("y", items(1, 1, 2)), SET), frozenset({8, 9})),
-    (ListOf(Y, each("y", items(1, 9, 2), below(Y, X)), LIST), (1, 2)),
-    (ListOf(Negate(Y), each("y", members(1, 2)), UNORDERED), (-2, -1)),
-    (MapOf(num(0), Y, each("y", items(1, 2)), MAP), MapValue([(0, 2)])),
+    (IndexOf(items(1, 2, 1), num(2)), 1),
+    (SetLiteral((num(1), num(1)), SET), frozenset({1})),
+    (ListLiteral((num(1), num(1)), LIST), (1, 1)),
+    (MapLiteral(((num(1), num(2)), (num(1), num(3))), MAP), MapValue([(1, 3)])),
+    (SetComprehension(plus(Y, X), each("y", items(1, 1, 2)), SET), frozenset({8, 9})),
+    (ListComprehension(Y, each("y", items(1, 9, 2), below(Y, X)), LIST), (1, 2)),
+    (ListComprehension(Negate(Y), each("y", members(1, 2)), UNORDERED), (-2, -1)),
+    (MapComprehension(num(0), Y, each("y", items(1, 2)), MAP), MapValue([(0, 2)])),
     (Quantified(Quantifier.ALL, below(Y, X), each("y", items(1, 2))), True),
     (Quantified(Quantifier.ANY, below(X, Y), each("y", items(1, 2))), False),
-    (Sum(ListOf(num(1), each("y", members(1, 2)), UNORDERED)), 2),
-    (Extreme(Extremum.MAX, members(3, 5), None, INT), 5),
-    (Extreme(Extremum.MIN, members(), num(8), INT), 8),
-    (The(items(4, 4), None, INT), 4),
-    (The(items(), Literal(None, NONE), INT), None),
+    (Sum(ListComprehension(num(1), each("y", members(1, 2)), UNORDERED)), 2),
+    (MinMax(Extremum.MAX, members(3, 5), None, INT), 5),
+    (MinMax(Extremum.MIN, members(), num(8), INT), 8),
+    (UniqueElement(items(4, 4), None, INT), 4),
+    (UniqueElement(items(), Literal(None, NONE), INT), None),
     (Keys(mapping({2: 1, 1: 5}), UNORDERED), (1, 2)),
     (MapValues(mapping({1: 5, 2: 1, 3: 5}), UNORDERED), (1, 5, 5)),
     (Items(mapping({2: 1, 1: 5}), ENTRIES), ((1, 5), (2, 1))),
@@ -245,9 +245,9 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
     (Reversed(items(1, 2), STREAM), (2, 1)),
     (Convert(items(1, 1), BAG), BagValue([(1, 2)])),
     (Convert(PAIRS, MAP), MapValue([(1, -1), (2, -2)])),
-    (Updated(mapping({1: 1}), num(2), num(3), MAP), MapValue([(1, 1), (2, 3)])),
-    (Updated(items(4, 5), num(-2), num(6), LIST), (6, 5)),
-    (Updated(bag({1: 1}), num(1), num(0), BAG), BagValue([])),
+    (Store(mapping({1: 1}), num(2), num(3), MAP), MapValue([(1, 1), (2, 3)])),
+    (Store(items(4, 5), num(-2), num(6), LIST), (6, 5)),
+    (Store(bag({1: 1}), num(1), num(0), BAG), BagValue([])),
     (Removed(members(1, 2), num(1), SET), frozenset({2})),
     (Removed(mapping({1: 1}), num(1), MAP), MapValue([])),
     (Removed(items(4, 5, 6), num(-1), LIST), (4, 5)),
@@ -264,14 +264,14 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
             (num(0),),
             ("y",),
             items(3, 4, 5),
-            TupleOf((plus(N, Y),), TWO),
+            MakeTuple((plus(N, Y),), TWO),
             below(num(6), N),
             TWO,
         ),
         (7,),
     ),
-    (TupleOf((num(1), num(2)), TWO), (1, 2)),
-    (Component(TupleOf((num(1), num(2)), TWO), 1, INT), 2),
+    (MakeTuple((num(1), num(2)), TWO), (1, 2)),
+    (TupleItem(MakeTuple((num(1), num(2)), TWO), 1, INT), 2),
     (Happened("add", (num(1),)), True),
     (Happened("add", (num(2),)), False),
     (Happened(None, ()), True),
@@ -282,7 +282,7 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
 
 @pytest.mark.parametrize(("expr", "value"), EXPRESSIONS, ids=lambda it: type(it).__name__)
 def test_an_expression_has_the_value_of_its_example(expr: Expr, value: Value) -> None:
-    found = evaluate(expr, replace(ENV, choices=Choices()))
+    found = evaluate(expr, replace(ENV, choices=ChoiceSequence()))
     assert (found, type(found)) == (value, type(value))
 
 
@@ -321,7 +321,7 @@ STATEMENTS: list[tuple[Stmt, dict[str, Value], dict[str, Value]]] = [
         {"k": 1, "v": 2},
     ),
     (
-        Perform(Call(BUMP, (num(2),), old=False, type=INT), LocalPlace("y", INT)),
+        CallStmt(Call(BUMP, (num(2),), old=False, type=INT), LocalPlace("y", INT)),
         {"total": 7},
         {"y": -2},
     ),
@@ -334,7 +334,7 @@ ENDINGS: list[tuple[Stmt, Jump | Returned]] = [
 ]
 ERRORS: list[tuple[Stmt, type[Exception]]] = [
     (Fail("never"), EvaluationError),
-    (Require(FALSE), Disabled),
+    (Require(FALSE), ActionDisabled),
 ]
 START = Env({"total": 5}, {"x": 7, "grid": MapValue([(1, (3, 4))])})
 

@@ -7,10 +7,10 @@ from typing import Final
 
 import pytest
 
-from modelcheck.commands.opening import Target, opened, ready
-from modelcheck.commands.proofs.every_size import EverySize
+from modelcheck.commands.opening import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.every_size import ParameterizedProver
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.solving import Deadline
 
 HEAD: Final = """
 from typing import Annotated, Final
@@ -45,8 +45,10 @@ def proved(folder: Path, text: str, *names: str) -> frozenset[str]:
     path = folder / "sized.py"
     path.write_text(f"{HEAD}\n{text}", encoding="utf-8")
     target = Target(path, "Sized")
-    file, (cls,) = opened(target, ())
-    return EverySize(ready(target, (), file, cls), file, names, Clock.of(20)).proved()
+    file, (cls,) = load_target(target, ())
+    return ParameterizedProver(
+        prepare_spec(target, (), file, cls), file, names, Deadline.of(20)
+    ).proved()
 
 
 def test_a_key_out_of_bounds_at_larger_sizes_is_an_error(tmp_path: Path) -> None:

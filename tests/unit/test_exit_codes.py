@@ -6,28 +6,33 @@ from dataclasses import replace
 
 import pytest
 
-from modelcheck.commands.judgement import declared_and_found, judge, judge_twin, worst
+from modelcheck.commands.judgement import (
+    compare_violations,
+    spec_status,
+    variant_status,
+    worst_exit_code,
+)
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.report.outcome import RunVerdict
+from modelcheck.report.outcome import OverallVerdict
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.semantics.verdict import (
     Completeness,
     CoverResult,
-    Figures,
     Holds,
     Inconclusive,
     Method,
     PropertyResult,
     Reason,
     Result,
+    Statistics,
     Violated,
 )
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 RUN = Trace((Step(None, (), (), ()),))
 FINE = Result(
     method=Method.EXHAUSTIVE,
-    figures=Figures(1, 1, 0),
+    figures=Statistics(1, 1, 0),
     complete=True,
     stopped=None,
     properties=(
@@ -68,30 +73,34 @@ RAISED = ("evaluation", ClaimKind.EVALUATION)
 def test_of_several_violations_the_worst_gives_the_code(
     found: tuple[tuple[str, ClaimKind], ...], code: int
 ) -> None:
-    assert judge(broken(*found)) == (RunVerdict.VIOLATED, None, code)
+    assert spec_status(broken(*found)) == (OverallVerdict.VIOLATED, None, code)
 
 
 def test_all_well_is_zero() -> None:
-    assert judge(FINE) == (RunVerdict.HOLDS, None, 0)
+    assert spec_status(FINE) == (OverallVerdict.HOLDS, None, 0)
 
 
 def test_an_unreached_cover_is_named_and_the_claims_still_hold() -> None:
     result = replace(FINE, covers=(CoverResult("seen", None, ()), CoverResult("met", None, ())))
-    assert judge(result) == (RunVerdict.HOLDS, "unreached cover: seen, met", 14)
+    assert spec_status(result) == (OverallVerdict.HOLDS, "unreached cover: seen, met", 14)
 
 
 def test_a_search_that_ended_early_is_inconclusive_whatever_was_covered() -> None:
     result = replace(ended_early(Reason.TIME), covers=(CoverResult("seen", None, ()),))
-    assert judge(result) == (RunVerdict.INCONCLUSIVE, "time", 20)
+    assert spec_status(result) == (OverallVerdict.INCONCLUSIVE, "time", 20)
 
 
 def test_a_false_assumption_has_a_code_of_its_own() -> None:
-    assert judge(ended_early(Reason.ASSUMPTION)) == (RunVerdict.INCONCLUSIVE, "assumption", 10)
+    assert spec_status(ended_early(Reason.ASSUMPTION)) == (
+        OverallVerdict.INCONCLUSIVE,
+        "assumption",
+        10,
+    )
 
 
 def test_a_claim_without_a_verdict_makes_the_run_inconclusive() -> None:
     open_ = PropertyResult("safe", ClaimKind.INVARIANT, Inconclusive(Reason.CONSTRAINT))
-    assert judge(replace(FINE, properties=(open_,))).reason == "constraint"
+    assert spec_status(replace(FINE, properties=(open_,))).reason == "constraint"
 
 
 @pytest.mark.parametrize(
@@ -114,7 +123,7 @@ def test_a_claim_without_a_verdict_makes_the_run_inconclusive() -> None:
 def test_a_twin_must_break_what_it_declares_and_nothing_else(
     breaks: tuple[str, ...], result: Result, code: int
 ) -> None:
-    assert judge_twin(result, declared_and_found(breaks, result)).exit_code == code
+    assert variant_status(result, compare_violations(breaks, result)).exit_code == code
 
 
 @pytest.mark.parametrize(
@@ -129,8 +138,8 @@ def test_a_twin_must_break_what_it_declares_and_nothing_else(
 def test_a_twin_may_break_a_lemma_and_must_if_it_says_so(
     breaks: tuple[str, ...], result: Result, code: int
 ) -> None:
-    declared = declared_and_found(breaks, result, frozenset({"step"}))
-    assert judge_twin(result, declared).exit_code == code
+    declared = compare_violations(breaks, result, frozenset({"step"}))
+    assert variant_status(result, declared).exit_code == code
 
 
 @pytest.mark.parametrize(
@@ -143,11 +152,11 @@ def test_a_twin_may_break_a_lemma_and_must_if_it_says_so(
     ],
 )
 def test_of_a_twin_only_what_is_not_as_declared_is_named(result: Result, reason: str) -> None:
-    assert judge_twin(result, declared_and_found(("safe", "step"), result)).reason == reason
+    assert variant_status(result, compare_violations(("safe", "step"), result)).reason == reason
 
 
 def test_the_order_of_severity_is_that_of_the_contract() -> None:
     order = [255, 150, 2, 75, 12, 11, 13, 14, 10, 20, 0]
-    assert [int(code) for code in Exit] == order
-    assert worst([0, 20, 14, 75]) == 75
-    assert worst([]) == 0
+    assert [int(code) for code in ExitCode] == order
+    assert worst_exit_code([0, 20, 14, 75]) == 75
+    assert worst_exit_code([]) == 0

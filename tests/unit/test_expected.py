@@ -9,37 +9,37 @@ import pytest
 from rooms import write_room
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Means
+from modelcheck.commands.means import EngineOptions
 from modelcheck.commands.request import CheckRequest
-from modelcheck.gate.expected import Explored, differences, kind_of
+from modelcheck.gate.expected import ActualResult, find_mismatches, result_kind
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.manifests.manifest import LOOP, Length, ResultKind
+from modelcheck.manifests.manifest import LOOP, ResultKind, TraceLength
 from modelcheck.manifests.reading import read_manifest
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import (
+    AbstractActionCoverage,
     AssumptionResult,
     CoverResult,
-    Figures,
-    Loop,
-    Matched,
+    LassoLoop,
     PropertyResult,
     Reason,
+    Statistics,
     Violated,
 )
 
 
-def explored(path: Path, name: str) -> Explored:
+def explored(path: Path, name: str) -> ActualResult:
     """Explore a class of the spec with symmetry and without."""
 
     def once(*, is_symmetric: bool) -> Outcome:
-        means = Means(is_symmetric=is_symmetric, workers=1)
+        means = EngineOptions(is_symmetric=is_symmetric, workers=1)
         request = CheckRequest(f"{path}::{name}", keep_going=True, means=means, regardless=True)
         found = next(check(request))
         assert isinstance(found, Outcome)
         return found
 
     every, orbits = once(is_symmetric=False), once(is_symmetric=True)
-    return Explored(name, every.module, every.result, orbits.result, "look")
+    return ActualResult(name, every.module, every.result, orbits.result, "look")
 
 
 @pytest.fixture(scope="module")
@@ -48,21 +48,21 @@ def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def room(path: Path) -> Explored:
+def room(path: Path) -> ActualResult:
     return explored(path, "Room")
 
 
-def said(path: Path, found: Explored) -> list[str]:
+def said(path: Path, found: ActualResult) -> list[str]:
     """Give the sentences of what differs from the default model."""
     default, *_ = read_manifest(path).models
-    return [each.message for each in differences(default.expected, found)]
+    return [each.message for each in find_mismatches(default.expected, found)]
 
 
-def test_what_is_as_expected_differs_in_nothing(path: Path, room: Explored) -> None:
+def test_what_is_as_expected_differs_in_nothing(path: Path, room: ActualResult) -> None:
     assert said(path, room) == []
 
 
-def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: Explored) -> None:
+def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: ActualResult) -> None:
     assert room.orbits is not None
     unreached = replace(room.orbits, covers=(CoverResult("light", None, ()),))
     assert said(path, replace(room, orbits=unreached)) == [
@@ -72,7 +72,7 @@ def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: Explore
     assert said(path, both) == ["`light` stands under `covers`, and it is not reached"]
 
 
-def test_a_longer_run_with_symmetry_differs(path: Path, room: Explored) -> None:
+def test_a_longer_run_with_symmetry_differs(path: Path, room: ActualResult) -> None:
     assert room.orbits is not None
     (cover,) = room.orbits.covers
     assert cover.witness is not None
@@ -83,30 +83,36 @@ def test_a_longer_run_with_symmetry_differs(path: Path, room: Explored) -> None:
     ]
 
 
-def test_orbits_of_what_is_not_symmetric_differ(path: Path, room: Explored) -> None:
+def test_orbits_of_what_is_not_symmetric_differ(path: Path, room: ActualResult) -> None:
     assert said(path, replace(room, orbits=None)) == [
         "`orbits` is 2 in the manifest, and nothing, as no sort is symmetric, in the run"
     ]
 
 
-def test_one_of_the_two_that_did_not_come_to_its_end_is_enough(path: Path, room: Explored) -> None:
+def test_one_of_the_two_that_did_not_come_to_its_end_is_enough(
+    path: Path, room: ActualResult
+) -> None:
     assert room.orbits is not None
-    stopped = replace(room.orbits, complete=False, stopped=Reason.MEMORY, figures=Figures(1, 1, 0))
+    stopped = replace(
+        room.orbits, complete=False, stopped=Reason.MEMORY, figures=Statistics(1, 1, 0)
+    )
     assert said(path, replace(room, orbits=stopped)) == [
         "the run of `Room` did not come to its end: reason memory"
     ]
 
 
-def test_a_run_without_end_has_no_length(path: Path, room: Explored) -> None:
+def test_a_run_without_end_has_no_length(path: Path, room: ActualResult) -> None:
     witness = room.every_state.covers[0].witness
     assert witness is not None
-    broken = PropertyResult("one_lamp", ClaimKind.TEMPORAL, Violated(witness, (), loop=Loop(0)))
+    broken = PropertyResult(
+        "one_lamp", ClaimKind.TEMPORAL, Violated(witness, (), loop=LassoLoop(0))
+    )
     found = replace(room, every_state=replace(room.every_state, properties=(broken,)), orbits=None)
     default, *_ = read_manifest(path).models
     rest = replace(default.expected, result=ResultKind.LIVENESS, orbits=None, holds=())
 
-    def told(*violated: tuple[str, Length]) -> list[str]:
-        return [each.message for each in differences(replace(rest, violated=violated), found)]
+    def told(*violated: tuple[str, TraceLength]) -> list[str]:
+        return [each.message for each in find_mismatches(replace(rest, violated=violated), found)]
 
     assert told(("one_lamp", LOOP)) == []
     assert told(("one_lamp", 1)) == [
@@ -118,16 +124,16 @@ def test_a_run_without_end_has_no_length(path: Path, room: Explored) -> None:
 
 
 def test_an_action_of_a_refined_spec_that_is_never_taken_differs(
-    path: Path, room: Explored
+    path: Path, room: ActualResult
 ) -> None:
-    matched = Matched("counted", "Lamps", ("off",), ("on",))
+    matched = AbstractActionCoverage("counted", "Lamps", ("off",), ("on",))
     every = replace(room.every_state, matched=(matched,))
     assert said(path, replace(room, every_state=every, orbits=None))[1:] == [
         "the action `on` of `Lamps` is never taken, and the manifest does not say so"
     ]
 
 
-def test_what_is_violated_says_how_a_run_ends(room: Explored) -> None:
+def test_what_is_violated_says_how_a_run_ends(room: ActualResult) -> None:
     result = room.every_state
     witness = result.covers[0].witness
     assert witness is not None
@@ -137,12 +143,12 @@ def test_what_is_violated_says_how_a_run_ends(room: Explored) -> None:
     unsafe = PropertyResult("one_lamp", ClaimKind.INVARIANT, violated)
     endless = PropertyResult("lit", ClaimKind.TEMPORAL, violated)
     outside = replace(result, assumptions=(AssumptionResult("few", holds=False),))
-    assert kind_of(result) is ResultKind.SUCCESS
-    assert kind_of(outside) is ResultKind.ASSUMPTION
-    assert kind_of(replace(outside, properties=(stuck,))) is ResultKind.DEADLOCK
-    assert kind_of(replace(result, properties=(endless,))) is ResultKind.LIVENESS
-    assert kind_of(replace(result, properties=(stuck, unsafe))) is ResultKind.SAFETY
-    assert kind_of(replace(result, properties=(stuck, unsafe, raised))) is ResultKind.EVALUATION
+    assert result_kind(result) is ResultKind.SUCCESS
+    assert result_kind(outside) is ResultKind.ASSUMPTION
+    assert result_kind(replace(outside, properties=(stuck,))) is ResultKind.DEADLOCK
+    assert result_kind(replace(result, properties=(endless,))) is ResultKind.LIVENESS
+    assert result_kind(replace(result, properties=(stuck, unsafe))) is ResultKind.SAFETY
+    assert result_kind(replace(result, properties=(stuck, unsafe, raised))) is ResultKind.EVALUATION
 
 
 ENDLESS = '''

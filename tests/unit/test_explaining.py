@@ -12,17 +12,17 @@ from engines import program_of as program_of_file
 from handmade import program_of
 
 from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.explicit.reference.breaking import Breaking
+from modelcheck.explicit.reference.breaking import SafetyMonitor
 from modelcheck.explicit.reference.explaining import explain
-from modelcheck.explicit.reference.onwards import Onwards
+from modelcheck.explicit.reference.onwards import SafetyViability
 from modelcheck.explicit.reference.program import Program
 from modelcheck.explicit.reference.replay import Accepted, replay
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import Machine, initial_states, successors
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import TransitionSystem, initial_states, successors
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Ordered, Spec, action, init, invariant, require
-from modelcheck.semantics.explained import Explained, Idle, Kept
-from modelcheck.semantics.formula import Condition, Eventually
+from modelcheck.semantics.explained import NecessaryStep, StarvedAction, TraceAnalysis
+from modelcheck.semantics.formula import Eventually, Proposition
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Violated
 
@@ -93,7 +93,7 @@ def run(program: Program, *calls: tuple[Any, ...]) -> Trace:
     return found.trace
 
 
-def explained(limits: Limits = NO_LIMITS) -> Explained:
+def explained(limits: Limits = NO_LIMITS) -> TraceAnalysis:
     program = program_of(House)
     looks: list[tuple[Any, ...]] = [("look",), ("push", ONE), ("push", TWO), ("look",)]
     trace = run(program, *looks, ("shut", ONE), ("switch_off",), ("look",), ("walk",))
@@ -106,7 +106,7 @@ def test_steps_that_are_not_needed_are_left_out() -> None:
     found = explained()
     assert found.is_smallest
     assert found.whole == 8
-    assert found.kept == (Kept(3, 8), Kept(6, 8), Kept(8, None))
+    assert found.kept == (NecessaryStep(3, 8), NecessaryStep(6, 8), NecessaryStep(8, None))
     assert isinstance(found.found.verdict, Violated)
     assert found.found.verdict.trace.depth == 3
 
@@ -205,7 +205,7 @@ class Turns(Spec):
 """
 
 
-def explained_loop(folder: Path, text: str) -> Explained:
+def explained_loop(folder: Path, text: str) -> TraceAnalysis:
     """Explain a run that closes the door, and then calls and calls again for ever."""
     path = folder / "turns.py"
     path.write_text(text, encoding="utf-8")
@@ -220,7 +220,7 @@ def test_the_steps_that_a_loop_needs_and_those_that_it_never_takes(tmp_path: Pat
     found = explained_loop(tmp_path, TURNS)
     assert [each.number for each in found.kept] == [5, 6]
     assert (found.lost, found.is_told) == (None, True)
-    assert Idle("serve", (("c", TWO),), 5, 0) in found.idle
+    assert StarvedAction("serve", (("c", TWO),), 5, 0) in found.idle
 
 
 def test_all_is_lost_in_a_run_without_end_once_no_fair_one_keeps_the_claim(tmp_path: Path) -> None:
@@ -289,12 +289,12 @@ def test_whether_a_claim_can_be_kept_agrees_with_the_search_for_fair_runs() -> N
             for state in range(MANY)
         }
         bad = {state for state in range(1, MANY) if rng.random() < 0.4}
-        machine = Machine(program_of(graph_of(moves, bad)))
-        with running(machine.run):
-            onwards = Onwards(machine, Breaking(machine, "good"), 1000)
+        machine = TransitionSystem(program_of(graph_of(moves, bad)))
+        with use_context(machine.run):
+            onwards = SafetyViability(machine, SafetyMonitor(machine, "good"), 1000)
             for state in set(range(MANY)) - bad:
                 graph = _Good(moves, bad, state)
-                run = find_lasso(Eventually(Condition(0)), ("weak",) * MANY, graph)
+                run = find_lasso(Eventually(Proposition(0)), ("weak",) * MANY, graph)
                 found = onwards.is_open([machine.instances.packed((state,))])
                 assert found is (run is not None), (moves, bad, state)
                 answers.add(found)

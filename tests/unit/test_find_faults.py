@@ -28,17 +28,16 @@ from builder import (
     within,
 )
 
-from modelcheck.ir.check import find_faults
+from modelcheck.ir.check import verify_module
 from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
     Attribute,
     Compare,
-    Component,
     Conditional,
-    Construct,
     Expr,
+    FieldRead,
     Fold,
     Generator,
     Keys,
@@ -46,29 +45,30 @@ from modelcheck.ir.expr import (
     Literal,
     Local,
     Lookup,
+    MakeRecord,
+    MakeTuple,
     Not,
     OneOf,
     Or,
     Quantified,
     Quantifier,
-    Read,
     Relation,
     SetBinary,
     SetOp,
     Size,
-    TupleOf,
+    TupleItem,
 )
-from modelcheck.ir.module import Bind, Clause, Forbid, Guard, Normal, Typed
+from modelcheck.ir.module import Bind, Clause, FailIf, Guard, NormalModule, Typed
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     FieldPlace,
     For,
     KeyPlace,
     LocalPlace,
     Parameter,
-    Perform,
     Require,
     Return,
     Stmt,
@@ -78,10 +78,10 @@ from modelcheck.ir.types import (
     INT,
     NONE,
     EnumType,
+    IterableType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
 )
 from modelcheck.passes.normalise import normalise
@@ -94,8 +94,8 @@ PAIR = TupleType((INT, INT))
 helper = function("lead", Return(num(1)), parameters=(parameter("p"),), result=INT)
 
 
-def faults(module_: Typed | Normal) -> list[str]:
-    return [each.what for each in find_faults(module_)]
+def faults(module_: Typed | NormalModule) -> list[str]:
+    return [each.what for each in verify_module(module_)]
 
 
 def in_body(*body: Stmt) -> list[str]:
@@ -115,7 +115,7 @@ def test_a_sound_module_has_no_faults() -> None:
         Require(within(p, seen)),
         to_local("k", at(read("count"), p)),
         For(("q",), unpack=False, iterable=log, body=(to_field("n", local("k")), Break())),
-        Perform(call(helper, p), LocalPlace("k", INT)),
+        CallStmt(call(helper, p), LocalPlace("k", INT)),
         to_key("heard", p, set_of(p)),
     )
     claim = function("safe", Return(read("done", old=True)), result=BOOL)
@@ -128,8 +128,8 @@ def test_a_sound_module_has_no_faults() -> None:
     ("test", "fault"),
     [
         (less(local("k"), n), "the local k is not bound"),
-        (Read("lost", old=False, type=BOOL), "there is no field lost"),
-        (Read("done", old=True, type=BOOL), "done is read before a step where there is none"),
+        (FieldRead("lost", old=False, type=BOOL), "there is no field lost"),
+        (FieldRead("done", old=True, type=BOOL), "done is read before a step where there is none"),
         (Not(n), "Not of 0..4"),
         (And((done, n)), "And of 0..4"),
         (Or((done,)), "Or of 1 operands"),
@@ -144,10 +144,10 @@ def test_a_sound_module_has_no_faults() -> None:
             "SetBinary of list[P, at most 3]",
         ),
         (less(Lookup(seen, p, INT), n), "Lookup of set[P]"),
-        (within(p, Keys(seen, StreamType(P, ordered=False))), "Keys of set[P]"),
-        (less(Attribute(Construct((n,), ENTRY), "size", INT), n), "Entry has no field size"),
-        (less(Attribute(Construct((), ENTRY), "number", INT), n), "Entry of 0 values, not 1"),
-        (less(Attribute(Construct((p,), ENTRY), "number", INT), n), "Entry.number is int, not P"),
+        (within(p, Keys(seen, IterableType(P, ordered=False))), "Keys of set[P]"),
+        (less(Attribute(MakeRecord((n,), ENTRY), "size", INT), n), "Entry has no field size"),
+        (less(Attribute(MakeRecord((), ENTRY), "number", INT), n), "Entry of 0 values, not 1"),
+        (less(Attribute(MakeRecord((p,), ENTRY), "number", INT), n), "Entry.number is int, not P"),
         (Conditional(n, done, done, BOOL), "Conditional of 0..4"),
         (Conditional(done, done, n, BOOL), "a branch is 0..4, not bool"),
         (some(n, over("q", every())), "Quantified of 0..4"),
@@ -164,7 +164,7 @@ def test_a_sound_module_has_no_faults() -> None:
         (less(call(helper), n), "lead takes 1, not 0"),
         (Let("k", n, done, BOOL), "Let is made by passes, but stands in a body as written"),
         (
-            less(Component(TupleOf((n, n), PAIR), 0, INT), n),
+            less(TupleItem(MakeTuple((n, n), PAIR), 0, INT), n),
             "Component is made by passes, but stands in a body as written",
         ),
     ],
@@ -188,9 +188,9 @@ def test_a_fault_of_an_expression_is_found(test: Expr, fault: str) -> None:
         (Assign(KeyPlace(LocalPlace("m", FIELDS["count"]), p, INT), n), "the local m is not bound"),
         (For(("a", "b"), unpack=False, iterable=log, body=()), "2 targets take one element"),
         (For(("a",), unpack=False, iterable=n, body=()), "nothing iterates over 0..4"),
-        (Perform(call(helper, p), LocalPlace("k", BOOL)), "lead gives int, not bool"),
+        (CallStmt(call(helper, p), LocalPlace("k", BOOL)), "lead gives int, not bool"),
         (
-            Perform(call(replace(helper, body=(Return(None),)), p), None),
+            CallStmt(call(replace(helper, body=(Return(None),)), p), None),
             "a return where int is wanted",
         ),
     ],
@@ -204,13 +204,13 @@ def test_a_fault_of_a_statement_is_found(statement: Stmt, fault: str) -> None:
     [
         (Guard(less(OneOf(log, INT), n)), "a choice outside of a bind"),
         (Guard(n), "Read is 0..4 where bool is wanted"),
-        (Forbid(n, "why"), "Read is 0..4 where bool is wanted"),
+        (FailIf(n, "why"), "Read is 0..4 where bool is wanted"),
         (Guard(less(call(helper, p), n)), "lead is not unfolded"),
         (Bind("p", n), "p is bound twice"),
         (Bind("n", n), "n is bound twice"),
-        (Guard(less(Component(n, 0, INT), n)), "0..4 has no item 0"),
+        (Guard(less(TupleItem(n, 0, INT), n)), "0..4 has no item 0"),
         (
-            Bind("k", Fold(("a",), (), (), log, TupleOf((n, n), PAIR), None, PAIR)),
+            Bind("k", Fold(("a",), (), (), log, MakeTuple((n, n), PAIR), None, PAIR)),
             "a loop of 1 names, 0 initial values",
         ),
     ],
@@ -237,7 +237,7 @@ def test_updates_are_of_fields_once_each_and_of_their_types() -> None:
 
 
 def test_a_parameter_is_bounded_by_what_exists() -> None:
-    lost = Parameter("m", P, domain=Read("lost", old=False, type=SetType(P)))
+    lost = Parameter("m", P, domain=FieldRead("lost", old=False, type=SetType(P)))
     assert faults(module(function("act", parameters=(lost,)))) == ["there is no field lost"]
 
 

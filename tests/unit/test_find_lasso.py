@@ -11,14 +11,21 @@ from dataclasses import dataclass
 
 import pytest
 
-from modelcheck.explicit.lassos.graph import Run, moments_of
-from modelcheck.explicit.lassos.heeded import heeded
-from modelcheck.explicit.lassos.search import Search, find_lasso
-from modelcheck.semantics.formula import AllOf, Always, AnyOf, Condition, Eventually, Implies
-from modelcheck.semantics.lasso import Lasso, Moment
+from modelcheck.explicit.lassos.graph import StateLasso, positions_of
+from modelcheck.explicit.lassos.heeded import fairness_masks
+from modelcheck.explicit.lassos.search import EmptinessCheck, find_lasso
+from modelcheck.semantics.formula import (
+    Always,
+    Conjunction,
+    Disjunction,
+    Eventually,
+    Implies,
+    Proposition,
+)
+from modelcheck.semantics.lasso import Lasso, Position
 
-p, q = Condition(0), Condition(1)
-FALSE = AnyOf(())
+p, q = Proposition(0), Proposition(1)
+FALSE = Disjunction(())
 
 
 @dataclass(frozen=True)
@@ -53,12 +60,12 @@ def graph(text: str) -> Written:
 
 
 def test_a_run_without_fairness_may_end_at_once() -> None:
-    assert find_lasso(Eventually(p), (), graph("0-1: p")) == Run((0,), 0)
+    assert find_lasso(Eventually(p), (), graph("0-1: p")) == StateLasso((0,), 0)
 
 
 def test_a_run_ends_where_fairness_lets_it() -> None:
     steps = graph("0-1: S, 1-2: S, 2-0: q")
-    assert find_lasso(Eventually(p), ("weak",), steps) == Run((0, 1, 2), 2)
+    assert find_lasso(Eventually(p), ("weak",), steps) == StateLasso((0, 1, 2), 2)
 
 
 def test_a_run_does_not_end_where_a_fair_step_leads_out_of_the_graph() -> None:
@@ -67,43 +74,45 @@ def test_a_run_does_not_end_where_a_fair_step_leads_out_of_the_graph() -> None:
 
 def test_a_run_that_ends_repeats_the_moment_without_a_step() -> None:
     steps = graph("0-1: pS")
-    assert moments_of(Run((0, 1), 1), steps) == Lasso(
-        (Moment(0, 0, 1), Moment(1, 1, 0), Moment(0)), 2
+    assert positions_of(StateLasso((0, 1), 1), steps) == Lasso(
+        (Position(0, 0, 1), Position(1, 1, 0), Position(0)), 2
     )
-    assert find_lasso(Eventually(Always(p)), ("weak",), steps) == Run((0, 1), 1)
+    assert find_lasso(Eventually(Always(p)), ("weak",), steps) == StateLasso((0, 1), 1)
     assert find_lasso(Eventually(p), ("weak",), steps) is None
 
 
 def test_the_step_that_first_leads_to_a_loop_is_not_in_it() -> None:
     steps = graph("0-1: p, 1-2, 2-1")
-    run = Run((0, 1, 2), 1)
-    assert moments_of(run, steps) == Lasso((Moment(0), Moment(1), Moment(0), Moment(0)), 2)
+    run = StateLasso((0, 1, 2), 1)
+    assert positions_of(run, steps) == Lasso(
+        (Position(0), Position(1), Position(0), Position(0)), 2
+    )
 
 
 def test_strong_fairness_asks_for_more_than_weak() -> None:
     """In state 0 one can go round by S, or leave by T, which is impossible in state 1."""
     leaves = Eventually(p)
     steps = graph("0-1: S, 1-0: S, 0-2: pT")
-    assert find_lasso(leaves, ("weak", "weak"), steps) == Run((0, 1), 0)
+    assert find_lasso(leaves, ("weak", "weak"), steps) == StateLasso((0, 1), 0)
     assert find_lasso(leaves, ("weak", "strong"), steps) is None
 
 
 def test_a_loop_may_avoid_the_states_where_a_strong_set_is_possible() -> None:
     steps = graph("0-1: S, 1-0: S, 1-2: S, 2-1: S, 0: T")
-    assert find_lasso(Eventually(p), ("weak", "strong"), steps) == Run((0, 1, 2), 1)
+    assert find_lasso(Eventually(p), ("weak", "strong"), steps) == StateLasso((0, 1, 2), 1)
 
 
 def test_a_loop_that_is_left_when_strong_sets_are_avoided_must_break_the_formula_too() -> None:
     """Only in state 2 `p` is false, and there T is possible and never taken."""
     steps = graph("0-0: p, 0-1: pS, 1-0: pS, 1-2: S, 2-1: pS, 2: T")
-    assert find_lasso(Eventually(Always(p)), ("weak", "weak"), steps) == Run((0, 1, 2), 1)
+    assert find_lasso(Eventually(Always(p)), ("weak", "weak"), steps) == StateLasso((0, 1, 2), 1)
     assert find_lasso(Eventually(Always(p)), ("weak", "strong"), steps) is None
 
 
 def test_a_loop_has_all_that_fairness_and_the_formula_ask_for() -> None:
     """A fair run that is in 1 and in 2 again and again goes through 0 in between."""
     steps = graph("0-1: pS, 1-0: S, 0-2: qS, 2-0: S, 0-3: T, 3-0")
-    often = AllOf((Always(Eventually(p)), Always(Eventually(q))))
+    often = Conjunction((Always(Eventually(p)), Always(Eventually(q))))
     run = find_lasso(Implies(often, FALSE), ("weak", "strong"), steps)
     assert run is not None
     assert run.loop == 0
@@ -112,7 +121,7 @@ def test_a_loop_has_all_that_fairness_and_the_formula_ask_for() -> None:
 
 def test_the_way_to_the_loop_is_short() -> None:
     steps = graph("0-1: S, 1-2: S, 2-3: S, 3-2: S, 0-4: S, 4-5: S, 5-4: S")
-    assert find_lasso(Eventually(p), ("weak",), steps) == Run((0, 4, 5), 1)
+    assert find_lasso(Eventually(p), ("weak",), steps) == StateLasso((0, 4, 5), 1)
 
 
 @dataclass(frozen=True)
@@ -137,7 +146,7 @@ class Ring:
 
 def test_a_long_loop_takes_no_recursion() -> None:
     run = find_lasso(Eventually(Always(p)), ("strong",), Ring(20_000))
-    assert run == Run(tuple(range(20_000)), 0)
+    assert run == StateLasso(tuple(range(20_000)), 0)
 
 
 class Failing(Written):
@@ -152,15 +161,15 @@ class Failing(Written):
 
 def test_a_search_that_was_cut_short_misses_nothing_when_it_is_asked_again() -> None:
     steps = Failing(graph("0-1: S").said)
-    search, fair = Search(Eventually(p), steps), heeded(("weak",), steps)
+    search, fair = EmptinessCheck(Eventually(p), steps), fairness_masks(("weak",), steps)
     with pytest.raises(TimeoutError):
         search.fair_run(fair)
-    assert search.fair_run(fair) == Run((0, 1), 1)
+    assert search.fair_run(fair) == StateLasso((0, 1), 1)
 
 
 def test_a_search_is_asked_about_more_and_more_fair_sets() -> None:
     steps = graph("0-1: S, 1-0: T, 1-2: pS")
-    search, fair = Search(Eventually(p), steps), heeded(("weak", "strong"), steps)
-    assert search.fair_run(fair.only(0)) == Run((0,), 0)
-    assert search.fair_run(fair.only(1)) == Run((0, 1), 0)
-    assert search.fair_run(fair) == Run((0, 1), 0)
+    search, fair = EmptinessCheck(Eventually(p), steps), fairness_masks(("weak", "strong"), steps)
+    assert search.fair_run(fair.only(0)) == StateLasso((0,), 0)
+    assert search.fair_run(fair.only(1)) == StateLasso((0, 1), 0)
+    assert search.fair_run(fair) == StateLasso((0, 1), 0)

@@ -19,21 +19,21 @@ import pytest
 from depth import IS_FULL
 
 from modelcheck.cli.main import run
-from modelcheck.commands.opening import Ready, Target, opened, ready
+from modelcheck.commands.opening import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.proofs.searching import searched
-from modelcheck.commands.proofs.theories import theory_of
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.proofs.searching import infer_invariants
+from modelcheck.commands.proofs.theories import encode_spec
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.proof import ClaimProof
 from modelcheck.semantics.verdict import Holds, Inconclusive, Verdict, Violated
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 from modelcheck.symbolic import finding, horn
-from modelcheck.symbolic.horn import Found, Query
-from modelcheck.symbolic.induction import Proved, goals, inductive_lemmas, lemmas, prove
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.horn import Query, Safe
+from modelcheck.symbolic.induction import Proved, goals, houdini, lemmas, prove
+from modelcheck.symbolic.solving import Deadline
 from modelcheck.symbolic.terms import z3
 
 pytestmark = pytest.mark.slow
@@ -45,7 +45,7 @@ GENEROUS_S = 300.0
 
 def outcome(request: ProveRequest) -> Outcome:
     (found,) = prove_all(request)
-    assert not isinstance(found, Rejected), found.error
+    assert not isinstance(found, RejectedSpec), found.error
     return found
 
 
@@ -59,23 +59,23 @@ def found_for(spec: str, *claims: str) -> tuple[dict[str, Verdict], dict[str, Cl
     }
 
 
-def spec_of(path: Path, name: str) -> tuple[Ready, LoadedFile]:
+def spec_of(path: Path, name: str) -> tuple[PreparedSpec, LoadedFile]:
     target = Target(path, name)
-    file, (cls,) = opened(target, ())
-    return ready(target, (), file, cls), file
+    file, (cls,) = load_target(target, ())
+    return prepare_spec(target, (), file, cls), file
 
 
 @cache
 def lines_for(spec: str, name: str, claim: str) -> tuple[str, ...]:
     """Give the conjuncts that are found for a claim."""
-    found = searched(*spec_of(ALL_N / spec, name), NTF, (claim,), Clock.of(GENEROUS_S))
+    found = infer_invariants(*spec_of(ALL_N / spec, name), NTF, (claim,), Deadline.of(GENEROUS_S))
     return tuple(each.name for each in found.invariants[claim].conjuncts)
 
 
 def is_proved(path: Path, name: str, claim: str) -> bool:
     """Tell whether one step of induction proves the claim, with the lemmas of the spec."""
-    theory = theory_of(*spec_of(path, name), NTF, Clock.of(None))
-    known, _ = inductive_lemmas(theory, lemmas(theory.system))
+    theory = encode_spec(*spec_of(path, name), NTF, Deadline.of(None))
+    known, _ = houdini(theory, lemmas(theory.system))
     (goal,) = goals(theory.system, [claim])
     return isinstance(prove(replace(theory, known=known), goal, 1), Proved)
 
@@ -167,8 +167,8 @@ def test_of_a_twin_a_run_is_found_that_the_class_takes(twin: str, claims: tuple[
 def test_a_wrong_invariant_of_the_horn_engine_proves_nothing(
     wrong: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def made_up(_query: Query, _clock: Clock) -> Found:
-        return Found(wrong, "made up")
+    def made_up(_query: Query, _clock: Deadline) -> Safe:
+        return Safe(wrong, "made up")
 
     monkeypatch.setattr(finding, "search", made_up)
     verdicts, proofs = found_for("srikanth_toueg.py", "unforgeability")
@@ -232,10 +232,10 @@ def test_a_bounded_spec_has_invariants_too_and_the_report_has_a_conjunct_a_line(
     path = tmp_path / "spec.py"
     path.write_text(COUNTS.format(never=41), encoding="utf-8")
     call = ["prove", str(path), "--find", "--time", str(GENEROUS_S)]
-    assert run(call) == Exit.HOLDS
+    assert run(call) == ExitCode.HOLDS
     lines = [line.strip() for line in capsys.readouterr().out.splitlines()]
     assert [line.split()[0] for line in lines[:3]] == ["proved"] * 3
-    assert run([*call, "--json"]) == Exit.HOLDS
+    assert run([*call, "--json"]) == ExitCode.HOLDS
     claims = json.loads(capsys.readouterr().out)["properties"]
     conjuncts = [each for claim in claims for each in claim["proof"].get("invariant", ())]
     assert conjuncts
@@ -248,7 +248,7 @@ def test_no_certificate_is_written_of_what_is_not_in_the_spec(
 ) -> None:
     path = tmp_path / "proof.json"
     call = ["prove", str(ALL_N / "bracha.py"), "--for-all", "N,T,F", "--find"]
-    assert run([*call, "--certificate", str(path)]) == Exit.USAGE
+    assert run([*call, "--certificate", str(path)]) == ExitCode.USAGE
     assert "paste" in capsys.readouterr().err
     assert not path.exists()
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.manifests.search import Folder, search
+from modelcheck.manifests.search import DiscoveryResult, discover
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = "from modelcheck.lang import Spec\nclass S(Spec): ...\n"
@@ -25,7 +25,7 @@ def write(**texts: str) -> None:
         path.write_text(text, encoding="utf-8")
 
 
-def specs(folder: Folder) -> list[str]:
+def specs(folder: DiscoveryResult) -> list[str]:
     return [each.as_posix() for each in folder.specs]
 
 
@@ -35,7 +35,7 @@ def test_links_are_followed_and_each_folder_is_searched_once() -> None:
     Path("specs/again").symlink_to("../shared", target_is_directory=True)
     Path("shared/deep/back").symlink_to("../..", target_is_directory=True)
     Path("specs/d.py").symlink_to("../shared/b.py")
-    found = search(Path("specs"))
+    found = discover(Path("specs"))
     assert specs(found) == ["specs/0/b.py", "specs/0/deep/c.py", "specs/a.py", "specs/d.py"]
     assert found.notes == ()
 
@@ -43,7 +43,7 @@ def test_links_are_followed_and_each_folder_is_searched_once() -> None:
 def test_a_link_that_git_wrote_as_text_is_followed() -> None:
     write(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "specs/shared": "../shared"})
     write(**{"specs/LICENSE": "Apache/MIT", "specs/README": "../shared\n"})
-    assert specs(search(Path("specs"))) == ["specs/../shared/b.py", "specs/a.py"]
+    assert specs(discover(Path("specs"))) == ["specs/../shared/b.py", "specs/a.py"]
 
 
 def test_what_cannot_be_read_is_found_so_that_its_check_says_so(
@@ -63,7 +63,7 @@ def test_what_cannot_be_read_is_found_so_that_its_check_says_so(
         return listed(path)
 
     monkeypatch.setattr(Path, "iterdir", refuse)
-    found = search(Path("specs"))
+    found = discover(Path("specs"))
     wrong = ["specs/gone", "specs/locked", "specs/lost.py", "specs/wide.py"]
     assert specs(found) == ["specs/a.py", *wrong]
 
@@ -74,7 +74,7 @@ def test_what_is_passed_over_is_named_once_for_each_reason() -> None:
     write(**{"specs/env/pyvenv.cfg": "", "specs/__pycache__/a.pyc": "", "specs/.cache/x": ""})
     frame = "import pandas_of_tomorrow as p\nclass F(p.Frame): ...\n"
     write(**{f"specs/{name}.py": frame for name in "fghij"})
-    found = search(Path("specs"))
+    found = discover(Path("specs"))
     assert specs(found) == ["specs/a.py"]
     why = "a class derives from something of `pandas_of_tomorrow`, which is not found"
     assert found.notes == (
@@ -89,11 +89,11 @@ def test_the_manifest_of_a_folder_leaves_out_what_it_names() -> None:
         **{f"specs/{name}": SPEC for name in ("a.py", "test_a.py", "drafts/b.py", "in/test_c.py")}
     )
     write(**{"specs/modelcheck.toml": '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]'})
-    found = search(Path())
+    found = discover(Path())
     assert specs(found) == ["specs/a.py", "specs/in/test_c.py"]
     note = "passed over `specs/drafts`, `specs/test_a.py`: left out by specs/modelcheck.toml"
     assert found.notes == (note,)
-    assert specs(search(Path("specs/drafts"))) == ["specs/drafts/b.py"]
+    assert specs(discover(Path("specs/drafts"))) == ["specs/drafts/b.py"]
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_a_wrong_manifest_of_a_folder_is_refused(
 ) -> None:
     write(**{"specs/a.py": SPEC, "specs/modelcheck.toml": text})
     with pytest.raises(ConfigError) as caught:
-        search(Path("specs"))
+        discover(Path("specs"))
     (finding,) = [each for each in caught.value.diagnostics if each.code == code]
     assert sentence in finding.message
     assert (finding.span.path, finding.span.line) == ("specs/modelcheck.toml", place)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from builder import every_one, less, local, num, over, plus, read, within
 
 from modelcheck.ir.expr import Expr, Fold, Let
-from modelcheck.ir.free import free_locals
+from modelcheck.ir.free import free_variables
 from modelcheck.ir.types import INT, TupleType
 
 a, b = local("a"), local("b")
 
 
 def free(expr: Expr) -> list[str]:
-    return [each.name for each in free_locals(expr)]
+    return [each.name for each in free_variables(expr)]
 
 
 def test_a_comprehension_reads_its_first_container_before_it_binds_its_names() -> None:

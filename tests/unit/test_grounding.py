@@ -9,10 +9,10 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from unsized import grounded
 
-from modelcheck.symbolic.solving import Clock, Unsatisfiable
+from modelcheck.symbolic.solving import Deadline, Unsat
 from modelcheck.symbolic.terms import Term, as_term, z3
-from modelcheck.symbolic.unsized.grounding import search
-from modelcheck.symbolic.unsized.parts import Reader
+from modelcheck.symbolic.unsized.grounding import make_model_finder
+from modelcheck.symbolic.unsized.parts import NnfConverter
 from modelcheck.symbolic.unsized.world import exists, size_of
 
 SORT: Final[Term] = z3.DeclareSort("Thing")
@@ -65,12 +65,14 @@ def test_no_world_is_found_only_where_there_is_none() -> None:
     @settings(max_examples=100, deadline=None, database=None)
     @given(st.lists(formulas, min_size=2, max_size=4), formulas)
     def look(said: list[Term], known: Term) -> None:
-        reader = Reader()
+        reader = NnfConverter()
         there = [size_of("Thing") >= 1, *said]
-        clock = Clock.of(None)
-        answer = search(there, {"known": reader.read(known)}, {}, reader, clock, 0).answer(6)
+        clock = Deadline.of(None)
+        answer = make_model_finder(
+            there, {"known": reader.read(known)}, {}, reader, clock, 0
+        ).answer(6)
         answers[type(answer).__name__] += 1
-        if isinstance(answer, Unsatisfiable):
+        if isinstance(answer, Unsat):
             assert not any(has_world([*there, known], many) for many in (1, 2, 3))
 
     look()

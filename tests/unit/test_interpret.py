@@ -12,29 +12,30 @@ from modelcheck.ir.expr import (
     Call,
     Compare,
     Expr,
+    FieldRead,
     Keys,
     Literal,
     Local,
     Lookup,
     OneOf,
-    Read,
     Relation,
-    SetDisplay,
+    SetLiteral,
 )
 from modelcheck.ir.module import (
     Action,
     Bind,
     Claim,
+    FailIf,
     Field,
-    Forbid,
     Guard,
+    GuardedCommand,
     Module,
-    Normal,
-    NormalStep,
+    NormalModule,
     Typed,
 )
 from modelcheck.ir.stmt import (
     Assign,
+    CallStmt,
     Fail,
     FieldPlace,
     Function,
@@ -42,7 +43,6 @@ from modelcheck.ir.stmt import (
     KeyPlace,
     LocalPlace,
     Parameter,
-    Perform,
     Require,
     Return,
     Stmt,
@@ -55,19 +55,19 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     Type,
     UnionType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.interpret import claim_holds, initial_states, successors
-from modelcheck.semantics.membership import all_values, fits
+from modelcheck.semantics.membership import bounds_violation, enumerate_type
 from modelcheck.semantics.normal import normal_initial_states, normal_successors
 from modelcheck.semantics.trace import Step
 
@@ -90,7 +90,7 @@ def nack(value: int) -> Record:
     return Record("Nack", ("by",), (value,))
 
 
-X = Read("x", old=False, type=SMALL)
+X = FieldRead("x", old=False, type=SMALL)
 N = Local("n", SMALL)
 SET_X = FieldPlace("x", SMALL)
 
@@ -100,7 +100,7 @@ def plus(left: Expr, right: Expr) -> Expr:
 
 
 def either(*values: int) -> Expr:
-    return OneOf(SetDisplay(tuple(map(num, values)), SetType(INT)), INT)
+    return OneOf(SetLiteral(tuple(map(num, values)), SetType(INT)), INT)
 
 
 def action(name: str, *body: Stmt, given: tuple[Parameter, ...] = ()) -> Action:
@@ -187,7 +187,7 @@ def test_fail_is_an_error_without_a_state() -> None:
 
 def test_a_record_parameter_ranges_over_the_members_of_its_type() -> None:
     network = Field("network", SetType(MESSAGE))
-    sent = Read("network", old=False, type=SetType(MESSAGE))
+    sent = FieldRead("network", old=False, type=SetType(MESSAGE))
     step = action(
         "receive",
         Assign(SET_X, Attribute(Local("m", ACK), "round", SMALL)),
@@ -204,7 +204,7 @@ def test_a_record_parameter_ranges_over_the_members_of_its_type() -> None:
 
 def test_a_domain_may_be_under_an_earlier_parameter_and_may_have_no_value() -> None:
     boxes = MapType(SMALL, SetType(ACK))
-    held = Read("boxes", old=False, type=boxes)
+    held = FieldRead("boxes", old=False, type=boxes)
     domain = Lookup(held, Local("n", SMALL), SetType(ACK))
     step = action("open", given=(Parameter("n", IntType(0, 1)), Parameter("m", ACK, domain)))
     fields = (Field("boxes", boxes),)
@@ -242,7 +242,7 @@ def test_the_value_is_chosen_before_the_key_of_the_place() -> None:
 def test_a_helper_has_locals_of_its_own_and_may_write_the_state() -> None:
     body = (Assign(SET_X, plus(X, N)), Assign(LocalPlace("n", SMALL), num(9)), Return(N))
     bump = Function("bump", (Parameter("n", SMALL),), body, SMALL)
-    call = Perform(Call(bump, (num(1),), old=False, type=SMALL), LocalPlace("got", SMALL))
+    call = CallStmt(Call(bump, (num(1),), old=False, type=SMALL), LocalPlace("got", SMALL))
     step = action(
         "step",
         Assign(LocalPlace("n", SMALL), num(1)),
@@ -275,19 +275,19 @@ def test_a_claim_may_raise() -> None:
 
 def test_normal_form_reads_the_state_before_the_step_only() -> None:
     fields = (Field("x", SMALL), Field("y", SMALL))
-    y = Read("y", old=False, type=SMALL)
-    swap = NormalStep(
+    y = FieldRead("y", old=False, type=SMALL)
+    swap = GuardedCommand(
         "swap",
         (),
         (
             Bind("n", either(0, 1)),
             Guard(Compare(Relation.NE, X, N)),
-            Forbid(Compare(Relation.EQ, y, N), "y is n"),
+            FailIf(Compare(Relation.EQ, y, N), "y is n"),
         ),
         (("x", y), ("y", plus(X, N))),
     )
-    start = NormalStep("start", (), (), (("x", num(1)), ("y", num(2))))
-    normal = Normal(Typed(module(fields=fields)), start, (swap,), ())
+    start = GuardedCommand("start", (), (), (("x", num(1)), ("y", num(2))))
+    normal = NormalModule(Typed(module(fields=fields)), start, (swap,), ())
     assert list(normal_initial_states(normal)) == [Step(None, (), (), (1, 2))]
     assert list(normal_successors(normal, (2, 1))) == [
         Step("swap", (), (0,), (1, 2)),
@@ -325,7 +325,7 @@ LIST, BAG = ListType(SMALL, 2), BagType(SMALL, 2)
 def test_the_part_that_left_its_bound_is_named(
     value: Value, type_: Type, fault: str | None
 ) -> None:
-    assert fits(value, type_, "f") == fault
+    assert bounds_violation(value, type_, "f") == fault
 
 
 @pytest.mark.parametrize(
@@ -341,17 +341,17 @@ def test_the_part_that_left_its_bound_is_named(
 def test_the_values_of_a_type_come_in_canonical_order(
     type_: Type, values: tuple[Value, ...]
 ) -> None:
-    assert all_values(type_) == values
+    assert enumerate_type(type_) == values
 
 
 def test_the_values_of_an_unbounded_type_cannot_be_listed() -> None:
     with pytest.raises(ValueError, match="the values of int cannot be listed"):
-        all_values(INT)
+        enumerate_type(INT)
 
 
 def test_keys_range_over_a_map_domain() -> None:
-    held = Read("m", old=False, type=MAP)
-    domain = Keys(held, StreamType(SMALL, ordered=False))
+    held = FieldRead("m", old=False, type=MAP)
+    domain = Keys(held, IterableType(SMALL, ordered=False))
     step = action("take", given=(Parameter("n", SMALL, domain),))
     fields = (Field("m", MAP),)
     state = (MapValue([(2, 0), (1, 0)]),)

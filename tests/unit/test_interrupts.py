@@ -10,11 +10,11 @@ from types import FrameType
 
 import pytest
 
-from modelcheck.explicit.reference.watch import Progress, Watch
-from modelcheck.host.interrupts import ending_as_interrupted, interrupts, noting_interrupts
+from modelcheck.explicit.reference.watch import LimitMonitor, Progress
+from modelcheck.host.interrupts import current_latch, latch_interrupts, sigterm_as_interrupt
 from modelcheck.semantics.verdict import NO_LIMITS, Reason
-from modelcheck.symbolic.interruptible import checked
-from modelcheck.symbolic.solving import Clock, Solver, ask_once
+from modelcheck.symbolic.interruptible import interruptible_check
+from modelcheck.symbolic.solving import Deadline, Solver, ask_once
 from modelcheck.symbolic.terms import Term, z3
 
 
@@ -39,21 +39,21 @@ def pigeons(many: int) -> list[Term]:
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_an_interrupt_whose_exception_is_lost_ends_the_search_all_the_same() -> None:
-    with noting_interrupts():
-        watch = Watch(NO_LIMITS, None)
+    with latch_interrupts():
+        watch = LimitMonitor(NO_LIMITS, None)
         freed = Freed()
         del freed  # Python prints the exception, and goes on
         assert watch.reached(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
 
 
 def test_who_notes_interrupts_is_asked_by_those_inside() -> None:
-    with noting_interrupts() as outer, noting_interrupts() as inner:
-        assert inner is outer is interrupts()
+    with latch_interrupts() as outer, latch_interrupts() as inner:
+        assert inner is outer is current_latch()
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
         assert outer.noted
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    assert not interrupts().noted
+    assert not current_latch().noted
 
 
 @pytest.mark.parametrize("answer", [signal.default_int_handler, signal.SIG_IGN])
@@ -63,7 +63,7 @@ def test_a_call_to_end_interrupts_also_where_ctrl_c_is_ignored(
     # What a shell runs in the background ignores Ctrl-C.
     before = signal.signal(signal.SIGINT, answer)
     try:
-        with noting_interrupts(), ending_as_interrupted(), pytest.raises(KeyboardInterrupt):
+        with latch_interrupts(), sigterm_as_interrupt(), pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGTERM)
     finally:
         signal.signal(signal.SIGINT, before)
@@ -73,7 +73,7 @@ def interrupt() -> None:
     os.kill(os.getpid(), signal.SIGINT)
 
 
-def ask_until_interrupted(solver: Term, clock: Clock) -> None:
+def ask_until_interrupted(solver: Term, clock: Deadline) -> None:
     sender = Timer(0.002, interrupt)
     sender.start()
     while sender.is_alive():
@@ -83,7 +83,7 @@ def ask_until_interrupted(solver: Term, clock: Clock) -> None:
 
 def ask_and_interrupt(solver: Solver, after_s: float) -> None:
     Timer(after_s, interrupt).start()
-    solver.ask()
+    solver.check()
 
 
 # Where Python frees an object it cannot raise: then the interrupt is only noted.
@@ -93,12 +93,12 @@ def test_an_interrupt_that_comes_with_the_answer_is_not_forgotten(*, finite: boo
     # z3 had a handler of its own while it checked, and forgot it: a proof then ran to its end.
     for _ in range(20):
         solver = z3.SolverFor("QF_FD") if finite else z3.Solver()
-        with noting_interrupts() as noting, pytest.raises(KeyboardInterrupt):
-            ask_until_interrupted(solver, Clock(None, noting.are_noted))
+        with latch_interrupts() as noting, pytest.raises(KeyboardInterrupt):
+            ask_until_interrupted(solver, Deadline(None, noting.are_noted))
 
 
 def test_z3_is_interrupted_in_the_middle_of_a_long_question() -> None:
-    solver = Solver(Clock(None), finite=True)
+    solver = Solver(Deadline(None), finite=True)
     solver.add(*pigeons(14))
     with pytest.raises(KeyboardInterrupt):
         ask_and_interrupt(solver, after_s=0.2)
@@ -106,7 +106,9 @@ def test_z3_is_interrupted_in_the_middle_of_a_long_question() -> None:
 
 def test_a_question_of_another_thread_is_answered() -> None:
     found: list[Term] = []
-    asking = Thread(target=lambda: found.append(checked(z3.Solver(ctx=z3.Context()), 60_000)))
+    asking = Thread(
+        target=lambda: found.append(interruptible_check(z3.Solver(ctx=z3.Context()), 60_000))
+    )
     asking.start()
     asking.join()
     assert found == [z3.sat]

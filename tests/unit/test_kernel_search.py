@@ -29,18 +29,18 @@ from kernels import (
 
 from modelcheck.explicit.native.breadth_first import search
 from modelcheck.explicit.native.kernel.fields import DEADLOCK
-from modelcheck.explicit.native.kernel.indexes import NARROW, WIDE, Indexes
+from modelcheck.explicit.native.kernel.indexes import IDS_32, IDS_64, StateIdFormat
 from modelcheck.explicit.native.memory import Budget, Region
-from modelcheck.explicit.native.searched import Effort, Meaning
-from modelcheck.explicit.reference.watch import Progress, Watch
+from modelcheck.explicit.native.searched import ClaimMasks, SearchConfig
+from modelcheck.explicit.reference.watch import LimitMonitor, Progress
 from modelcheck.semantics.verdict import Limits, Reason
 
 pytestmark = pytest.mark.slow
 
-SMALL = Effort(ACTIONS, keep_going=True, buckets=1, room=1, work=1, shared=1)
+SMALL = SearchConfig(ACTIONS, keep_going=True, buckets=1, room=1, work=1, shared=1)
 
 
-def searched(graph: Graph, effort: Effort = SMALL, indexes: Indexes = NARROW) -> Facts:
+def searched(graph: Graph, effort: SearchConfig = SMALL, indexes: StateIdFormat = IDS_32) -> Facts:
     kernel = graph_kernel(graph, indexes)
     initial = [words_of(graph.packed(node), graph.words) for node in graph.initial]
     return facts(search(kernel, MEANING, initial, graph, effort), graph)
@@ -86,7 +86,7 @@ limits = st.builds(
     depth=st.none() | st.integers(0, 6),
 )
 efforts = st.builds(
-    Effort,
+    SearchConfig,
     st.just(ACTIONS),
     limits,
     st.booleans(),
@@ -99,9 +99,9 @@ efforts = st.builds(
 
 
 @settings(deadline=None)  # the first example of a width compiles its kernel
-@given(graphs(), efforts, st.sampled_from([NARROW, WIDE]))
+@given(graphs(), efforts, st.sampled_from([IDS_32, IDS_64]))
 def test_the_kernel_finds_what_the_plainest_search_finds(
-    graph: Graph, effort: Effort, indexes: Indexes
+    graph: Graph, effort: SearchConfig, indexes: StateIdFormat
 ) -> None:
     assert searched(graph, effort, indexes) == Search(graph, effort).facts()
 
@@ -112,7 +112,7 @@ def test_a_state_without_a_step_is_a_deadlock_unless_it_is_final() -> None:
 
 
 def test_the_first_violation_ends_the_search_with_its_level() -> None:
-    found = searched(chain(Node(), Node(CLAIM), Node()), Effort(ACTIONS))
+    found = searched(chain(Node(), Node(CLAIM), Node()), SearchConfig(ACTIONS))
     assert (found.stopped, found.distinct, found.depth) == (Reason.STOPPED, 2, 1)
 
 
@@ -132,13 +132,15 @@ def test_a_limit_ends_the_search_before_a_later_step_raises(
 
 
 @pytest.mark.parametrize("workers", [1, 2, 3])
-@pytest.mark.parametrize("indexes", [NARROW, WIDE])
+@pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
 @pytest.mark.parametrize("words", [1, 3, 10])
-def test_a_grid_has_all_its_states_and_steps(words: int, indexes: Indexes, workers: int) -> None:
+def test_a_grid_has_all_its_states_and_steps(
+    words: int, indexes: StateIdFormat, workers: int
+) -> None:
     counters = 5
-    effort = Effort(counters, workers=workers, buckets=1, room=1)
+    effort = SearchConfig(counters, workers=workers, buckets=1, room=1)
     kernel = grid_kernel(counters, words, indexes)
-    found = search(kernel, Meaning(final=1), [bytes(8 * words)], NoFallback(), effort)
+    found = search(kernel, ClaimMasks(final=1), [bytes(8 * words)], NoFallback(), effort)
     assert found.distinct == 8**counters
     assert found.generated == 1 + counters * 7 * 8 ** (counters - 1)
     assert found.depth == 7 * counters
@@ -151,12 +153,18 @@ def test_a_grid_has_all_its_states_and_steps(words: int, indexes: Indexes, worke
     assert len({packed[at : at + size] for at in range(0, len(packed), size)}) == 8**counters
 
 
-@pytest.mark.parametrize("indexes", [NARROW, WIDE])
+@pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
 def test_the_numbers_of_states_depend_neither_on_workers_nor_on_their_width(
-    indexes: Indexes,
+    indexes: StateIdFormat,
 ) -> None:
     one, two = (
-        search(kernel, Meaning(final=1), [bytes(8)], NoFallback(), Effort(5, workers=n, shared=1))
+        search(
+            kernel,
+            ClaimMasks(final=1),
+            [bytes(8)],
+            NoFallback(),
+            SearchConfig(5, workers=n, shared=1),
+        )
         for kernel, n in ((grid_kernel(5, 1), 1), (grid_kernel(5, 1, indexes), 2))
     )
     assert one.arrays.packed() == two.arrays.packed()
@@ -166,24 +174,24 @@ def test_the_numbers_of_states_depend_neither_on_workers_nor_on_their_width(
 
 
 def test_time_that_is_used_up_ends_the_search() -> None:
-    effort = Effort(5, Limits(seconds=0), work=1)
-    found = search(grid_kernel(5, 1), Meaning(), [bytes(8)], NoFallback(), effort)
+    effort = SearchConfig(5, Limits(seconds=0), work=1)
+    found = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
     assert found.stopped is Reason.TIME
 
 
 def test_a_search_that_may_take_no_memory_says_so() -> None:
-    effort = Effort(5, Limits(memory_bytes=1))
-    found = search(grid_kernel(5, 1), Meaning(), [bytes(8)], NoFallback(), effort)
+    effort = SearchConfig(5, Limits(memory_bytes=1))
+    found = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
     assert (found.stopped, found.distinct) == (Reason.MEMORY, 0)
 
 
-@pytest.mark.parametrize("indexes", [NARROW, WIDE])
-def test_a_search_ends_before_it_takes_more_than_its_memory(indexes: Indexes) -> None:
+@pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
+def test_a_search_ends_before_it_takes_more_than_its_memory(indexes: StateIdFormat) -> None:
     spare = 16 << 20
     kernel = grid_kernel(7, 3, indexes)  # compiling it takes memory too
     limit = psutil.Process().memory_info().rss + spare
-    effort = Effort(7, Limits(memory_bytes=limit))
-    found = search(kernel, Meaning(), [bytes(24)], NoFallback(), effort)
+    effort = SearchConfig(7, Limits(memory_bytes=limit))
+    found = search(kernel, ClaimMasks(), [bytes(24)], NoFallback(), effort)
     assert found.stopped is Reason.MEMORY
     assert spare / 4 < found.bytes <= spare
 
@@ -192,7 +200,7 @@ def test_a_search_ends_before_it_takes_more_than_its_memory(indexes: Indexes) ->
 def test_a_budget_of_any_size_is_used_up_and_ends_the_search(size: int) -> None:
     # The table grew again and again where whole pages left no room for what was wanted.
     with patch.object(Budget, "of", return_value=Budget(size)):
-        found = search(grid_kernel(6, 1), Meaning(), [bytes(8)], NoFallback(), Effort(6))
+        found = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
     assert found.stopped is Reason.MEMORY
 
 
@@ -218,7 +226,7 @@ def test_an_address_space_that_ends_ends_the_search_at_most(megabytes: int) -> N
     # Found with `ulimit -v`: the states had all of it, and the table none.
     Scarce.space = megabytes << 20
     with patch("modelcheck.explicit.native.arrays.Region", Scarce):
-        found = search(grid_kernel(6, 1), Meaning(), [bytes(8)], NoFallback(), Effort(6))
+        found = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
     enough = megabytes > 66
     assert found.stopped is (None if enough else Reason.MEMORY)
     assert found.distinct == 8**6 if enough else 0 < found.distinct < 8**6
@@ -230,7 +238,7 @@ def test_an_address_space_without_room_for_anything_begins_no_search() -> None:
         patch("modelcheck.explicit.native.arrays.Region", Scarce),
         pytest.raises(MemoryError),
     ):
-        search(grid_kernel(6, 1), Meaning(), [bytes(8)], NoFallback(), Effort(6))
+        search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
 
 
 @pytest.mark.parametrize("most", [0, 1, 2, 3])
@@ -248,14 +256,14 @@ def test_a_system_that_gives_fewer_threads_is_searched_by_fewer(
         begun.append(self)
 
     monkeypatch.setattr(threading.Thread, "start", start)
-    effort = Effort(5, workers=4, shared=1)
-    found = search(grid_kernel(5, 1), Meaning(), [bytes(8)], NoFallback(), effort)
+    effort = SearchConfig(5, workers=4, shared=1)
+    found = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
     assert (found.stopped, found.distinct) == (None, 8**5)
 
 
 def test_a_limit_of_states_is_met_exactly() -> None:
-    effort = Effort(7, Limits(states=100_000), buckets=1, workers=2)
-    found = search(grid_kernel(7, 1), Meaning(), [bytes(8)], NoFallback(), effort)
+    effort = SearchConfig(7, Limits(states=100_000), buckets=1, workers=2)
+    found = search(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
     assert (found.stopped, found.distinct) == (Reason.STATES, 100_000)
     assert sum(found.taken) + 1 == found.generated
 
@@ -264,8 +272,8 @@ def test_ctrl_c_ends_the_search_and_leaves_what_was_found() -> None:
     def interrupt(_: Progress) -> None:
         raise KeyboardInterrupt
 
-    effort = Effort(7, work=1)
-    watch = Watch(effort.limits, interrupt)
-    found = search(grid_kernel(7, 1), Meaning(), [bytes(8)], NoFallback(), effort, watch)
+    effort = SearchConfig(7, work=1)
+    watch = LimitMonitor(effort.limits, interrupt)
+    found = search(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort, watch)
     assert found.stopped is Reason.INTERRUPTED
     assert 0 < found.distinct < 8**7

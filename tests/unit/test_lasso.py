@@ -8,22 +8,29 @@ from __future__ import annotations
 import pytest
 
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.lasso import Fairness, Lasso, Moment, is_fair, is_true, objections
+from modelcheck.semantics.lasso import (
+    Fairness,
+    Lasso,
+    Position,
+    is_fair,
+    satisfies,
+    violated_fairness,
+)
 
-p, q, r = Condition(0), Condition(1), Condition(2)
+p, q, r = Proposition(0), Proposition(1), Proposition(2)
 
 
 def run(text: str) -> Lasso:
     stem, loop = text.rstrip(")").split("(")
-    return Lasso(tuple(Moment(int(digit, 16)) for digit in stem + loop), len(stem))
+    return Lasso(tuple(Position(int(digit, 16)) for digit in stem + loop), len(stem))
 
 
 def leads_to(first: Formula, then: Formula) -> Formula:
@@ -41,35 +48,35 @@ def leads_to(first: Formula, then: Formula) -> Formula:
         (Implies(p, q), "3(1)", "(1)"),
         (leads_to(p, q), "1012(0)", "12(10)"),
         (leads_to(p, q), "(3)", "3(1)"),
-        (AllOf((p, q)), "3(0)", "1(3)"),
-        (AnyOf((p, q)), "2(0)", "0(3)"),
+        (Conjunction((p, q)), "3(0)", "1(3)"),
+        (Disjunction((p, q)), "2(0)", "0(3)"),
         (Always(Eventually(p)), "0(001)", "1111(0)"),
         (Eventually(Always(p)), "0000(1)", "1111(10)"),
         (Always(Implies(p, Always(q))), "0003(2)", "0003(20)"),
     ],
 )
 def test_each_row_of_the_table_of_meanings(formula: Formula, true: str, false: str) -> None:
-    assert is_true(formula, run(true))
-    assert not is_true(formula, run(false))
+    assert satisfies(formula, run(true))
+    assert not satisfies(formula, run(false))
 
 
 def test_all_of_none_is_true_and_any_of_none_is_false() -> None:
-    assert is_true(AllOf(()), run("(0)"))
-    assert not is_true(AnyOf(()), run("(0)"))
+    assert satisfies(Conjunction(()), run("(0)"))
+    assert not satisfies(Disjunction(()), run("(0)"))
 
 
 def test_from_within_the_loop_all_of_it_is_still_to_come() -> None:
     lasso = run("4(12)")
-    assert [is_true(Eventually(p), lasso, at) for at in range(3)] == [True, True, True]
-    assert [is_true(Eventually(r), lasso, at) for at in range(3)] == [True, False, False]
+    assert [satisfies(Eventually(p), lasso, at) for at in range(3)] == [True, True, True]
+    assert [satisfies(Eventually(r), lasso, at) for at in range(3)] == [True, False, False]
 
 
 SERVED = leads_to(p, q)
-NOBODY_STARVES = Always(Eventually(Implies(p, AnyOf(()))))
+NOBODY_STARVES = Always(Eventually(Implies(p, Disjunction(()))))
 SOMEBODY_WINS = Implies(p, Eventually(q))
 LOST_FOR_EVER = Always(Implies(p, Always(p)))
 CONVERGENCE = Implies(Eventually(Always(p)), Always(Eventually(q)))
-DECIDED = Implies(AllOf((p, Always(q), Eventually(Always(r)))), Eventually(Condition(3)))
+DECIDED = Implies(Conjunction((p, Always(q), Eventually(Always(r)))), Eventually(Proposition(3)))
 
 
 @pytest.mark.parametrize(
@@ -88,13 +95,13 @@ DECIDED = Implies(AllOf((p, Always(q), Eventually(Always(r)))), Eventually(Condi
     ],
 )
 def test_claims_of_real_specs(formula: Formula, true: str, false: str) -> None:
-    assert is_true(formula, run(true))
-    assert not is_true(formula, run(false))
+    assert satisfies(formula, run(true))
+    assert not satisfies(formula, run(false))
 
 
 def fairness_of(*loop: tuple[int, int]) -> Lasso:
     """Give a run with these bits of `taken` and `possible` in its loop, after another moment."""
-    return Lasso((Moment(0, 0, 3), *(Moment(0, *each) for each in loop)), 1)
+    return Lasso((Position(0, 0, 3), *(Position(0, *each) for each in loop)), 1)
 
 
 @pytest.mark.parametrize(
@@ -115,11 +122,11 @@ def test_weak_fairness_forgives_a_set_that_is_impossible_again_and_again(
 
 
 def test_a_step_before_the_loop_makes_no_run_fair() -> None:
-    assert not is_fair(("weak",), Lasso((Moment(0, 1, 1), Moment(0, 0, 1)), 1))
+    assert not is_fair(("weak",), Lasso((Position(0, 1, 1), Position(0, 0, 1)), 1))
 
 
 def test_the_sets_to_which_a_run_is_not_fair_are_told() -> None:
     kinds: Fairness = ("weak", "strong", "strong")
-    assert objections(kinds, fairness_of((0, 3), (4, 5))) == (0, 1)
-    assert objections(kinds, fairness_of((1, 1), (0, 4))) == (2,)
-    assert objections((), fairness_of((0, 1))) == ()
+    assert violated_fairness(kinds, fairness_of((0, 3), (4, 5))) == (0, 1)
+    assert violated_fairness(kinds, fairness_of((1, 1), (0, 4))) == (2,)
+    assert violated_fairness((), fairness_of((0, 1))) == ()

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from unsized import grounded
 
 from modelcheck.symbolic.terms import Term, as_term, z3
-from modelcheck.symbolic.unsized.laws import CountedSet, broken_laws
+from modelcheck.symbolic.unsized.laws import CountedSet, violated_axioms
 from modelcheck.symbolic.unsized.world import size_of
 
 SORT: Final[Term] = z3.DeclareSort("Thing")
@@ -39,7 +39,7 @@ def test_what_a_world_breaks_is_true_of_finite_sets(
         solver.add(each.size == count)
         solver.add(*(each.has(e) == bool(members >> at & 1) for at, e in enumerate(terms)))
     assert solver.check() == z3.sat
-    for law in broken_laws(SETS, {"Thing": terms}, solver.model(), first):
+    for law in violated_axioms(SETS, {"Thing": terms}, solver.model(), first):
         for many in range(2, MOST + 1):
             assert not can_be_false(as_term(law.formula), many, terms)
 

@@ -9,16 +9,16 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
-from modelcheck.commands.doc import SpecPage, pages
-from modelcheck.commands.replay import found_run
+from modelcheck.commands.doc import SpecPage, generate_pages
+from modelcheck.commands.replay import find_trace
 from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.text_module import show_normal, show_typed
 from modelcheck.passes.normalise import normalise
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Violated
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 
 SPEC = '''from __future__ import annotations
 
@@ -83,7 +83,7 @@ def outcomes(spec: str, variant: str | None = None) -> list[Outcome]:
 
 
 def test_only_an_invariant_that_says_so_is_a_lemma(tmp_path: Path) -> None:
-    module = lower(open_spec(written(tmp_path), {}), "Lamp").module
+    module = lower(load_spec_file(written(tmp_path), {}), "Lamp").module
     normal = normalise(module)
     assert [each.name for each in module.claims if each.lemma] == ["short"]
     assert [each.name for each in normal.claims if each.lemma] == ["short"]
@@ -96,7 +96,7 @@ def test_a_twin_need_not_name_the_lemma_that_it_breaks(tmp_path: Path) -> None:
     _, twin = outcomes(str(written(tmp_path)), variant="all")
     assert twin.declared is not None
     assert twin.declared.found == ("lit",)
-    assert twin.exit_code == Exit.HOLDS
+    assert twin.exit_code == ExitCode.HOLDS
 
 
 def test_of_a_twin_the_claim_is_shown_and_not_the_lemma_that_is_false_before(
@@ -108,7 +108,7 @@ def test_of_a_twin_the_claim_is_shown_and_not_the_lemma_that_is_false_before(
         assert isinstance(outcome, Outcome)
         verdicts = {each.name: each.verdict for each in outcome.result.properties}
         assert [name for name in verdicts if isinstance(verdicts[name], Violated)] == [broken]
-        assert found_run(spec, (), named[0] if named else None).name == broken
+        assert find_trace(spec, (), named[0] if named else None).name == broken
 
 
 @pytest.mark.parametrize("command", ["check", "bmc", "simulate --seed 1"])
@@ -116,7 +116,7 @@ def test_the_json_of_a_variant_lists_its_lemmas_after_the_claim_that_is_shown(
     tmp_path, capsys, command
 ):
     spec = f"{written(tmp_path, limit=4)}::Slow"
-    assert run([*command.split(), spec, "--json"]) == Exit.SAFETY
+    assert run([*command.split(), spec, "--json"]) == ExitCode.SAFETY
     report = capsys.readouterr().out
     listed = json.loads(report)["properties"]
     violated = [(each["name"], each["depth"]) for each in listed if each["verdict"] == "violated"]
@@ -149,14 +149,14 @@ violated = { lit = 3, short = 3 }
 @pytest.mark.parametrize(
     ("violated", "code"),
     [
-        ("{ lit = 3, short = 3 }", Exit.HOLDS),
-        ("{ lit = 3 }", Exit.UNREACHED),
-        ("{ short = 3 }", Exit.UNREACHED),
-        ("{ lit = 3, short = 3, known = 3 }", Exit.UNREACHED),
+        ("{ lit = 3, short = 3 }", ExitCode.HOLDS),
+        ("{ lit = 3 }", ExitCode.UNREACHED),
+        ("{ short = 3 }", ExitCode.UNREACHED),
+        ("{ lit = 3, short = 3, known = 3 }", ExitCode.UNREACHED),
     ],
 )
 def test_a_manifest_has_the_lemmas_that_a_twin_breaks(
-    violated: str, code: Exit, tmp_path: Path
+    violated: str, code: ExitCode, tmp_path: Path
 ) -> None:
     path = written(tmp_path)
     text = MANIFEST.replace("{ lit = 3, short = 3 }", violated)
@@ -166,13 +166,13 @@ def test_a_manifest_has_the_lemmas_that_a_twin_breaks(
 
 def test_a_lemma_that_is_false_is_a_violated_claim(tmp_path: Path) -> None:
     (outcome,) = outcomes(f"{written(tmp_path, limit=9)}::Slow")
-    assert outcome.exit_code == Exit.SAFETY
+    assert outcome.exit_code == ExitCode.SAFETY
     (found,) = (each for each in outcome.result.properties if isinstance(each.verdict, Violated))
     assert found.name == "short"
 
 
 def test_the_page_of_a_spec_has_its_lemmas_apart(tmp_path: Path) -> None:
-    (page,) = pages(str(written(tmp_path)))
+    (page,) = generate_pages(str(written(tmp_path)))
     assert isinstance(page, SpecPage)
     claims, lemmas = page.text.split("## Lemmas for proofs")
     assert "`known()`" in claims

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from modelcheck.symbolic.linear import Sign, atoms, condition_of, sum_of, without_division
+from modelcheck.symbolic.linear import (
+    ConstraintKind,
+    atoms,
+    constraint_of,
+    eliminate_division,
+    linearise,
+)
 from modelcheck.symbolic.terms import Formula, Term, z3
 
 x, y = z3.Ints("x y")
@@ -12,7 +18,7 @@ x, y = z3.Ints("x y")
 
 def parts(term: Term) -> tuple[dict[str, int], int]:
     """Give how often each term counts, by its text, and the number."""
-    found = sum_of(term)
+    found = linearise(term)
     return {str(each): often for each, often in found.parts.values()}, found.number
 
 
@@ -36,20 +42,20 @@ def test_a_product_of_two_is_one_term() -> None:
 
 @pytest.mark.parametrize("atom", [x < y + 2, x <= y, x > 3 * y, x >= 0, x == y])
 def test_a_condition_says_what_its_atom_does(atom: Term) -> None:
-    condition = condition_of(atom)
+    condition = constraint_of(atom)
     assert condition is not None
     for each, said in ((condition, atom), (condition.negation, z3.Not(atom))):
         term = each.sum.term
         read = {
-            Sign.AT_LEAST_ZERO: term >= 0,
-            Sign.ZERO: term == 0,
-            Sign.NOT_ZERO: term != 0,
+            ConstraintKind.AT_LEAST_ZERO: term >= 0,
+            ConstraintKind.ZERO: term == 0,
+            ConstraintKind.NOT_ZERO: term != 0,
         }
         assert is_same(read[each.sign], said)
 
 
 def test_booleans_are_no_sums() -> None:
-    assert condition_of(z3.Bool("a") == z3.Bool("b")) is None
+    assert constraint_of(z3.Bool("a") == z3.Bool("b")) is None
 
 
 @pytest.mark.parametrize(
@@ -64,14 +70,14 @@ def test_booleans_are_no_sums() -> None:
     ],
 )
 def test_without_division_a_formula_says_the_same(formula: Term) -> None:
-    plain = without_division(formula)
+    plain = eliminate_division(formula)
     assert "div" not in plain.sexpr()
     assert is_same(plain, formula)
 
 
 def test_a_division_by_what_is_unknown_stays() -> None:
     formula = x < y / x
-    assert without_division(formula).eq(formula)
+    assert eliminate_division(formula).eq(formula)
 
 
 def test_atoms_are_the_conditions_that_are_made_of_no_others() -> None:

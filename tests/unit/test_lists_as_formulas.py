@@ -9,13 +9,19 @@ from typing import Final, TypeAlias
 import pytest
 
 from modelcheck.ir.values import Value
-from modelcheck.symbolic.algebra import Algebra, BeyondError
-from modelcheck.symbolic.numbers import BitVectors, Number, known
-from modelcheck.symbolic.rows import MOST_OPEN, concatenated, ordered_row, row_of, sliced
+from modelcheck.symbolic.algebra import Algebra, EncodingError
+from modelcheck.symbolic.numbers import BitVectorEncoding, SymbolicInt, concrete
+from modelcheck.symbolic.rows import (
+    MAX_GUARDED_ELEMENTS,
+    concatenated,
+    make_list,
+    sliced,
+    sort_list,
+)
 from modelcheck.symbolic.terms import Formula, Term, as_term, z3
-from modelcheck.symbolic.values import Row, Symbolic, lift
+from modelcheck.symbolic.values import Symbolic, SymbolicList, lift
 
-ALGEBRA: Final = Algebra.over(BitVectors(), ())
+ALGEBRA: Final = Algebra.over(BitVectorEncoding(), ())
 UNORDERED: Final = (2, 0, 2, 1)
 
 Where: TypeAlias = list[tuple[Term, Term]]
@@ -43,16 +49,17 @@ def is_true(formula: Formula, where: Where) -> bool:
     return bool(z3.is_true(found))
 
 
-def value_of(row: Row, where: Where) -> tuple[int, ...]:
+def value_of(row: SymbolicList, where: Where) -> tuple[int, ...]:
     """Give the list of integers that a row is: it has one length, and one value at each place."""
     ((_, items),) = [each for each in row.of.values() if is_true(each[0], where)]
     return tuple(
-        next(n for n in range(4) if is_true(ALGEBRA.equal(each, known(n)), where)) for each in items
+        next(n for n in range(4) if is_true(ALGEBRA.equal(each, concrete(n)), where))
+        for each in items
     )
 
 
 def test_a_list_has_the_elements_that_are_there_in_their_order() -> None:
-    row = row_of(elements(UNORDERED), ALGEBRA)
+    row = make_list(elements(UNORDERED), ALGEBRA)
     for there, where in ways(UNORDERED):
         assert value_of(row, where) == tuple(there)
 
@@ -60,19 +67,22 @@ def test_a_list_has_the_elements_that_are_there_in_their_order() -> None:
 @pytest.mark.parametrize("descending", [False, True])
 @pytest.mark.parametrize("values", [UNORDERED, (0, 1, 1, 3), (3, 2, 2, 0)])
 def test_a_list_is_sorted(values: tuple[int, ...], *, descending: bool) -> None:
-    row = ordered_row(elements(values), ALGEBRA, descending=descending)
+    row = sort_list(elements(values), ALGEBRA, descending=descending)
     for there, where in ways(values):
         assert value_of(row, where) == tuple(sorted(there, reverse=descending))
 
 
 def test_a_list_follows_another() -> None:
-    left, right = row_of(elements((1, 2), "a"), ALGEBRA), row_of(elements((3, 0), "b"), ALGEBRA)
+    left, right = (
+        make_list(elements((1, 2), "a"), ALGEBRA),
+        make_list(elements((3, 0), "b"), ALGEBRA),
+    )
     both = concatenated(left, right, ALGEBRA)
     for (first, here), (second, there) in product(ways((1, 2), "a"), ways((3, 0), "b")):
         assert value_of(both, here + there) == (*first, *second)
 
 
-def bound(name: str, value: int | None) -> tuple[Number | None, Where]:
+def bound(name: str, value: int | None) -> tuple[SymbolicInt | None, Where]:
     """Give a bound that is a constant, and the value that it has."""
     if value is None:
         return None, []
@@ -83,11 +93,14 @@ def bound(name: str, value: int | None) -> tuple[Number | None, Where]:
 @pytest.mark.parametrize("start", [None, -5, -2, 0, 1, 4])
 @pytest.mark.parametrize("stop", [None, -4, -1, 0, 2, 5])
 def test_a_part_of_a_list_has_the_bounds_of_python(start: int | None, stop: int | None) -> None:
-    row = row_of(elements(UNORDERED), ALGEBRA)
+    row = make_list(elements(UNORDERED), ALGEBRA)
     (low, is_low), (high, is_high) = bound("start", start), bound("stop", stop)
     by_name = sliced(row, low, high, ALGEBRA)
     by_value = sliced(
-        row, None if start is None else known(start), None if stop is None else known(stop), ALGEBRA
+        row,
+        None if start is None else concrete(start),
+        None if stop is None else concrete(stop),
+        ALGEBRA,
     )
     for there, where in ways(UNORDERED):
         expected = tuple(there[start:stop])
@@ -97,7 +110,10 @@ def test_a_part_of_a_list_has_the_bounds_of_python(start: int | None, stop: int 
 
 @pytest.mark.parametrize("or_equal", [False, True])
 def test_lists_are_ordered_by_their_first_difference(*, or_equal: bool) -> None:
-    left, right = row_of(elements((1, 2), "a"), ALGEBRA), row_of(elements((1, 0, 2), "b"), ALGEBRA)
+    left, right = (
+        make_list(elements((1, 2), "a"), ALGEBRA),
+        make_list(elements((1, 0, 2), "b"), ALGEBRA),
+    )
     is_less = ALGEBRA.less(left, right, or_equal=or_equal)
     for (first, here), (second, there) in product(ways((1, 2), "a"), ways((1, 0, 2), "b")):
         expected = first <= second if or_equal else first < second
@@ -105,8 +121,8 @@ def test_lists_are_ordered_by_their_first_difference(*, or_equal: bool) -> None:
 
 
 def test_a_list_of_very_many_elements_that_may_be_missing_is_refused() -> None:
-    values: list[Value] = list(range(MOST_OPEN + 1))
-    certain = row_of([(True, lift(each)) for each in values], ALGEBRA)
+    values: list[Value] = list(range(MAX_GUARDED_ELEMENTS + 1))
+    certain = make_list([(True, lift(each)) for each in values], ALGEBRA)
     assert list(certain.of) == [len(values)]
-    with pytest.raises(BeyondError, match="more than 128 elements that may be missing"):
-        row_of(elements(range(MOST_OPEN + 1)), ALGEBRA)
+    with pytest.raises(EncodingError, match="more than 128 elements that may be missing"):
+        make_list(elements(range(MAX_GUARDED_ELEMENTS + 1)), ALGEBRA)

@@ -13,7 +13,7 @@ from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.binding import binding
 
 I64: Final = llvm.integer(64)
-WORD: Final = llvm.Signature(I64, (I64, I64))
+WORD: Final = llvm.FunctionType(I64, (I64, I64))
 
 
 def signed(number: int, width: int) -> int:
@@ -40,7 +40,7 @@ RELATIONS: Final[dict[str, Callable[[int, int], bool]]] = {
 }
 
 
-def operation(builder: llvm.Builder, name: str, a: llvm.Operand, b: llvm.Operand) -> llvm.Operand:
+def operation(builder: llvm.IRBuilder, name: str, a: llvm.Operand, b: llvm.Operand) -> llvm.Operand:
     if name in MEANINGS:
         made: llvm.Operand = getattr(builder, name)(a, b)
         return made
@@ -79,7 +79,7 @@ def test_an_operation_gives_the_same_whichever_operands_are_constants(width: int
                 for known in ("", "a", "b", "ab"):
                     called = f"{name} {a} {b} {known}"
                     function = llvm.Function(module, WORD, called)
-                    builder = llvm.Builder(function.block("entry"))
+                    builder = llvm.IRBuilder(function.block("entry"))
                     left, right = (builder.trunc(each, type_) for each in function.arguments)
                     left = llvm.Constant(type_, a) if "a" in known else left
                     right = llvm.Constant(type_, b) if "b" in known else right
@@ -114,13 +114,13 @@ def compiled(module: llvm.Module) -> Callable[[str, int, int], int]:
 
 def test_operands_of_different_types_do_not_go_together() -> None:
     function = llvm.Function(llvm.Module("types"), WORD, "wrong")
-    builder = llvm.Builder(function.block("entry"))
+    builder = llvm.IRBuilder(function.block("entry"))
     with pytest.raises(TypeError, match="i64 and i8 do not go together"):
         builder.add(function.arguments[0], llvm.Constant(llvm.integer(8), 1))
 
 
 def test_two_things_of_one_name_have_two_in_the_text() -> None:
     function = llvm.Function(llvm.Module("names"), WORD, "twice")
-    builder = llvm.Builder(function.block("größe"))
+    builder = llvm.IRBuilder(function.block("größe"))
     texts = [builder.alloca(I64, name="größe").text, builder.alloca(I64, name="m").text]
     assert texts == ['%"größe.1"', "%m"]

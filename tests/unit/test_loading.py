@@ -24,11 +24,11 @@ from types import FunctionType
 import pytest
 
 from modelcheck.frontend.errors import loading as errors
-from modelcheck.frontend.loading import LoadedFile, open_spec
+from modelcheck.frontend.loading import LoadedFile, load_spec_file
 from modelcheck.lang import Spec
 from modelcheck.manifests.search import find_specs
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +40,7 @@ def load(folder: Path, text: str, name: str = "s.py", **files: str) -> LoadedFil
     for other, content in files.items():
         (folder / f"{other}.py").write_text(dedent(content))
     (folder / name).write_text(text)
-    return open_spec(folder / name, {}, shown=f"specs/{name}", limit_s=0.5)
+    return load_spec_file(folder / name, {}, shown=f"specs/{name}", limit_s=0.5)
 
 
 def rejected(folder: Path, text: str, **files: str) -> Diagnostic:
@@ -52,11 +52,11 @@ def rejected(folder: Path, text: str, **files: str) -> Diagnostic:
 
 def unreadable(path: Path) -> errors.UnreadableFile:
     with pytest.raises(ConfigError) as caught:
-        open_spec(path, {}, shown="it")
+        load_spec_file(path, {}, shown="it")
     (finding,) = caught.value.diagnostics
     assert isinstance(finding, errors.UnreadableFile)
     assert finding.code == "MC101"
-    assert finding.span == NOWHERE
+    assert finding.span == NO_SPAN
     return finding
 
 
@@ -190,7 +190,7 @@ def test_a_path_that_cannot_be_is_refused(tmp_path: Path, name: str) -> None:
 def test_bytes_that_are_no_text_are_refused(tmp_path: Path, data: bytes, why: str) -> None:
     (tmp_path / "s.py").write_bytes(data)
     with pytest.raises(SpecError) as caught:
-        open_spec(tmp_path / "s.py", {}, shown="it")
+        load_spec_file(tmp_path / "s.py", {}, shown="it")
     (finding,) = caught.value.diagnostics
     assert finding.code == "MC104"
     assert why in finding.message
@@ -208,7 +208,7 @@ def test_bytes_that_are_no_text_are_refused(tmp_path: Path, data: bytes, why: st
 )
 def test_encodings_are_read_as_cpython_reads_them(tmp_path: Path, data: bytes) -> None:
     (tmp_path / "s.py").write_bytes(data)
-    loaded = open_spec(tmp_path / "s.py", {})
+    loaded = load_spec_file(tmp_path / "s.py", {})
     assert loaded.namespace["é"] == "é"
     assert loaded.source.lines[-1] == "é = 'é'"
 
@@ -609,7 +609,7 @@ def test_the_hash_is_of_the_texts_and_of_nothing_else(tmp_path: Path) -> None:
     assert load(tmp_path, text, b="x = 2\n").hash != first
     assert load(tmp_path, text + "\n", b="x = 1\n").hash != first
     (tmp_path / "s.py").write_bytes(text.replace("\n", "\r\n").encode())
-    assert open_spec(tmp_path / "s.py", {}).hash == first
+    assert load_spec_file(tmp_path / "s.py", {}).hash == first
 
 
 # Folders

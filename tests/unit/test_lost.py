@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from rooms import SPEC, changed
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
 TWIN = SPEC[SPEC.index("@variant") :]
@@ -19,7 +19,7 @@ def findings(text: str, folder: Path, **beside: str) -> list[tuple[str, str]]:
         (folder / f"{name}.py").write_text(other, encoding="utf-8")
     (folder / "room.py").write_text(text, encoding="utf-8")
     try:
-        open_spec(folder / "room.py", {}, shown="room.py")
+        load_spec_file(folder / "room.py", {}, shown="room.py")
     except SpecError as error:
         return [(each.code, text.splitlines()[each.span.line - 1]) for each in error.diagnostics]
     return []
@@ -100,4 +100,7 @@ def test_a_spec_may_stand_in_a_block(tmp_path: Path) -> None:
     head, body = SPEC.split("class Room", maxsplit=1)
     inner = "".join(f"    {line}" for line in f"class Room{body}".splitlines(keepends=True))
     (tmp_path / "room.py").write_text(f"{head}if len(Lamp) > 1:\n{inner}", encoding="utf-8")
-    assert [each.name for each in open_spec(tmp_path / "room.py", {}).specs] == ["Room", "Bright"]
+    assert [each.name for each in load_spec_file(tmp_path / "room.py", {}).specs] == [
+        "Room",
+        "Bright",
+    ]

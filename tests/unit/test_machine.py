@@ -8,7 +8,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from modelcheck.host.machine import available_bytes, own_bytes, processors, total_bytes
+from modelcheck.host.machine import available_bytes, resident_bytes, total_bytes, usable_cpus
 
 MIB = 1 << 20
 MEMINFO = """\
@@ -63,8 +63,8 @@ def memory(root: Path) -> tuple[int, int]:
 def test_without_groups_the_machine_counts(tmp_path: Path) -> None:
     root = machine(tmp_path)
     assert memory(root) == (TOTAL, AVAILABLE)
-    assert own_bytes(root) == 1000 * os.sysconf("SC_PAGE_SIZE")
-    assert processors(root) == len(os.sched_getaffinity(0))
+    assert resident_bytes(root) == 1000 * os.sysconf("SC_PAGE_SIZE")
+    assert usable_cpus(root) == len(os.sched_getaffinity(0))
 
 
 def test_a_group_of_version_2_limits_memory_and_its_page_cache_is_free(tmp_path: Path) -> None:
@@ -137,13 +137,13 @@ def test_files_that_are_missing_or_cannot_be_read_limit_nothing(tmp_path: Path) 
     (root / "sys/fs/cgroup/memory.max").mkdir()
     (root / "sys/fs/cgroup/cpu.max").write_text("much\n")
     assert memory(root) == (TOTAL, AVAILABLE)
-    assert processors(root) == len(os.sched_getaffinity(0))
+    assert usable_cpus(root) == len(os.sched_getaffinity(0))
 
 
 def test_without_proc_another_library_tells(tmp_path: Path) -> None:
     assert total_bytes(tmp_path) == psutil.virtual_memory().total
     assert available_bytes(tmp_path) > 0
-    assert own_bytes(tmp_path) > 0
+    assert resident_bytes(tmp_path) > 0
 
 
 @pytest.mark.parametrize(
@@ -156,12 +156,12 @@ def test_a_group_gives_part_of_the_processors(
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: set(range(64)))
     mounts = (NEW.format(above="/"),)
     root = machine(tmp_path / "new", "0::/a/b\n", mounts, a={"cpu.max": said}, a_b={})
-    assert processors(root) == count
+    assert usable_cpus(root) == count
     quota, period = said.replace("max", "-1").split()
     limits = {"cpu.cfs_quota_us": quota, "cpu.cfs_period_us": period}
     mounts = (OLD.format(n=1, above="/", name="cpu,cpuacct"),)
     root = machine(tmp_path / "old", "1:cpu,cpuacct:/a\n", mounts, **{"cpu,cpuacct_a": limits})
-    assert processors(root) == count
+    assert usable_cpus(root) == count
 
 
 def test_a_system_that_pins_no_process_has_its_processors(
@@ -169,7 +169,7 @@ def test_a_system_that_pins_no_process_has_its_processors(
 ) -> None:
     monkeypatch.delattr(os, "sched_getaffinity")
     monkeypatch.setattr(os, "cpu_count", lambda: 10)
-    assert processors(tmp_path) == 10
+    assert usable_cpus(tmp_path) == 10
 
 
 def test_linux_without_proc_has_memory_all_the_same(
@@ -180,4 +180,4 @@ def test_linux_without_proc_has_memory_all_the_same(
     monkeypatch.setattr(psutil, "PROCFS_PATH", str(tmp_path), raising=False)
     assert total_bytes(tmp_path) == pytest.approx(total, rel=0.01)
     assert available_bytes(tmp_path) == total_bytes(tmp_path) // 2
-    assert own_bytes(tmp_path) > MIB
+    assert resident_bytes(tmp_path) > MIB

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from rooms import MANIFEST, changed, write_room
 
-from modelcheck.manifests.manifest import Mode, ResultKind, Time
+from modelcheck.manifests.manifest import Mode, ResultKind, TimeClass
 from modelcheck.manifests.reading import read_manifest
 from modelcheck.source.diagnostic import ConfigError
 
@@ -22,7 +22,11 @@ def faults(folder: Path, manifest: str | None) -> list[tuple[str, int, int]]:
 
 def test_a_manifest_is_read_into_models_and_twins(tmp_path: Path) -> None:
     default, large = read_manifest(write_room(tmp_path)).models
-    assert (default.name, default.time, default.mode) == ("default", Time.FAST, Mode.EXHAUSTIVE)
+    assert (default.name, default.time, default.mode) == (
+        "default",
+        TimeClass.FAST,
+        Mode.EXHAUSTIVE,
+    )
     assert (default.parameters, large.parameters) == ((), (("Lamp", "3"),))
     ((name, twin),) = default.twins
     assert (name, twin.result, twin.violated) == ("Bright", ResultKind.SAFETY, (("one_lamp", 2),))

@@ -11,21 +11,21 @@ from schema import faults
 
 from modelcheck.cli.main import run
 from modelcheck.commands.mutate import MutateRequest, mutate
-from modelcheck.report.mutants import ChangeKind, Fate, Mutant, Mutated
-from modelcheck.source.edits import replaced_lines
-from modelcheck.source.exits import Exit
+from modelcheck.report.mutants import Mutant, MutantStatus, MutationKind, MutationResult
+from modelcheck.source.edits import diff_lines
+from modelcheck.source.exits import ExitCode
 
 
-def tried(path: Path) -> Mutated:
+def tried(path: Path) -> MutationResult:
     """Try the mutants of the spec in this process."""
     (found,) = mutate(MutateRequest(str(path), processes=1), lambda _, __: None)
-    assert isinstance(found, Mutated)
+    assert isinstance(found, MutationResult)
     return found
 
 
-def named(found: Mutated, mutant: Mutant) -> str:
+def named(found: MutationResult, mutant: Mutant) -> str:
     """Give the first line that a mutant has instead of the protocol's."""
-    return replaced_lines(found.source, mutant.change.span, mutant.change.text)[1][0].strip()
+    return diff_lines(found.source, mutant.change.span, mutant.change.text)[1][0].strip()
 
 
 LAX = changed(SPEC, "return len(self.on) <= 1", "return len(self.on) <= 2")
@@ -36,11 +36,11 @@ def test_each_change_is_noticed_by_a_claim_or_a_cover(tmp_path: Path) -> None:
     found = tried(write_room(tmp_path))
     fates = [(named(found, each), each.fate, each.by) for each in found.mutants]
     assert fates == [
-        ("require(True)", Fate.NOTICED, ("one_lamp",)),
-        ("require(len(self.on) == -1)", Fate.NOTICED, ("light",)),
-        ("require(len(self.on) == 1)", Fate.NOTICED, ("light",)),
-        ("pass", Fate.REFUSED, ()),  # nothing is left of the action
-        ("pass", Fate.REFUSED, ()),
+        ("require(True)", MutantStatus.NOTICED, ("one_lamp",)),
+        ("require(len(self.on) == -1)", MutantStatus.NOTICED, ("light",)),
+        ("require(len(self.on) == 1)", MutantStatus.NOTICED, ("light",)),
+        ("pass", MutantStatus.REFUSED, ()),  # nothing is left of the action
+        ("pass", MutantStatus.REFUSED, ()),
     ]
     assert (found.counted, found.score) == (3, 100)
 
@@ -49,7 +49,7 @@ def test_what_no_claim_notices_is_shown_by_a_shortest_run_that_only_the_mutant_h
     tmp_path: Path,
 ) -> None:
     found = tried(write_room(tmp_path, LAX, manifest=None))
-    (mutant,) = found.having(Fate.UNNOTICED)
+    (mutant,) = found.having(MutantStatus.UNNOTICED)
     assert named(found, mutant) == "require(True)"
     assert mutant.run is not None
     assert [each.action for each in mutant.run.steps] == [None, "switch_on", "switch_on"]
@@ -60,7 +60,7 @@ def test_what_only_the_protocol_does_is_a_run_of_the_protocol(tmp_path: Path) ->
     guard = "require(len(self.on) == 0)"
     spec = changed(LAX, guard, "require(len(self.on) <= 1)")
     found = tried(write_room(tmp_path, spec, manifest=None))
-    fewer = [each for each in found.having(Fate.UNNOTICED) if each.lacks]
+    fewer = [each for each in found.having(MutantStatus.UNNOTICED) if each.lacks]
     assert [named(found, each) for each in fewer] == ["require(len(self.on) <= 0)"]
     (run_,) = (each.run for each in fewer)
     assert run_ is not None
@@ -71,7 +71,7 @@ def test_a_mutant_with_the_steps_of_the_protocol_is_not_counted(tmp_path: Path) 
     change = "self.on.discard(lamp)"
     spec = changed(SPEC, change, f"require(lamp in self.on)\n        {change}")
     found = tried(write_room(tmp_path, spec, manifest=None))
-    (same,) = found.having(Fate.SAME)  # to switch off what is off changes nothing
+    (same,) = found.having(MutantStatus.SAME)  # to switch off what is off changes nothing
     assert found.source.line(same.change.span.line).strip() == "require(lamp in self.on)"
     assert found.score == 100
 
@@ -159,17 +159,17 @@ def test_only_the_protocol_is_changed_and_runs_without_end_count(tmp_path: Path)
     path.write_text(MAIL, encoding="utf-8")
     found = tried(path)
     kinds = {(each.change.kind, named(found, each)) for each in found.mutants}
-    assert (ChangeKind.QUANTIFIER, "require(all(each.to == p for each in self.post))") in kinds
+    assert (MutationKind.QUANTIFIER, "require(all(each.to == p for each in self.post))") in kinds
     lost = "if oneof(bool): self.post |= {Letter(p) for p in Person}"
-    assert (ChangeKind.MESSAGE, lost) in kinds
-    assert (ChangeKind.CRASH, "if oneof(bool): return") in kinds
+    assert (MutationKind.MESSAGE, lost) in kinds
+    assert (MutationKind.CRASH, "if oneof(bool): return") in kinds
     lines = {found.source.line(each.change.span.line).strip() for each in found.mutants}
     assert "self.seen.add(p)" not in lines  # only a claim reads it
     assert "return len(self.got) >= ENOUGH" not in lines  # a claim uses it as well
     silent = [
         each.by
         for each in found.mutants
-        if each.change.kind is ChangeKind.ASSIGNMENT
+        if each.change.kind is MutationKind.ASSIGNMENT
         and each.change.span.line == _line("self.post |")
     ]
     assert silent == [("deadlock", "ends")]
@@ -179,9 +179,9 @@ def _line(text: str) -> int:
     return MAIL[: MAIL.index(text)].count("\n") + 1
 
 
-@pytest.mark.parametrize(("floor", "code"), [(66, Exit.HOLDS), (67, Exit.UNREACHED)])
+@pytest.mark.parametrize(("floor", "code"), [(66, ExitCode.HOLDS), (67, ExitCode.UNREACHED)])
 def test_the_manifest_says_how_many_must_be_noticed(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: Exit
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: ExitCode
 ) -> None:
     path = write_room(tmp_path, LAX, f"mutation.floor = {floor}\n{MANIFEST}")
     assert run(["mutate", str(path), "--workers", "1", "--json"]) == code
@@ -217,7 +217,7 @@ def test_a_floor_is_a_part_of_a_hundred(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: str, wanted: str
 ) -> None:
     path = write_room(tmp_path, manifest=f"{MANIFEST}\n[mutation]\nfloor = {floor}\n")
-    assert run(["mutate", str(path)]) == Exit.USAGE
+    assert run(["mutate", str(path)]) == ExitCode.USAGE
     said = capsys.readouterr().err
     assert "room.toml:32:1" in said
     assert wanted in said

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from platformdirs import user_cache_path
 
-from modelcheck.explicit.native.cache import FOLDER, Cache, default_cache, key_of
+from modelcheck.explicit.native.cache import CACHE_DIR_ENV, Cache, cache_key, default_cache
 
-KEY = key_of(["spec", "version"])
+KEY = cache_key(["spec", "version"])
 
 
 def test_what_is_kept_is_found_again(tmp_path: Path) -> None:
@@ -18,7 +18,7 @@ def test_what_is_kept_is_found_again(tmp_path: Path) -> None:
     assert cache.load(KEY) is None
     cache.store(KEY, b"code")
     assert cache.load(KEY) == b"code"
-    assert cache.load(key_of(["spec", "another version"])) is None
+    assert cache.load(cache_key(["spec", "another version"])) is None
 
 
 def test_a_damaged_entry_is_no_code(tmp_path: Path) -> None:
@@ -33,7 +33,7 @@ def test_a_damaged_entry_is_no_code(tmp_path: Path) -> None:
 
 def test_an_entry_of_another_spec_is_no_code(tmp_path: Path) -> None:
     # A copied entry was loaded, and its states had other words.
-    cache, other = Cache(tmp_path), key_of(["another spec", "version"])
+    cache, other = Cache(tmp_path), cache_key(["another spec", "version"])
     cache.store(other, b"code")
     (tmp_path / other).rename(tmp_path / KEY)
     assert cache.load(KEY) is None
@@ -110,10 +110,10 @@ def test_runs_at_the_same_time_leave_a_whole_entry(tmp_path: Path) -> None:
 def test_the_environment_names_the_folder_or_none(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv(FOLDER, str(tmp_path))
+    monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path))
     assert default_cache() == Cache(tmp_path)
     for off in ("", "off"):
-        monkeypatch.setenv(FOLDER, off)
+        monkeypatch.setenv(CACHE_DIR_ENV, off)
         assert default_cache() == Cache(None)
 
 
@@ -122,14 +122,14 @@ def test_somebody_without_a_home_keeps_nothing(monkeypatch) -> None:
         message = "could not determine the home directory"
         raise RuntimeError(message)
 
-    for name in (FOLDER, "XDG_CACHE_HOME", "HOME"):
+    for name in (CACHE_DIR_ENV, "XDG_CACHE_HOME", "HOME"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setattr("platformdirs.user_cache_path", unknown)
     assert default_cache() == Cache(None)
 
 
 def test_parts_do_not_run_into_each_other() -> None:
-    assert key_of(["ab", "c"]) != key_of(["a", "bc"])
+    assert cache_key(["ab", "c"]) != cache_key(["a", "bc"])
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_parts_do_not_run_into_each_other() -> None:
 def test_the_folder_is_that_of_the_platform(
     monkeypatch: pytest.MonkeyPatch, variables: dict[str, str]
 ) -> None:
-    for name in (FOLDER, "XDG_CACHE_HOME", "HOME"):
+    for name in (CACHE_DIR_ENV, "XDG_CACHE_HOME", "HOME"):
         monkeypatch.delenv(name, raising=False)
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
@@ -155,7 +155,7 @@ def test_the_folder_is_that_of_the_platform(
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems have no such variable")
 def test_a_folder_without_its_place_is_passed_over(monkeypatch: pytest.MonkeyPatch) -> None:
     """As the standard for such folders asks, and later releases of `platformdirs` do."""
-    monkeypatch.delenv(FOLDER, raising=False)
+    monkeypatch.delenv(CACHE_DIR_ENV, raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", "caches")
     monkeypatch.setenv("HOME", "/home/ada")
     assert default_cache().folder == Path("/home/ada/.cache/modelcheck")

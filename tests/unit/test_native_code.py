@@ -8,10 +8,10 @@ import pytest
 from engines import program_of
 
 from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.code import code_of
-from modelcheck.explicit.native.explore import NO_GROUP
-from modelcheck.explicit.native.jit import Care, compile_module
-from modelcheck.explicit.native.memory import most_bytes
+from modelcheck.explicit.native.code import compile_spec
+from modelcheck.explicit.native.explore import TRIVIAL_GROUP
+from modelcheck.explicit.native.jit import OptLevel, compile_module
+from modelcheck.explicit.native.memory import max_budget_bytes
 
 ISIS = Path(__file__).parents[2] / "specs" / "isis.py"
 
@@ -20,19 +20,19 @@ def test_all_is_compiled_quickly_and_then_once_for_searches_that_go_on(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     # The better code was linked with a kernel that was compiled again, to the same code.
-    asked: list[Care] = []
+    asked: list[OptLevel] = []
 
-    def compile_quickly(text: str, care: Care) -> bytes:
+    def compile_quickly(text: str, care: OptLevel) -> bytes:
         asked.append(care)
-        return compile_module(text, Care.QUICK)
+        return compile_module(text, OptLevel.QUICK)
 
     monkeypatch.setattr("modelcheck.explicit.native.code.compile_module", compile_quickly)
     program = program_of(ISIS, "Isis")
-    code = code_of(program.module, NO_GROUP, Cache(None), most_bytes(None))
-    assert asked == [Care.QUICK] * 3
+    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    assert asked == [OptLevel.QUICK] * 3
     assert code.better is not None
     code.better()
-    assert asked[3:] == [Care.PLAIN, Care.FULL, Care.FULL]
+    assert asked[3:] == [OptLevel.PLAIN, OptLevel.FULL, OptLevel.FULL]
 
 
 def test_the_claims_of_a_twin_are_compiled_with_those_of_its_spec(
@@ -40,15 +40,15 @@ def test_the_claims_of_a_twin_are_compiled_with_those_of_its_spec(
 ) -> None:
     texts: list[str] = []
 
-    def compile_quickly(text: str, care: Care) -> bytes:
+    def compile_quickly(text: str, care: OptLevel) -> bytes:
         texts.append(text)
         return compile_module(text, care)
 
     monkeypatch.setattr("modelcheck.explicit.native.code.compile_module", compile_quickly)
     for name, parts in (("Isis", 3), ("WithoutHoldingBack", 1)):
         module = program_of(ISIS, name).module
-        code_of(module, NO_GROUP, Cache(tmp_path), most_bytes(None), Care.QUICK)
+        compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)
         assert len(texts) == parts
         texts.clear()
-        code_of(module, NO_GROUP, Cache(tmp_path), most_bytes(None), Care.QUICK)
+        compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)
         assert not texts

@@ -11,7 +11,11 @@ import pytest
 from annotated_types import Interval
 
 from modelcheck.cli.main import run
-from modelcheck.frontend.lowering.evaluated import Broken, TypeAliasType, evaluated
+from modelcheck.frontend.lowering.evaluated import (
+    InvalidAnnotation,
+    TypeAliasType,
+    evaluate_annotation,
+)
 
 Small = TypeAliasType("Small", Annotated[int, Interval(ge=0, le=3)])
 Smaller = TypeAliasType("Smaller", Small)
@@ -34,7 +38,7 @@ plain = Small.__value__
     ids=[*"abcdefghi"],
 )
 def test_the_name_of_a_type_stands_for_the_type(written, meant) -> None:
-    assert evaluated(written, {"Small": Small, "Smaller": Smaller}) == meant
+    assert evaluate_annotation(written, {"Small": Small, "Smaller": Smaller}) == meant
 
 
 def test_a_type_that_is_made_of_itself_is_broken() -> None:
@@ -45,7 +49,7 @@ def test_a_type_that_is_made_of_itself_is_broken() -> None:
     else:
         tree = TypeAliasType("Tree", None)
         tree.__value__ = list[tree]
-    assert evaluated(tree, {}) == Broken("`Tree` is made of itself")
+    assert evaluate_annotation(tree, {}) == InvalidAnnotation("`Tree` is made of itself")
 
 
 SPEC = '''\

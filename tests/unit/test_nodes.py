@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from pathlib import Path
 
-from modelcheck.frontend.nodes import nodes_of
+from modelcheck.frontend.nodes import walk
 
 SPECS = Path(__file__).parents[2] / "specs"
 
@@ -14,4 +14,4 @@ def test_nodes_come_in_the_order_of_the_standard_library_but_for_contexts() -> N
     for path in sorted(SPECS.glob("*.py")):
         tree = ast.parse(path.read_text(encoding="utf-8"))
         wanted = [each for each in ast.walk(tree) if not isinstance(each, ast.expr_context)]
-        assert nodes_of(tree) == wanted
+        assert walk(tree) == wanted

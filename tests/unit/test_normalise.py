@@ -27,9 +27,9 @@ from builder import (
     within,
 )
 
-from modelcheck.ir.check import find_faults
-from modelcheck.ir.expr import Expr, ListDisplay, Literal, MapOf, OneOf, Or
-from modelcheck.ir.stmt import Break, Fail, For, If, LocalPlace, Perform, Require, Return, Stmt
+from modelcheck.ir.check import verify_module
+from modelcheck.ir.expr import Expr, ListLiteral, Literal, MapComprehension, OneOf, Or
+from modelcheck.ir.stmt import Break, CallStmt, Fail, For, If, LocalPlace, Require, Return, Stmt
 from modelcheck.ir.text import show_expr
 from modelcheck.ir.text_module import show_step
 from modelcheck.ir.types import BOOL, INT, NONE, ListType, MapType, UnionType
@@ -67,7 +67,7 @@ def loop(name: str, iterable: Expr, *body: Stmt) -> For:
 
 
 def one_or_two() -> OneOf:
-    return OneOf(ListDisplay((num(1), num(2)), ListType(INT)), INT)
+    return OneOf(ListLiteral((num(1), num(2)), ListType(INT)), INT)
 
 
 def test_a_body_becomes_guards_and_updates() -> None:
@@ -178,7 +178,7 @@ def test_a_choice_under_a_condition_is_made_only_there() -> None:
 
 def test_a_choice_that_a_helper_gives_stands_where_the_helper_is_called() -> None:
     pick = function("pick", to_local("k", one_or_two()), Return(k), result=INT)
-    each = MapOf(local("r", P), call(pick), (over("r", every()),), MapType(P, INT))
+    each = MapComprehension(local("r", P), call(pick), (over("r", every()),), MapType(P, INT))
     assert step(to_field("count", each)) == lines("""
   let   count_2 = {r: oneof([1, 2]) for r in P}
   then  count' = count_2
@@ -339,7 +339,7 @@ def test_a_guard_in_a_loop_that_changes_something_disables_after_it() -> None:
 def test_a_helper_that_changes_the_state_is_unfolded_with_its_early_return() -> None:
     body = (when(done, Return(num(0))), to_field("n", plus(n, num(1))), Return(n))
     helper = function("next_number", *body, result=INT)
-    assert step(Perform(call(helper), LocalPlace("k", INT)), to_key("count", p, k)) == lines("""
+    assert step(CallStmt(call(helper), LocalPlace("k", INT)), to_key("count", p, k)) == lines("""
   then  n' = n if done else n + 1
         count'[p] = 0 if done else n + 1
 """)
@@ -420,7 +420,7 @@ def test_ways_out_with_values_of_two_types_give_a_value_of_either() -> None:
         helper = function("chosen", *body, parameters=(parameter("p"),), result=either)
         asked = equals(call(helper, q), Literal(None, NONE))
         asks = function("asks", Return(asked), parameters=(parameter("q"),), result=BOOL)
-        assert find_faults(normalise(module(claims=(asks,)))) == ()
+        assert verify_module(normalise(module(claims=(asks,)))) == ()
 
 
 def test_a_comprehension_does_not_hide_a_parameter_that_its_body_means() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from modelcheck.explicit.native.packing import index_of, value_at
+from modelcheck.explicit.native.packing import rank, unrank
 from modelcheck.ir.size import cardinality
 from modelcheck.ir.types import (
     BOOL,
@@ -18,7 +18,7 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.ir.values import ordered
+from modelcheck.ir.values import sorted_canonically
 
 RANK = SortType("Rank", 4, symmetric=False)
 SOME = SetType(RANK, frozen=True)
@@ -36,7 +36,7 @@ TYPES: tuple[Type, ...] = (
 
 @pytest.mark.parametrize("type_", TYPES, ids=[str(at) for at in range(len(TYPES))])
 def test_values_come_in_canonical_order(type_: Type) -> None:
-    values = [value_at(number, type_) for number in range(cardinality(type_))]
+    values = [unrank(number, type_) for number in range(cardinality(type_))]
     assert len(set(values)) == len(values)
-    assert values == ordered(values)
-    assert [index_of(value, type_) for value in values] == list(range(len(values)))
+    assert values == sorted_canonically(values)
+    assert [rank(value, type_) for value in values] == list(range(len(values)))

@@ -10,7 +10,7 @@ import pytest
 from rooms import write_room
 
 from modelcheck.cli.main import run
-from modelcheck.cli.values import SecondsType, SizeType
+from modelcheck.cli.values import DurationType, SizeType
 
 
 @pytest.mark.parametrize(
@@ -68,10 +68,10 @@ def test_a_page_to_a_dash_goes_to_standard_output(
     [("30", 30), ("0.5", 0.5), ("90s", 90), ("1.5m", 90), ("2 H", 7200), ("1e2", 100)],
 )
 def test_a_time_may_have_a_unit(text: str, seconds: float) -> None:
-    assert SecondsType().convert(text, None, None) == seconds
+    assert DurationType().convert(text, None, None) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "s", "5x", "-1m", "0h", "nan", "5 m 2 s"])
 def test_what_is_not_a_time_is_refused(text: str) -> None:
     with pytest.raises(click.BadParameter, match="5m or 2h is"):
-        SecondsType().convert(text, None, None)
+        DurationType().convert(text, None, None)

@@ -14,12 +14,12 @@ import pytest
 from agreement import Comparison
 from reached import Reachable
 
-from modelcheck.explicit.reference.mirror import value_of
+from modelcheck.explicit.reference.mirror import to_value
 from modelcheck.explicit.reference.program import Program
 from modelcheck.explicit.reference.steps import successors
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
-from modelcheck.ir.values import Atom, MapValue, order_key
+from modelcheck.ir.values import Atom, MapValue, canonical_key
 from modelcheck.lang import Map, Ordered
 from modelcheck.lang.order import in_order, place_of
 
@@ -51,7 +51,7 @@ THINGS: list[Any] = [  # Any: values of every kind
 
 
 def test_the_order_of_objects_is_that_of_the_values_they_stand_for() -> None:
-    assert [place_of(each) for each in THINGS] == [order_key(value_of(each)) for each in THINGS]
+    assert [place_of(each) for each in THINGS] == [canonical_key(to_value(each)) for each in THINGS]
 
 
 def test_a_set_is_iterated_in_the_order_of_its_sort() -> None:
@@ -209,12 +209,12 @@ def shop(tmp_path: Path) -> Path:
 
 
 def test_where_all_stops_before_an_element_that_raises_the_meanings_agree(shop: Path) -> None:
-    loaded = open_spec(shop, {})
+    loaded = load_spec_file(shop, {})
     assert Comparison(Reachable(lower(loaded, "Shop"))).explore().errors > 0
 
 
 def test_of_several_members_that_raise_the_first_in_order_is_named(shop: Path) -> None:
-    loaded = lower(open_spec(shop, {}), "Shop")
+    loaded = lower(load_spec_file(shop, {}), "Shop")
     program = Program(
         loaded.module, loaded.spec_class, loaded.classes, loaded.domains, loaded.components
     )

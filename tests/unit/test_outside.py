@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.frontend.errors.loading import ExecutedOnce
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
 SPEC = """
@@ -79,7 +79,7 @@ def found(folder: Path, *lines: str) -> object:
     """Give what a spec with these lines finds as `FOUND`."""
     path = folder / "specs" / "s.py"
     path.write_text("\n".join([*lines, SPEC]), "utf-8")
-    return open_spec(path, {}).namespace.get("FOUND")
+    return load_spec_file(path, {}).namespace.get("FOUND")
 
 
 def test_a_module_that_can_be_executed_only_once_is_there_for_each_spec(folder: Path) -> None:
@@ -197,16 +197,16 @@ def test_a_package_that_is_installed_to_be_edited_is_the_authors(
     monkeypatch.setattr(sys, "meta_path", [*sys.meta_path, Finder])
     path = folder / "specs" / "s.py"
     path.write_text(f"import editable\nFOUND = editable.N{SPEC}", "utf-8")
-    assert open_spec(path, {"editable.N": "5"}).namespace["FOUND"] == 5
-    assert open_spec(path, {}).namespace["FOUND"] == 3
+    assert load_spec_file(path, {"editable.N": "5"}).namespace["FOUND"] == 5
+    assert load_spec_file(path, {}).namespace["FOUND"] == 3
 
 
 def test_parameters_of_a_module_that_is_executed_once_can_be_set_once(folder: Path) -> None:
     write(folder, metrics=f"from typing import Final\n{METRICS}N: Final = 3\n")
     path = folder / "specs" / "s.py"
     path.write_text(f"import metrics\nFOUND = metrics.N{SPEC}", "utf-8")
-    assert open_spec(path, {"metrics.N": "5"}).namespace["FOUND"] == 5
+    assert load_spec_file(path, {"metrics.N": "5"}).namespace["FOUND"] == 5
     with pytest.raises(SpecError) as caught:
-        open_spec(path, {"metrics.N": "6"})
+        load_spec_file(path, {"metrics.N": "6"})
     (finding,) = caught.value.diagnostics
     assert isinstance(finding, ExecutedOnce)

@@ -9,25 +9,25 @@ from threading import Event, Thread, current_thread, main_thread
 import pytest
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.pace import StoppedError, at_work, watched_memory
+from modelcheck.symbolic.pace import CancelledError, memory_watchdog, translate_z3_errors
 from modelcheck.symbolic.terms import z3
 
 
 def test_ctrl_c_in_a_call_of_z3_is_told_from_an_error() -> None:
     message = "argument 1: KeyboardInterrupt: "  # as ctypes says it
-    with pytest.raises(KeyboardInterrupt), at_work(lambda: False):
+    with pytest.raises(KeyboardInterrupt), translate_z3_errors(lambda: False):
         raise ArgumentError(message)
 
 
 def test_other_errors_of_arguments_stay_errors() -> None:
     message = "argument 1: wrong type"
-    with pytest.raises(ArgumentError), at_work(lambda: False):
+    with pytest.raises(ArgumentError), translate_z3_errors(lambda: False):
         raise ArgumentError(message)
 
 
 def test_an_error_without_memory_is_the_want_of_memory() -> None:
     message = "canceled"
-    with pytest.raises(StoppedError) as stopped, at_work(lambda: True):
+    with pytest.raises(CancelledError) as stopped, translate_z3_errors(lambda: True):
         raise ArgumentError(message)
     assert stopped.value.reason is Reason.MEMORY
 
@@ -43,7 +43,7 @@ def test_z3_is_interrupted_until_it_heeds_that(monkeypatch: pytest.MonkeyPatch) 
         raise z3.Z3Exception(message)
 
     monkeypatch.setattr(z3.Context, "interrupt", interrupt)
-    with watched_memory(0) as is_full:
+    with memory_watchdog(0) as is_full:
         assert often.wait(30)
         assert is_full()
     assert main_thread() not in calls
@@ -60,7 +60,7 @@ def test_only_the_thread_that_makes_terms_asks_for_their_context(
         return context
 
     monkeypatch.setattr(z3, "main_ctx", main_ctx)
-    with watched_memory(0) as is_full:
+    with memory_watchdog(0) as is_full:
         while not is_full():
             time.sleep(0.01)
     assert {*asked} == {main_thread()}
@@ -69,7 +69,7 @@ def test_only_the_thread_that_makes_terms_asks_for_their_context(
 def test_what_comes_after_the_want_of_memory_is_not_interrupted() -> None:
     number = z3.Var(0, z3.IntSort())
     large = z3.Or(*(number + each > 2 * number for each in range(3000)))
-    with watched_memory(0) as is_full:
+    with memory_watchdog(0) as is_full:
         while not is_full():
             time.sleep(0.01)
     z3.substitute_vars(large, z3.IntVal(1))  # which heeds an interrupt that came before it

@@ -7,18 +7,18 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.assignments import given_once, parameter_text
+from modelcheck.frontend.assignments import format_override, index_overrides
 from modelcheck.frontend.errors.loading import (
     ComputedConstant,
     CyclicParameters,
     ImportedParameter,
-    ImpossibleSize,
+    InvalidSortSize,
+    ParameterTypeMismatch,
     RepeatedParameter,
     UnknownParameter,
     WrongLength,
-    WrongValue,
 )
-from modelcheck.frontend.loading import LoadedFile, open_spec
+from modelcheck.frontend.loading import LoadedFile, load_spec_file
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import Span
 
@@ -89,7 +89,7 @@ def values(loaded: LoadedFile) -> dict[str, object]:
 
 def findings(path: Path, **given: str) -> tuple[Diagnostic, ...]:
     with pytest.raises(ConfigError) as caught:
-        open_spec(path, given, shown="s.py")
+        load_spec_file(path, given, shown="s.py")
     return caught.value.diagnostics
 
 
@@ -109,14 +109,14 @@ DEFAULTS: dict[str, object] = {
 
 
 def test_the_parameters_are_the_literal_constants_and_sizes_in_source_order(spec: Path) -> None:
-    loaded = open_spec(spec, {})
+    loaded = load_spec_file(spec, {})
     assert list(values(loaded).items()) == list(DEFAULTS.items())
     assert [each.name for each in loaded.parameters if each.of == "sort"] == ["Process", "Slot"]
     assert [each.name for each in loaded.parameters if each.of == "each"] == ["K"]
 
 
 def test_a_parameters_span_is_its_literal(spec: Path) -> None:
-    loaded = open_spec(spec, {})
+    loaded = load_spec_file(spec, {})
     texts = {
         each.name: loaded.source.line(each.span.line)[
             each.span.column - 1 : each.span.end_column - 1
@@ -159,12 +159,12 @@ def test_a_parameters_span_is_its_literal(spec: Path) -> None:
 def test_texts_are_values_of_the_parameters_type(
     spec: Path, given: dict[str, str], expected: dict[str, object]
 ) -> None:
-    now = values(open_spec(spec, given))
+    now = values(load_spec_file(spec, given))
     assert {name: now[name] for name in expected} == expected
 
 
 def test_what_is_computed_follows_the_parameters_and_defaults_stay_known(spec: Path) -> None:
-    loaded = open_spec(spec, {"N": "8", "Process": "4", "K": "1,2,3,4", "RULE": "ALL"})
+    loaded = load_spec_file(spec, {"N": "8", "Process": "4", "K": "1,2,3,4", "RULE": "ALL"})
     assert loaded.namespace["QUORUM"] == 5
     assert len(list(loaded.namespace["Correct"])) == 7  # type: ignore[call-overload]  # a sort
     assert [each.default for each in loaded.parameters if each.name == "N"] == [3]
@@ -172,13 +172,13 @@ def test_what_is_computed_follows_the_parameters_and_defaults_stay_known(spec: P
 
 
 def test_every_call_executes_the_module_anew(spec: Path) -> None:
-    one, other = open_spec(spec, {}), open_spec(spec, {"Process": "2", "K": "0,0"})
+    one, other = load_spec_file(spec, {}), load_spec_file(spec, {"Process": "2", "K": "0,0"})
     assert one.namespace["Process"] is not other.namespace["Process"]
     assert len(list(one.namespace["Process"])) == 3  # type: ignore[call-overload]  # a sort
 
 
 def test_the_tree_keeps_the_literals_as_written(spec: Path) -> None:
-    assert open_spec(spec, {"N": "8"}).tree.body[8].value.value == 3  # type: ignore[attr-defined]
+    assert load_spec_file(spec, {"N": "8"}).tree.body[8].value.value == 3  # type: ignore[attr-defined]
 
 
 @pytest.mark.parametrize(
@@ -186,12 +186,12 @@ def test_the_tree_keeps_the_literals_as_written(spec: Path) -> None:
     [("N", 3), ("LOW", -2), ("FAST", True), ("LOSSY", False), ("PLAIN", (1, 2)), ("PLAIN", (4,))],
 )
 def test_a_value_has_a_text_that_gives_it_again(spec: Path, name: str, value: object) -> None:
-    assert values(open_spec(spec, {name: parameter_text(value)}))[name] == value
+    assert values(load_spec_file(spec, {name: format_override(value)}))[name] == value
 
 
 def test_a_member_has_a_text_that_gives_it_again(spec: Path) -> None:
-    member = open_spec(spec, {"RULE": "ALL"}).parameters[5].value
-    assert parameter_text(member) == "ALL"
+    member = load_spec_file(spec, {"RULE": "ALL"}).parameters[5].value
+    assert format_override(member) == "ALL"
 
 
 def test_an_unknown_parameter_is_refused_with_the_closest_known_one(spec: Path) -> None:
@@ -258,7 +258,7 @@ def test_a_value_of_another_type_is_refused_at_the_declaration(
     spec: Path, name: str, text: str
 ) -> None:
     (finding,) = findings(spec, **{name: text})
-    assert isinstance(finding, WrongValue)
+    assert isinstance(finding, ParameterTypeMismatch)
     assert finding.code == "MC112"
     assert finding.name == name
     assert len(finding.message) < 200
@@ -290,7 +290,7 @@ def test_a_text_that_is_missing_is_called_nothing(spec: Path) -> None:
 @pytest.mark.parametrize("size", ["0", "-1", "4097", "100000000000"])
 def test_a_size_of_no_elements_or_of_too_many_is_refused(spec: Path, size: str) -> None:
     (finding,) = findings(spec, Process=size)
-    assert isinstance(finding, ImpossibleSize)
+    assert isinstance(finding, InvalidSortSize)
     assert finding.code == "MC113"
     assert finding.message == f"`Process` cannot have {size} elements"
     assert "from 1 to 4096" in finding.help
@@ -300,7 +300,7 @@ def test_a_size_of_no_elements_or_of_too_many_is_refused(spec: Path, size: str) 
 @pytest.mark.parametrize("n", ["1", "-5", "1000000000"])
 def test_a_computed_size_that_cannot_be_is_the_calls_fault(spec: Path, n: str) -> None:
     (finding,) = findings(spec, N=n)
-    assert isinstance(finding, ImpossibleSize)
+    assert isinstance(finding, InvalidSortSize)
     assert finding.name == "Correct"
     assert (finding.span.line, finding.span.column) == (38, 29)
 
@@ -308,7 +308,7 @@ def test_a_computed_size_that_cannot_be_is_the_calls_fault(spec: Path, n: str) -
 def test_a_literal_size_that_cannot_be_is_the_specs_fault(spec: Path) -> None:
     spec.write_text(SPEC.replace("size=2", "size=0"))
     with pytest.raises(SpecError) as caught:
-        open_spec(spec, {})
+        load_spec_file(spec, {})
     assert [each.code for each in caught.value.diagnostics] == ["MC113"]
 
 
@@ -332,7 +332,7 @@ def test_a_constant_per_element_needs_a_value_per_element(
 def test_lengths_that_differ_in_the_file_are_the_specs_fault(spec: Path) -> None:
     spec.write_text(SPEC.replace("each(Process, (2, 1, 0))", "each(Process,\n  (2, 1))"))
     with pytest.raises(SpecError) as caught:
-        open_spec(spec, {})
+        load_spec_file(spec, {})
     (finding,) = caught.value.diagnostics
     assert finding.message == "`K` has 2 values for the 3 elements of `Process`"
     assert finding.span.line == 43
@@ -402,9 +402,9 @@ def test_all_findings_about_parameters_are_told_together(spec: Path) -> None:
 
 
 def test_a_parameter_that_is_given_twice_is_refused() -> None:
-    assert given_once([("N", "1"), ("F", "2")]) == {"N": "1", "F": "2"}
+    assert index_overrides([("N", "1"), ("F", "2")]) == {"N": "1", "F": "2"}
     with pytest.raises(ConfigError) as caught:
-        given_once([("N", "1"), ("N", "2")])
+        index_overrides([("N", "1"), ("N", "2")])
     assert caught.value.diagnostics == (RepeatedParameter("N", "1", "2"),)
 
 
@@ -459,16 +459,18 @@ def test_a_graph_is_set_by_its_parts(graph: Path, name: str, text: str, expected
             return tuple(map(plain, value))  # type: ignore[misc]  # parts of any type
         return value.name if isinstance(value, Enum) else value
 
-    (found,) = [each for each in open_spec(graph, {name: text}).parameters if each.name == name]
+    (found,) = [
+        each for each in load_spec_file(graph, {name: text}).parameters if each.name == name
+    ]
     assert plain(found.value) == expected
-    again = open_spec(graph, {name: parameter_text(found.value)})
+    again = load_spec_file(graph, {name: format_override(found.value)})
     assert plain(again.namespace[name]) == expected
 
 
 @pytest.mark.parametrize("text", ["()", "1", "(1,2,3)", "(1,true)", "(1,2),3"])
 def test_what_is_no_graph_is_refused_with_one(graph: Path, text: str) -> None:
     (finding,) = findings(graph, EDGES=text)
-    assert isinstance(finding, WrongValue)
+    assert isinstance(finding, ParameterTypeMismatch)
     assert "-p EDGES=(1,2),(2,3)" in finding.help
 
 

@@ -16,14 +16,14 @@ from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.exits import Exit
+from modelcheck.source.exits import ExitCode
 from modelcheck.symbolic import solving
 from modelcheck.symbolic.induction import Refuted
-from modelcheck.symbolic.pace import StoppedError
+from modelcheck.symbolic.pace import CancelledError
 from modelcheck.symbolic.solving import Unknown
 from modelcheck.symbolic.terms import conj, z3
-from modelcheck.symbolic.unsized.grounding import Search
-from modelcheck.symbolic.unsized.system import Taken, Unsized
+from modelcheck.symbolic.unsized.grounding import ModelFinder
+from modelcheck.symbolic.unsized.system import FirstOrderSystem, Transition
 
 HEAD: Final = """
 from enum import Enum
@@ -127,7 +127,7 @@ class Sets(Spec):
 @pytest.fixture
 def _explorer_finds_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     """Skip the search of a model that is too large to explore."""
-    monkeypatch.setattr(every_size, "_SECONDS_TO_LOOK", 0.0)
+    monkeypatch.setattr(every_size, "_REFUTATION_TIMEOUT_S", 0.0)
 
 
 @pytest.mark.usefixtures("_explorer_finds_nothing")
@@ -177,12 +177,12 @@ def test_a_timeout_at_one_size_is_not_a_proof_at_that_size(
 
 def break_steps(monkeypatch: pytest.MonkeyPatch, **changes: Any) -> None:
     """Replace parts of the first-order encoding of every action."""
-    encode = Unsized.steps.func
+    encode = FirstOrderSystem.steps.func
 
-    def steps(spec: Unsized) -> tuple[Taken, ...]:
+    def steps(spec: FirstOrderSystem) -> tuple[Transition, ...]:
         return tuple(replace(each, **changes) for each in encode(spec))
 
-    monkeypatch.setattr(Unsized, "steps", property(steps))
+    monkeypatch.setattr(FirstOrderSystem, "steps", property(steps))
 
 
 @pytest.mark.parametrize(
@@ -263,14 +263,14 @@ def test_no_command_prints_a_proof_that_a_small_model_refutes(
     else:
         text = COUNTER.format(starts=True, least=0, bound=1)
         spec = write_spec(tmp_path, text)
-        encode = theories.system_of
+        encode = theories.encode_system
 
         def system_of(*arguments: Any, **options: Any) -> Any:
             system = encode(*arguments, **options)
             disabled = tuple(replace(each, enabled=False) for each in system.transitions)
             return replace(system, transitions=disabled)
 
-        monkeypatch.setattr(theories, "system_of", system_of)
+        monkeypatch.setattr(theories, "encode_system", system_of)
     manifest = MANIFEST.format(parameter=parameter, figures=FIGURES[parameter])
     Path(spec).with_suffix(".toml").write_text(manifest, encoding="utf-8")
     proving = ["prove", spec, "--for-all", parameter]
@@ -299,29 +299,31 @@ def test_contradictory_side_axioms_of_a_step_are_an_internal_error(
 def test_contradictory_side_axioms_of_a_claim_are_an_internal_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    encode = Unsized.claimed
-    monkeypatch.setattr(Unsized, "claimed", lambda *a, **k: replace(encode(*a, **k), defined=False))
+    encode = FirstOrderSystem.claimed
+    monkeypatch.setattr(
+        FirstOrderSystem, "claimed", lambda *a, **k: replace(encode(*a, **k), defined=False)
+    )
     with pytest.raises(InternalError, match="side axioms"):
         prove(tmp_path, TRUE, "Process")
 
 
 def test_an_action_that_is_never_enabled_is_no_contradiction(tmp_path: Path) -> None:
     text = TRUE.replace("self.seen.add", "require(p in self.seen and not self.seen); self.seen.add")
-    assert prove(tmp_path, text, "Process").exit_code == Exit.HOLDS
+    assert prove(tmp_path, text, "Process").exit_code == ExitCode.HOLDS
 
 
 def test_undecided_side_axioms_do_not_block_a_proof(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("modelcheck.symbolic.unsized.proving._CONSISTENCY_ROUNDS", 0)
-    assert prove(tmp_path, TRUE, "Process").exit_code == Exit.HOLDS
+    assert prove(tmp_path, TRUE, "Process").exit_code == ExitCode.HOLDS
 
 
 def test_undecided_assumptions_are_neither_contradictory_nor_a_basis_for_proofs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     unknown = Unknown(Reason.UNKNOWN, "")
-    monkeypatch.setattr(Search, "answer", lambda *_: unknown)
+    monkeypatch.setattr(ModelFinder, "answer", lambda *_: unknown)
     sorts = prove(tmp_path, TRUE.replace(">= 1", ">= 5"), "Process")
     answers = iter([unknown])
     ask = solving.ask_once
@@ -337,7 +339,7 @@ def test_no_lemma_is_proved_where_a_size_has_no_initial_state(tmp_path: Path) ->
     text = COUNTER.format(starts="N != 7", least=0, bound="N")
     outcome = prove(tmp_path, text, "N", only=("natural",))
     assert not any(isinstance(each.verdict, Holds) for each in outcome.result.properties)
-    assert outcome.exit_code == Exit.EVALUATION
+    assert outcome.exit_code == ExitCode.EVALUATION
 
 
 def test_a_later_timeout_does_not_erase_a_counterexample(
@@ -356,16 +358,16 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
 
     monkeypatch.setattr(session, "prove", time_out_on_retry)
     text = COUNTER.format(starts=True, least=0, bound=1)
-    assert prove(tmp_path, text, "N").exit_code == Exit.SAFETY
+    assert prove(tmp_path, text, "N").exit_code == ExitCode.SAFETY
 
 
 @pytest.mark.parametrize(
     ("stop", "exit_code"),
-    [(StoppedError(Reason.TIME), Exit.HOLDS), (KeyboardInterrupt(), Exit.INCONCLUSIVE)],
+    [(CancelledError(Reason.TIME), ExitCode.HOLDS), (KeyboardInterrupt(), ExitCode.INCONCLUSIVE)],
     ids=["time", "interrupt"],
 )
 def test_assumptions_that_a_limit_left_unexamined_are_reported_as_unknown(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stop: BaseException, exit_code: Exit
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stop: BaseException, exit_code: ExitCode
 ) -> None:
     def stopped(*_: object) -> None:
         raise stop

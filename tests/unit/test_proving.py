@@ -9,13 +9,13 @@ import pytest
 
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
-from modelcheck.source.exits import Exit
-from modelcheck.symbolic.induction import Goal, Proof, Theory, prove
-from modelcheck.symbolic.pace import StoppedError
+from modelcheck.source.exits import ExitCode
+from modelcheck.symbolic.induction import Goal, Proof, ProofContext, prove
+from modelcheck.symbolic.pace import CancelledError
 
 pytestmark = pytest.mark.slow
 
@@ -58,7 +58,7 @@ class Halves(Spec):
 def proved(spec: str, for_all: tuple[str, ...] = ()) -> dict[str, object]:
     """Give the verdict on each claim."""
     (found,) = prove_all(ProveRequest(spec, for_all=for_all))
-    assert not isinstance(found, Rejected), found.error
+    assert not isinstance(found, RejectedSpec), found.error
     assert isinstance(found, Outcome)
     return {each.name: each.verdict for each in found.result.properties}
 
@@ -133,7 +133,7 @@ def test_of_sizes_without_a_start_nothing_is_proved_when_one_claim_is_asked_for(
     spec = written(tmp_path, STARTS.format(guard="M < 6"))
     (found,) = prove_all(ProveRequest(spec, for_all=("M",), properties=("small",)))
     assert isinstance(found, Outcome)
-    assert found.exit_code == Exit.EVALUATION
+    assert found.exit_code == ExitCode.EVALUATION
     (claim,) = (each for each in found.result.proofs if each.name == "evaluation")
     assert claim.values == (("M", 6),)
 
@@ -196,7 +196,7 @@ def test_no_lemma_is_asked_for_where_a_run_breaks_the_claim(tmp_path: Path) -> N
     obstacles = {each.name: each.obstacle for each in found.result.proofs}
     assert obstacles["together"] is not None
     assert obstacles["together"].is_reachable is False
-    assert found.exit_code == Exit.SAFETY
+    assert found.exit_code == ExitCode.SAFETY
 
 
 def test_what_is_in_the_way_of_evaluation_is_the_step_that_raises(tmp_path: Path) -> None:
@@ -217,7 +217,7 @@ def test_without_time_for_formulas_the_explorer_finds_the_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def late(*_: object) -> None:
-        raise StoppedError(Reason.TIME)
+        raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr("modelcheck.commands.proofs.prove.theory_of", late)
     verdicts = proved(written(tmp_path, RING))
@@ -229,14 +229,14 @@ def test_a_certificate_that_there_is_no_time_for_is_not_passed_over(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def late(*_: object) -> None:
-        raise StoppedError(Reason.TIME)
+        raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr("modelcheck.commands.proofs.prove.certified", late)
     spec = written(tmp_path, STARTS.format(guard="True"))
     (found,) = prove_all(ProveRequest(spec, certified=True))
     assert isinstance(found, Outcome)
     assert found.result.note is not None
-    assert found.exit_code == Exit.INCONCLUSIVE
+    assert found.exit_code == ExitCode.INCONCLUSIVE
 
 
 def test_an_assumption_is_needed_where_only_runs_that_leave_bounds_break_a_claim(
@@ -268,7 +268,7 @@ def test_ctrl_c_as_z3_is_called_ends_a_proof_with_what_is_known(
 ) -> None:
     asked: list[str] = []
 
-    def interrupted(theory: Theory, goal: Goal, k: int) -> Proof:
+    def interrupted(theory: ProofContext, goal: Goal, k: int) -> Proof:
         asked.append(goal.name)
         if len(asked) > 1:
             raise ArgumentError(_AS_CTYPES_SAYS_IT)

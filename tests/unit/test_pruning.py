@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.explicit.native.cache import Cache, key_of
+from modelcheck.explicit.native.cache import Cache, cache_key
 
 DAY = 24 * 3600
-OLD, NEW = key_of(["old"]), key_of(["new"])
+OLD, NEW = cache_key(["old"]), cache_key(["new"])
 
 
 def aged(path: Path, days: float) -> Path:
@@ -28,9 +28,9 @@ def names(folder: Path) -> set[str]:
 
 def test_what_was_not_used_for_two_weeks_is_deleted(tmp_path: Path) -> None:
     aged(tmp_path / OLD, 15)
-    aged(tmp_path / key_of(["younger"]), 13)
+    aged(tmp_path / cache_key(["younger"]), 13)
     Cache(tmp_path).store(NEW, b"code")
-    assert names(tmp_path) == {key_of(["younger"]), NEW}
+    assert names(tmp_path) == {cache_key(["younger"]), NEW}
 
 
 def test_what_is_used_stays(tmp_path: Path) -> None:

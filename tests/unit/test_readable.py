@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.passes.normalise import normalise
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.making import system_of
-from modelcheck.symbolic.numbers import Integers
-from modelcheck.symbolic.readable import sentence
-from modelcheck.symbolic.spoken import names_of
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.making import encode_system
+from modelcheck.symbolic.numbers import UnboundedIntEncoding
+from modelcheck.symbolic.readable import to_python
+from modelcheck.symbolic.spoken import source_names
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Formula, z3
 
 SPEC = '''from __future__ import annotations
@@ -66,12 +66,12 @@ class Paint(Spec):
 
 def system(
     folder: Path, *, more: str = "", before: str = "", field: str = "", first: str = ""
-) -> System:
+) -> TransitionSystem:
     path = folder / "spec.py"
     text = SPEC.format(more=more, before=before, field=field, first=first)
     path.write_text(text, encoding="utf-8")
-    file = open_spec(path, {})
-    return system_of(normalise(lower(file, "Paint").module), Integers())
+    file = load_spec_file(path, {})
+    return encode_system(normalise(lower(file, "Paint").module), UnboundedIntEncoding())
 
 
 RED, GREEN, BLUE = z3.Ints("pots[RED] pots[GREEN] pots[BLUE]")
@@ -107,11 +107,11 @@ HUE, OTHER = z3.Ints("hue other")
     ],
 )
 def test_a_formula_has_a_text(formula: Formula, text: str, tmp_path: Path) -> None:
-    assert sentence(formula, names_of(system(tmp_path))).text == text
+    assert to_python(formula, source_names(system(tmp_path))).text == text
 
 
 def test_members_that_are_compared_are_told_one_by_one(tmp_path: Path) -> None:
-    text = sentence(HUE == OTHER, names_of(system(tmp_path))).text
+    text = to_python(HUE == OTHER, source_names(system(tmp_path))).text
     assert text == (
         "(self.hue is Hue.RED and self.other is Hue.RED) or "
         "(self.hue is Hue.BLUE and self.other is Hue.BLUE) or "
@@ -120,7 +120,7 @@ def test_members_that_are_compared_are_told_one_by_one(tmp_path: Path) -> None:
 
 
 def test_where_a_sentence_is_true_nothing_raises_that_python_looks_at(tmp_path: Path) -> None:
-    found = sentence(z3.Or(RED <= 0, GREEN <= 0), names_of(system(tmp_path)))
+    found = to_python(z3.Or(RED <= 0, GREEN <= 0), source_names(system(tmp_path)))
     there = z3.Bool("RED in pots"), z3.Bool("GREEN in pots")
     solver = z3.Solver()
     expected = z3.And(there[0], z3.Or(RED <= 0, z3.And(there[1], GREEN <= 0)))
@@ -131,9 +131,9 @@ def test_where_a_sentence_is_true_nothing_raises_that_python_looks_at(tmp_path: 
 
 
 def test_what_is_quantified_has_no_text(tmp_path: Path) -> None:
-    names, x = names_of(system(tmp_path)), z3.Int("x")
-    with pytest.raises(BeyondError):
-        sentence(z3.Exists([x], 2 * x == RED), names)
+    names, x = source_names(system(tmp_path)), z3.Int("x")
+    with pytest.raises(EncodingError):
+        to_python(z3.Exists([x], 2 * x == RED), names)
 
 
 def test_a_field_of_sets_of_sets_is_named_with_the_reason(tmp_path: Path) -> None:
@@ -142,8 +142,8 @@ def test_a_field_of_sets_of_sets_is_named_with_the_reason(tmp_path: Path) -> Non
         field="    last: Hue | None\n",
         first="        self.last = None\n",
     )
-    with pytest.raises(BeyondError, match="the field `last` has values of"):
-        names_of(made)
+    with pytest.raises(EncodingError, match="the field `last` has values of"):
+        source_names(made)
 
 
 def test_a_field_over_a_sort_is_named_with_the_reason(tmp_path: Path) -> None:
@@ -154,5 +154,5 @@ def test_a_field_over_a_sort_is_named_with_the_reason(tmp_path: Path) -> None:
         field="    seen: set[Node]\n",
         first="        self.seen = set()\n",
     )
-    with pytest.raises(BeyondError, match="the field `seen` has keys of Node"):
-        names_of(made)
+    with pytest.raises(EncodingError, match="the field `seen` has keys of Node"):
+        source_names(made)

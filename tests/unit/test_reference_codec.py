@@ -10,10 +10,10 @@ import pytest
 from annotated_types import Interval, MaxLen
 from handmade import Hint, type_of
 
-from modelcheck.explicit.reference.codec import Codec, Codecs, why_unfit
-from modelcheck.explicit.reference.freezing import Unfit
-from modelcheck.explicit.reference.mirror import object_of, value_of
-from modelcheck.ir.types import BOOL, StreamType, Type
+from modelcheck.explicit.reference.codec import Codec, Codecs, describe_type_error
+from modelcheck.explicit.reference.freezing import TypeMismatch
+from modelcheck.explicit.reference.mirror import to_object, to_value
+from modelcheck.ir.types import BOOL, IterableType, Type
 from modelcheck.lang import Map, Ordered
 from modelcheck.source.diagnostic import InternalError
 
@@ -97,7 +97,7 @@ def test_a_value_thaws_to_what_was_frozen(hint: Hint, thing: Hint) -> None:
 @pytest.mark.parametrize(("hint", "thing"), VALUES)
 def test_an_object_made_of_its_value_is_equal_to_it(hint: Hint, thing: Hint) -> None:
     _, type_, classes = _codec(hint)
-    again = object_of(value_of(thing), type_, classes)
+    again = to_object(to_value(thing), type_, classes)
     assert again == thing
     assert type(again) is type(thing)
 
@@ -150,15 +150,15 @@ def test_what_is_not_of_its_type_is_named_with_its_place(
     hint: Hint, thing: object, message: str
 ) -> None:
     codec, type_, _ = _codec(hint)
-    with pytest.raises(Unfit) as raised:
+    with pytest.raises(TypeMismatch) as raised:
         codec.freeze(thing)
-    assert why_unfit(raised.value, thing, type_, "x").startswith(message)
+    assert describe_type_error(raised.value, thing, type_, "x").startswith(message)
 
 
 def test_a_known_value_does_not_let_an_equal_one_of_another_type_through() -> None:
     codec, _, _ = _codec(dict[Node, Note])
     codec.freeze({A: Note(1, None)})
-    with pytest.raises(Unfit):
+    with pytest.raises(TypeMismatch):
         codec.freeze({A: Note(number=True, node=None)})
 
 
@@ -167,21 +167,21 @@ def test_known_elements_of_a_sort_let_no_others_through(node: object) -> None:
     of_sets, of_dicts = (_codec(hint)[0] for hint in (set[Node], dict[Node, bool]))
     of_sets.freeze({A, B})
     of_dicts.freeze({A: True, B: True})
-    with pytest.raises(Unfit):
+    with pytest.raises(TypeMismatch):
         of_sets.freeze({node, B})
-    with pytest.raises(Unfit):
+    with pytest.raises(TypeMismatch):
         of_dicts.freeze({node: True, B: True})
 
 
 def test_a_value_of_another_kind_is_made_into_no_object() -> None:
     _, type_, classes = _codec(set[Node])
     with pytest.raises(TypeError, match="3 is not of type set"):
-        object_of(3, type_, classes)
+        to_object(3, type_, classes)
     _, type_, classes = _codec(Node | Note)
     with pytest.raises(TypeError, match=r"3 is not of type Node | Note"):
-        object_of(3, type_, classes)
+        to_object(3, type_, classes)
 
 
 def test_a_type_that_no_field_can_have_is_a_bug() -> None:
     with pytest.raises(InternalError, match="iterable of bool"):
-        Codecs({}).of(StreamType(BOOL, ordered=True))
+        Codecs({}).of(IterableType(BOOL, ordered=True))

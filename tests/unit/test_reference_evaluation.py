@@ -31,12 +31,12 @@ from modelcheck.lang import (
 )
 from modelcheck.semantics.verdict import (
     Completeness,
-    Figures,
     Holds,
     Inconclusive,
     Method,
     Reason,
     Result,
+    Statistics,
     Violated,
 )
 from modelcheck.source.diagnostic import InternalError
@@ -99,7 +99,7 @@ def test_a_step_that_leaves_a_bound_is_shown_with_the_state_it_leads_to() -> Non
 def test_a_step_that_raises_is_not_generated_and_has_no_successor() -> None:
     result = explore(program_of(Counter), KEEP_GOING)
     # 9 states; of the 18 steps, 2 * 3 leave the bound.
-    assert result.figures == Figures(distinct=9, generated=1 + 12, depth=4)
+    assert result.figures == Statistics(distinct=9, generated=1 + 12, depth=4)
     assert result.complete
     assert result.properties[0].verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
 
@@ -125,7 +125,7 @@ class Between(Counter):
 
 def test_bounds_are_looked_at_once_at_the_end_of_a_step() -> None:
     result = explore(program_of(Between))
-    assert result.figures == Figures(distinct=9, generated=13, depth=4)
+    assert result.figures == Statistics(distinct=9, generated=13, depth=4)
     assert [each.name for each in result.properties] == ["natural"]
 
 
@@ -222,7 +222,7 @@ def test_without_an_initial_state_no_claim_holds_and_evaluation_is_violated() ->
     violated = evaluation(result)
     assert violated.message == "@init gives no initial state"
     assert violated.trace.depth == 0
-    assert (result.stopped, result.figures) == (None, Figures(0, 0, 0))
+    assert (result.stopped, result.figures) == (None, Statistics(0, 0, 0))
     (small,) = [each.verdict for each in result.properties if each.name == "small"]
     assert small == Inconclusive(Reason.EVALUATION)
 
@@ -413,7 +413,7 @@ def test_a_parameter_whose_container_cannot_be_computed_is_an_error_of_the_step(
     assert violated.message is not None
     assert violated.message.startswith("KeyError: there is no key Node1")
     assert [name for name, _ in violated.trace.steps[-1].arguments] == ["node"]
-    assert result.figures == Figures(distinct=1, generated=2, depth=0)
+    assert result.figures == Statistics(distinct=1, generated=2, depth=0)
 
 
 SCRIPT = """

@@ -11,7 +11,7 @@ from handmade import program_of
 
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.explicit.reference.steps import initial_states, successors
-from modelcheck.ir.values import Atom, ordered
+from modelcheck.ir.values import Atom, sorted_canonically
 from modelcheck.lang import (
     Ordered,
     Spec,
@@ -34,12 +34,12 @@ from modelcheck.semantics.verdict import (
     ActionCount,
     AssumptionResult,
     Completeness,
-    Figures,
     Holds,
     Inconclusive,
     Method,
     Reason,
     Result,
+    Statistics,
     Verdict,
     Violated,
 )
@@ -128,7 +128,7 @@ class Jugs(Spec):
 
 def test_the_die_hard_jugs_have_sixteen_states_and_four_litres_after_six_steps() -> None:
     result = explore(program_of(Jugs), KEEP_GOING)
-    assert result.figures == Figures(distinct=16, generated=97, depth=7)
+    assert result.figures == Statistics(distinct=16, generated=97, depth=7)
     assert result.complete
     assert result.stopped is None
     assert verdicts(result)["small_fits"] == EXHAUSTIVE
@@ -163,7 +163,7 @@ def test_the_search_ends_with_the_level_of_the_first_violation() -> None:
     result = explore(program_of(Jugs))
     assert not result.complete
     assert result.stopped is Reason.STOPPED
-    assert result.figures == Figures(distinct=6, generated=19, depth=2)
+    assert result.figures == Statistics(distinct=6, generated=19, depth=2)
     assert isinstance(verdicts(result)["one_at_a_time"], Violated)
     assert verdicts(result)["not_four"] == Inconclusive(Reason.STOPPED)
 
@@ -270,7 +270,7 @@ def test_choices_come_in_canonical_order_depth_first() -> None:
 def test_choices_are_counted_as_generated() -> None:
     result = explore(program_of(Choices))
     # 2 initial states; 3 * 2 choices from the colourless one, 3 * 1 from the red one.
-    assert result.figures == Figures(distinct=8, generated=11, depth=1)
+    assert result.figures == Statistics(distinct=8, generated=11, depth=1)
     assert result.properties == ()
 
 
@@ -323,7 +323,7 @@ def test_the_binding_of_a_violation_is_the_first_in_canonical_order() -> None:
     ]
     assert actions_of(together.trace) == ["up Node1", "up Node1"]
     assert verdicts(result)["slow"] == EXHAUSTIVE
-    assert result.figures == Figures(distinct=64, generated=1 + 3 * 3 * 16, depth=9)
+    assert result.figures == Statistics(distinct=64, generated=1 + 3 * 3 * 16, depth=9)
 
 
 def test_a_cover_of_a_step_sees_the_state_before() -> None:
@@ -375,7 +375,7 @@ class Bounded(Counters):
 
 def test_states_outside_of_a_constraint_are_checked_but_neither_stored_nor_expanded() -> None:
     result = explore(program_of(Bounded), KEEP_GOING)
-    assert result.figures == Figures(distinct=4, generated=1 + 3 + 9, depth=1)
+    assert result.figures == Statistics(distinct=4, generated=1 + 3 + 9, depth=1)
     assert not result.complete
     assert result.stopped is Reason.CONSTRAINT
     assert violation(result, "never_two").trace.depth == 2
@@ -429,7 +429,7 @@ def test_a_record_parameter_ranges_over_the_members_of_its_container() -> None:
     notes = [str(dict(step.arguments)["m"].values[0]) for step in successors(program, start)]  # type: ignore[union-attr]  # a record
     assert notes == ["1", "0", "2"]
     result = explore(program)
-    assert result.figures == Figures(distinct=8, generated=13, depth=3)
+    assert result.figures == Statistics(distinct=8, generated=13, depth=3)
     assert result.properties == ()
 
 
@@ -446,7 +446,7 @@ def test_the_members_of_a_container_come_in_canonical_order() -> None:
     start = initial_states(program)[0].state
     assert start is not None
     members = [dict(step.arguments)["m"] for step in successors(program, start)]
-    assert members == ordered(members)
+    assert members == sorted_canonically(members)
     assert len(members) == 21
 
 

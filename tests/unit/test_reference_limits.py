@@ -10,18 +10,18 @@ from annotated_types import Interval
 from handmade import program_of
 
 from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.watch import Progress, Watch
+from modelcheck.explicit.reference.watch import LimitMonitor, Progress
 from modelcheck.lang import Ordered, Spec, action, cover, final, init, invariant, oneof, require
 from modelcheck.semantics.verdict import (
     NO_LIMITS,
     Completeness,
-    Figures,
     Holds,
     Inconclusive,
     Limits,
     Method,
     Reason,
     Result,
+    Statistics,
     Verdict,
     Violated,
 )
@@ -87,7 +87,7 @@ def test_a_limit_of_states_that_is_just_enough_is_none() -> None:
 
 def test_states_at_the_depth_limit_are_found_but_not_expanded() -> None:
     result = explored(Limits(depth=2))
-    assert result.figures == Figures(distinct=10, generated=13, depth=2)
+    assert result.figures == Statistics(distinct=10, generated=13, depth=2)
     assert result.stopped is Reason.DEPTH
     assert verdict(result, "natural") == Inconclusive(Reason.DEPTH)
     assert isinstance(verdict(result, "small"), Violated)
@@ -101,7 +101,7 @@ def test_a_depth_limit_beyond_the_last_state_is_none() -> None:
 
 
 def test_a_depth_limit_of_zero_leaves_the_initial_states() -> None:
-    assert explored(Limits(depth=0)).figures == Figures(distinct=1, generated=1, depth=0)
+    assert explored(Limits(depth=0)).figures == Statistics(distinct=1, generated=1, depth=0)
 
 
 def test_no_time_left_ends_the_search() -> None:
@@ -161,7 +161,7 @@ def test_the_clock_is_looked_at_between_initial_states(monkeypatch: pytest.Monke
 
 def test_the_watch_is_silent_for_the_first_fifth_of_a_second() -> None:
     heard: list[Progress] = []
-    watch = Watch(NO_LIMITS, heard.append)
+    watch = LimitMonitor(NO_LIMITS, heard.append)
     assert watch.reached(lambda seconds: Progress(1, 1, 1, 0, seconds)) is None
     assert heard == []
 

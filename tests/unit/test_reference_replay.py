@@ -9,7 +9,7 @@ import pytest
 from annotated_types import Interval
 from handmade import program_of
 
-from modelcheck.explicit.reference.enter import Entry, enter
+from modelcheck.explicit.reference.enter import DebugCall, prepare_step
 from modelcheck.explicit.reference.explore import Options, explore
 from modelcheck.explicit.reference.program import Program
 from modelcheck.explicit.reference.replay import Accepted, Refused, replay
@@ -171,9 +171,9 @@ def test_the_first_step_that_is_not_allowed_is_named(
     assert refused.why.message == message
 
 
-def entered(program: Program, number: int) -> Entry:
-    entry = enter(program, RUN, number)
-    assert isinstance(entry, Entry)
+def entered(program: Program, number: int) -> DebugCall:
+    entry = prepare_step(program, RUN, number)
+    assert isinstance(entry, DebugCall)
     return entry
 
 
@@ -201,10 +201,10 @@ def test_the_initial_state_is_entered_before_any_field_is_set(program: Program) 
 
 
 def test_a_trace_that_is_refused_is_not_entered(program: Program) -> None:
-    refused = enter(program, Trace((START, SEND, SEND)), 2)
+    refused = prepare_step(program, Trace((START, SEND, SEND)), 2)
     assert isinstance(refused, Refused)
     assert refused.step == 2
-    assert isinstance(enter(program, Trace((START, SEND, SEND)), 1), Entry)
+    assert isinstance(prepare_step(program, Trace((START, SEND, SEND)), 1), DebugCall)
 
 
 class Switch(Ordered, size=40):

@@ -10,7 +10,7 @@ from annotated_types import Interval
 from handmade import program_of
 
 from modelcheck.explicit.reference.replay import Accepted, replay
-from modelcheck.explicit.reference.simulate import Runs, simulate
+from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
 from modelcheck.lang import (
     Ordered,
     Spec,
@@ -67,14 +67,14 @@ def verdicts(result: Result) -> dict[str, object]:
 
 
 def test_one_seed_gives_one_result_and_another_seed_another() -> None:
-    runs = Runs(runs=50, max_length=20, seed=3)
+    runs = SimulationOptions(runs=50, max_length=20, seed=3)
     assert simulate(program_of(Walk), runs) == simulate(program_of(Walk), runs)
-    other = Runs(runs=50, max_length=20, seed=4)
+    other = SimulationOptions(runs=50, max_length=20, seed=4)
     assert simulate(program_of(Walk), runs) != simulate(program_of(Walk), other)
 
 
 def test_a_simulation_claims_nothing_but_what_it_saw() -> None:
-    result = simulate(program_of(Walk), Runs(runs=200, max_length=20, seed=1))
+    result = simulate(program_of(Walk), SimulationOptions(runs=200, max_length=20, seed=1))
     assert result.method is Method.SIMULATION
     assert not result.complete
     assert result.stopped is Reason.SIMULATION
@@ -88,13 +88,15 @@ def test_a_simulation_claims_nothing_but_what_it_saw() -> None:
 
 
 def test_of_many_runs_the_shortest_is_told() -> None:
-    near = verdicts(simulate(program_of(Walk), Runs(runs=400, max_length=20, seed=1)))["near"]
+    near = verdicts(simulate(program_of(Walk), SimulationOptions(runs=400, max_length=20, seed=1)))[
+        "near"
+    ]
     assert isinstance(near, Violated)
     assert near.trace.depth == 3
 
 
 def test_the_lengths_of_all_runs_are_told() -> None:
-    result = simulate(program_of(Walk), Runs(runs=100, max_length=4, seed=1))
+    result = simulate(program_of(Walk), SimulationOptions(runs=100, max_length=4, seed=1))
     lengths = dict(result.lengths)
     assert sum(lengths.values()) == 100
     assert max(lengths) == 4
@@ -112,7 +114,7 @@ def test_no_run_goes_on_outside_of_a_constraint() -> None:
         def low(self) -> bool:
             return max(self.at.values()) <= 2
 
-    result = simulate(program_of(Narrow), Runs(runs=100, max_length=20, seed=1))
+    result = simulate(program_of(Narrow), SimulationOptions(runs=100, max_length=20, seed=1))
     assert max(length for length, _ in result.lengths) == 5
 
 
@@ -124,7 +126,9 @@ def test_a_step_that_raises_ends_its_run() -> None:
         def up(self, node: Node) -> None:
             self.at[node] += 2
 
-    evaluation = verdicts(simulate(program_of(Careless), Runs(runs=50, max_length=20, seed=1)))
+    evaluation = verdicts(
+        simulate(program_of(Careless), SimulationOptions(runs=50, max_length=20, seed=1))
+    )
     violated = evaluation["evaluation"]
     assert isinstance(violated, Violated)
     assert violated.trace.depth == 4  # one node takes all steps: no run that raises is shorter
@@ -144,7 +148,10 @@ def test_a_shorter_run_may_end_in_another_error_than_the_one_that_was_drawn() ->
         def even(self, node: Node) -> bool:
             return 1 // (6 - self.at[node]) < 2
 
-    drawn = [simulate(program_of(Uneven), Runs(1, max_length=20, seed=seed)) for seed in range(8)]
+    drawn = [
+        simulate(program_of(Uneven), SimulationOptions(1, max_length=20, seed=seed))
+        for seed in range(8)
+    ]
     found = [verdicts(each).get("evaluation") for each in drawn]
     shown = [each for each in found if isinstance(each, Violated)]
     assert len(shown) > 1
@@ -180,14 +187,16 @@ class Far(Spec):
 
 
 def test_steps_that_change_nothing_are_not_taken() -> None:
-    result = simulate(program_of(Far), Runs(runs=5, max_length=50, seed=1))
+    result = simulate(program_of(Far), SimulationOptions(runs=5, max_length=50, seed=1))
     taken = {each.name: each.taken for each in result.actions}
     assert taken["rest"] == 0
     assert taken["up"] > 0
 
 
 def test_what_a_finding_does_not_need_is_left_out_of_its_run() -> None:
-    (low, *_) = simulate(program_of(Far), Runs(runs=5, max_length=80, seed=1)).properties
+    (low, *_) = simulate(
+        program_of(Far), SimulationOptions(runs=5, max_length=80, seed=1)
+    ).properties
     assert isinstance(low.verdict, Violated)
     assert [each.action for each in low.verdict.trace.steps] == [None, *["up"] * 9]
     assert low.verdict.trace.depth == 9
@@ -195,7 +204,9 @@ def test_what_a_finding_does_not_need_is_left_out_of_its_run() -> None:
 
 def test_a_simulation_without_time_says_so() -> None:
     limits = Limits(seconds=0)
-    result = simulate(program_of(Walk), Runs(runs=50, max_length=20, seed=1, limits=limits))
+    result = simulate(
+        program_of(Walk), SimulationOptions(runs=50, max_length=20, seed=1, limits=limits)
+    )
     assert result.stopped is Reason.TIME
 
 
@@ -211,6 +222,6 @@ def test_an_interruption_ends_a_simulation() -> None:
                 raise KeyboardInterrupt
             return True
 
-    result = simulate(program_of(Interrupted), Runs(runs=1000, max_length=20, seed=1))
+    result = simulate(program_of(Interrupted), SimulationOptions(runs=1000, max_length=20, seed=1))
     assert result.stopped is Reason.INTERRUPTED
     assert verdicts(result)["natural"] == Inconclusive(Reason.INTERRUPTED)

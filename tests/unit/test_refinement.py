@@ -14,30 +14,30 @@ from engines import means, program_of
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
-from modelcheck.commands.replay import found_run, stop_at
+from modelcheck.commands.replay import find_trace, stop_at
 from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.judged import Judged, joined
+from modelcheck.explicit.judged import LivenessResult, merge_results
 from modelcheck.explicit.native.explore import EVERY_STATE
 from modelcheck.explicit.native.explore import explore as explore_natively
-from modelcheck.explicit.reference.enter import Entry
+from modelcheck.explicit.reference.enter import DebugCall
 from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.simulate import Runs, simulate
-from modelcheck.frontend.loading import open_spec
+from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.text_module import show_typed
 from modelcheck.report.outcome import Outcome
 from modelcheck.semantics.verdict import (
+    AbstractActionCoverage,
     Completeness,
-    Figures,
     Holds,
     Inconclusive,
     Limits,
-    Matched,
     Method,
     PropertyResult,
     Reason,
     Result,
+    Statistics,
     Verdict,
     Violated,
 )
@@ -285,7 +285,7 @@ def test_a_spec_refines_one_that_does_the_same_steps_or_nothing(path: Path) -> N
 
 
 def test_actions_of_the_abstract_spec_that_no_step_is_are_told(path: Path) -> None:
-    matched = (Matched("counted", "Counted", ("vote", "close"), ("overflow",)),)
+    matched = (AbstractActionCoverage("counted", "Counted", ("vote", "close"), ("overflow",)),)
     assert explored(path, "Vote").matched == matched
     assert orbits(path, "Vote").matched == matched
 
@@ -293,7 +293,9 @@ def test_actions_of_the_abstract_spec_that_no_step_is_are_told(path: Path) -> No
 def test_a_mapping_that_only_stutters_holds_and_matches_nothing(path: Path) -> None:
     result = explored(path, "Blind")
     assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
-    assert result.matched == (Matched("counted", "Counted", (), ("vote", "close", "overflow")),)
+    assert result.matched == (
+        AbstractActionCoverage("counted", "Counted", (), ("vote", "close", "overflow")),
+    )
 
 
 def test_the_abstract_spec_has_the_parameters_of_the_spec(path: Path) -> None:
@@ -388,17 +390,19 @@ def test_a_mapping_is_not_decided_under_a_limit(path: Path) -> None:
 
 
 def test_random_runs_find_the_step_too(path: Path) -> None:
-    result = simulate(program(path, "Late"), Runs(50, 6, seed=1))
+    result = simulate(program(path, "Late"), SimulationOptions(50, 6, seed=1))
     verdict = verdict_on(result, "counted")
     assert isinstance(verdict, Violated)
     assert verdict.unmatched is not None
-    begun = verdict_on(simulate(program(path, "Begun"), Runs(50, 6, seed=1)), "counted")
+    begun = verdict_on(
+        simulate(program(path, "Begun"), SimulationOptions(50, 6, seed=1)), "counted"
+    )
     assert isinstance(begun, Violated)
     assert begun.trace.depth == 0
 
 
 def test_the_typed_form_shows_the_mapping(path: Path) -> None:
-    text = show_typed(lower(open_spec(path, {}), "Vote").module)
+    text = show_typed(lower(load_spec_file(path, {}), "Vote").module)
     assert "\nrefines Counted by counted()" in text
     assert "\n  abstract.closed: bool = closed\n" in text
 
@@ -589,7 +593,7 @@ def test_two_modules_may_have_classes_of_one_name(tmp_path: Path, seen: str, hol
     path.write_text(LATCH.replace("FOUND", seen), encoding="utf-8")
     for result in (explored(path, "Latch"), orbits(path, "Latch")):
         assert isinstance(verdict_on(result, "door"), Holds) == holds
-    assert "door.State" in show_typed(lower(open_spec(path, {}), "Latch").module)
+    assert "door.State" in show_typed(lower(load_spec_file(path, {}), "Latch").module)
 
 
 FAIR = """
@@ -715,9 +719,9 @@ def test_a_verdict_on_fairness_that_is_open_leaves_the_refinement_open() -> None
         (outside, late, late),
         (late, outside, late),
     ]:
-        figures = Figures(1, 1, 0)
+        figures = Statistics(1, 1, 0)
         result = Result(Method.EXHAUSTIVE, figures, True, None, (found(steps),), (), (), ())
-        assert joined(result, Judged((found(runs),))).properties == (found(both),)
+        assert merge_results(result, LivenessResult((found(runs),))).properties == (found(both),)
 
 
 def test_a_run_that_is_not_fair_there_is_told_and_taken_again(tmp_path: Path) -> None:
@@ -828,10 +832,10 @@ def test_a_run_to_a_step_that_is_none_can_be_taken_again(path: Path, tmp_path: P
 
 
 def test_a_mapping_that_raises_can_be_walked_through(path: Path) -> None:
-    found = found_run(f"{path}::Raising", (), "evaluation")
+    found = find_trace(f"{path}::Raising", (), "evaluation")
     assert found.raiser == "counted"
     entry = stop_at(found, None).entry
-    assert isinstance(entry, Entry)
+    assert isinstance(entry, DebugCall)
     with pytest.raises(KeyError):
         entry.context.run(entry.method, *entry.arguments)
 
@@ -922,7 +926,7 @@ def test_a_field_that_is_changed_through_another_name_is_refused(tmp_path: Path)
     shared = TALK.replace(line, f"{line.replace('court.heard', 'heard')}{SHARED}")
     (tmp_path / "talk.py").write_text(shared, encoding="utf-8")
     with pytest.raises(SpecError) as error:
-        lower(open_spec(tmp_path / "talk.py", {}), "Talk")
+        lower(load_spec_file(tmp_path / "talk.py", {}), "Talk")
     (finding,) = error.value.diagnostics
     assert finding.code == "MC181"
     assert finding.message.startswith("`court.heard` changed when `heard` did in line ")

@@ -12,8 +12,9 @@ from modelcheck.ir.expr import (
     Conditional,
     Domain,
     Expr,
+    FieldRead,
     Generator,
-    ListDisplay,
+    ListLiteral,
     Literal,
     Local,
     Membership,
@@ -21,27 +22,28 @@ from modelcheck.ir.expr import (
     Or,
     Quantified,
     Quantifier,
-    Read,
     Relation,
 )
 from modelcheck.ir.module import Claim, Field, Module, Typed
 from modelcheck.ir.stmt import Function, Parameter, Return
-from modelcheck.ir.types import BOOL, INT, NONE, ListType, SetType, SortType, StreamType
+from modelcheck.ir.types import BOOL, INT, NONE, IterableType, ListType, SetType, SortType
 from modelcheck.ir.values import Atom
-from modelcheck.report.because import because_lines
+from modelcheck.report.because import explain_violation
 from modelcheck.semantics.trace import Binding, Step, Trace
 from modelcheck.semantics.verdict import PropertyResult, Violated
 from modelcheck.source.span import SourceFile, Span
 
 P = SortType("P", 2, symmetric=False)
 P1, P2 = Atom("P", "P1", 0), Atom("P", "P2", 1)
-N = Read("n", old=False, type=INT)
-DONE = Read("done", old=False, type=SetType(P))
+N = FieldRead("n", old=False, type=INT)
+DONE = FieldRead("done", old=False, type=SetType(P))
 SMALL = Compare(Relation.LT, N, Literal(2, INT))
 LARGE = Compare(Relation.GT, N, Literal(5, INT))
 IN_DONE = Membership(Local("p", P), DONE)
 EACH = (
-    Generator(("p",), unpack=False, iterable=Domain(P, StreamType(P, ordered=True)), conditions=()),
+    Generator(
+        ("p",), unpack=False, iterable=Domain(P, IterableType(P, ordered=True)), conditions=()
+    ),
 )
 
 
@@ -66,7 +68,7 @@ def module(condition: Expr, kind: ClaimKind = ClaimKind.INVARIANT) -> Typed:
 def told(condition: Expr, binding: Binding = ()) -> list[str]:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, binding))
-    return because_lines(module(condition), {}, found, 80)
+    return explain_violation(module(condition), {}, found, 80)
 
 
 def test_a_comparison_shows_both_sides() -> None:
@@ -103,7 +105,7 @@ def test_under_a_negation_the_value_of_a_condition_would_say_the_opposite() -> N
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     busy = Local("busy", BOOL)
     found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, (("busy", True),)))
-    assert because_lines(module(Or((SMALL, Not(busy)))), {}, found, 80) == [
+    assert explain_violation(module(Or((SMALL, Not(busy)))), {}, found, 80) == [
         "with busy = True, both are false:",
         "  n < 2    3 < 2",
         "  not busy",
@@ -144,7 +146,7 @@ def test_a_helper_is_told_by_its_name() -> None:
 
 
 def test_of_long_arguments_of_a_helper_only_the_clauses_tell() -> None:
-    many = ListDisplay((N,) * 20, ListType(INT))
+    many = ListLiteral((N,) * 20, ListType(INT))
     parameters = (Parameter("p", P), Parameter("many", ListType(INT)))
     helper = Function("settled", parameters, (Return(IN_DONE),), BOOL)
     call = Call(helper, (Local("a", P), many), old=False, type=BOOL)
@@ -157,19 +159,19 @@ def test_a_clause_is_shown_as_it_is_written() -> None:
     written = Compare(Relation.LT, N, Literal(2, INT), span=span)
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, ()))
-    lines = because_lines(module(written), {"spec.py": source}, found, 80)
+    lines = explain_violation(module(written), {"spec.py": source}, found, 80)
     assert lines == ["this is false:", "  self.n < 2    3 < 2"]
 
 
 def test_a_deadlock_says_why_the_state_is_not_final() -> None:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     found = PropertyResult("deadlock", ClaimKind.DEADLOCK, Violated(trace, ()))
-    assert because_lines(module(SMALL, ClaimKind.FINAL), {}, found, 80) == [
+    assert explain_violation(module(SMALL, ClaimKind.FINAL), {}, found, 80) == [
         "no action is possible after the last step, and it is not a final state:",
         "  claim with a = P1: this is false:",
         "    n < 2    3 < 2",
     ]
-    assert because_lines(module(SMALL), {}, found, 80) == [
+    assert explain_violation(module(SMALL), {}, found, 80) == [
         "no action is possible after the last step, and no @final expects that"
     ]
 
@@ -178,7 +180,7 @@ def test_an_evaluation_error_says_what_was_raised() -> None:
     trace = Trace((Step(None, (), (), None, "n is 4, outside 0..3"),))
     violated = Violated(trace, (), "n is 4, outside 0..3")
     found = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
-    assert because_lines(module(SMALL), {}, found, 80) == ["n is 4, outside 0..3"]
+    assert explain_violation(module(SMALL), {}, found, 80) == ["n is 4, outside 0..3"]
 
 
 def test_a_claim_that_raises_shows_what_raises_and_the_values_in_it() -> None:
@@ -189,7 +191,7 @@ def test_a_claim_that_raises_shows_what_raises_and_the_values_in_it() -> None:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     violated = Violated(trace, (("a", P2),), "claim raises ...", "claim")
     found = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
-    assert because_lines(module(claim), {}, found, 80) == [
+    assert explain_violation(module(claim), {}, found, 80) == [
         "claim raises ...",
         "with a = P2, this raises:",
         "  6 // (n - 3)    6 // 0",
@@ -201,8 +203,8 @@ def test_a_denied_membership_is_told_as_it_is_written() -> None:
     inside = Membership(Literal(P1, P), DONE, span=Span("spec.py", 1, 1, 1, 20))
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, ()))
-    lines = because_lines(module(Not(inside)), {"spec.py": source}, found, 80)
+    lines = explain_violation(module(Not(inside)), {"spec.py": source}, found, 80)
     assert lines == ["this is false:", "  P1 not in self.done    P1 not in {P1}"]
     nothing = Compare(Relation.EQ, N, Literal(None, NONE), span=Span("spec.py", 2, 1, 2, 15))
-    lines = because_lines(module(nothing), {"spec.py": source}, found, 80)
+    lines = explain_violation(module(nothing), {"spec.py": source}, found, 80)
     assert lines == ["this is false:", "  self.n is None    3 is None"]

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, show
-from modelcheck.report.changes import changes
-from modelcheck.report.edits import edits
+from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, format_value
+from modelcheck.report.changes import diff_states
+from modelcheck.report.edits import diff_lists
 
 P1, P2, P3 = (Atom("P", f"P{n + 1}", n) for n in range(3))
 
@@ -74,12 +74,12 @@ def entry(number: int, *, agreed: bool) -> Record:
     ],
 )
 def test_only_what_differs_is_told(old: Value, new: Value, lines: tuple[str, ...]) -> None:
-    assert tuple(map(str, changes(["x"], (old,), (new,)))) == lines
+    assert tuple(map(str, diff_states(["x"], (old,), (new,)))) == lines
 
 
 @given(st.lists(st.integers(0, 3), max_size=7), st.lists(st.integers(0, 3), max_size=7))
 def test_the_edits_of_a_list_make_the_other_of_it(old: list[int], new: list[int]) -> None:
-    found = edits(tuple(old), tuple(new))
+    found = diff_lists(tuple(old), tuple(new))
     made = list[Value](old)
     for each in reversed(found):
         assert made[each.at : each.at + len(each.cut)] == list(each.cut)
@@ -90,9 +90,9 @@ def test_the_edits_of_a_list_make_the_other_of_it(old: list[int], new: list[int]
 
 
 def test_fields_come_in_their_order() -> None:
-    found = changes(["b", "a"], (1, 1), (2, 2))
+    found = diff_states(["b", "a"], (1, 1), (2, 2))
     assert [str(each) for each in found] == ["b: 1 -> 2", "a: 1 -> 2"]
 
 
 def test_a_bag_below_zero_shows_the_count() -> None:
-    assert show(BagValue([(P1, 2), (P2, -1)])) == "{P1 x2, P2: -1}"
+    assert format_value(BagValue([(P1, 2), (P2, -1)])) == "{P1 x2, P2: -1}"

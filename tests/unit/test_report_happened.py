@@ -8,8 +8,13 @@ from numbers_found import outcomes
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import BOOL, INT, ListType, MapType, SetType, SortType, Type
 from modelcheck.ir.values import Atom, MapValue, Value
-from modelcheck.report.html.compared import change, conditions, difference, together
-from modelcheck.report.html.happened import happened
+from modelcheck.report.html.compared import (
+    change_phrases,
+    difference_phrases,
+    join_phrases,
+    value_phrases,
+)
+from modelcheck.report.html.happened import violation_headline
 from modelcheck.semantics.verdict import Violated
 
 NODE = SortType("Node", 3, symmetric=True)
@@ -62,12 +67,12 @@ def test_two_processes_are_told_apart_by_what_is_kept_for_each(
     inner: Type, first: Value, second: Value, said: str
 ) -> None:
     field = Field("f", MapType(NODE, inner))
-    assert together([*difference(field, kept(first, second), (ONE, TWO))]) == said
+    assert join_phrases([*difference_phrases(field, kept(first, second), (ONE, TWO))]) == said
 
 
 def test_two_processes_are_told_apart_by_who_is_in_a_set() -> None:
-    found = difference(Field("up", SetType(NODE)), frozenset({TWO}), (ONE, TWO))
-    assert together([*found]) == "Node1 is not in `up`, and Node2 is"
+    found = difference_phrases(Field("up", SetType(NODE)), frozenset({TWO}), (ONE, TWO))
+    assert join_phrases([*found]) == "Node1 is not in `up`, and Node2 is"
 
 
 def test_of_one_process_it_is_said_how_it_is() -> None:
@@ -76,18 +81,20 @@ def test_of_one_process_it_is_said_how_it_is() -> None:
         (Field("heard", MapType(NODE, BOOL)), MapValue(())),
         (Field("round", INT), 3),
     ]
-    told = [phrase for field, value in fields for phrase in conditions(field, value, (ONE,))]
-    assert together(told) == "Node1 is not in `up`, and has nothing in `heard`, and `round` is 3"
+    told = [phrase for field, value in fields for phrase in value_phrases(field, value, (ONE,))]
+    assert (
+        join_phrases(told) == "Node1 is not in `up`, and has nothing in `heard`, and `round` is 3"
+    )
 
 
 def test_of_two_processes_that_are_alike_nothing_is_said() -> None:
-    assert not [*conditions(Field("f", MapType(NODE, BOOL)), kept(True, True), (ONE, TWO))]
+    assert not [*value_phrases(Field("f", MapType(NODE, BOOL)), kept(True, True), (ONE, TWO))]
 
 
 def test_of_a_step_it_is_said_what_it_changed() -> None:
     field = Field("f", MapType(NODE, SetType(NODE)))
     before, after = kept(frozenset({THREE}), frozenset()), kept(frozenset(), frozenset())
-    assert together([*change(field, before, after, (ONE, TWO))]) == (
+    assert join_phrases([*change_phrases(field, before, after, (ONE, TWO))]) == (
         "Node1 goes from Node3 to nothing in `f`"
     )
 
@@ -97,6 +104,6 @@ def test_of_a_claim_about_whole_runs_it_is_said_what_never_comes() -> None:
     (outcome,) = outcomes(spec, asked=("delivery",))
     (found,) = outcome.result.properties
     assert isinstance(found.verdict, Violated)
-    told = happened(outcome.module, found, found.verdict)
+    told = violation_headline(outcome.module, found, found.verdict)
     assert told.said == "Process1 never has Message(Process1, 2) in `log`."
     assert told.fields == {"log"}

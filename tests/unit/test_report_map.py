@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from modelcheck.report.html.grid import grids
-from modelcheck.report.sweep import Axis, Cell, CellKind, Sweep
+from modelcheck.report.html.grid import sweep_grids
+from modelcheck.report.sweep import Axis, Cell, CellVerdict, Sweep
 
 
 def test_a_map_has_the_first_parameter_across_and_the_second_down() -> None:
     cells = tuple(
         Cell(
             (("N", n), ("F", f)),
-            CellKind.VIOLATED if n <= 3 * f else CellKind.HOLDS,
+            CellVerdict.VIOLATED if n <= 3 * f else CellVerdict.HOLDS,
             0,
             violated=(("agreement", 2), ("totality", None)) if n <= 3 * f else (),
             outside=("enough",) if n <= 3 * f else (),
@@ -19,7 +19,7 @@ def test_a_map_has_the_first_parameter_across_and_the_second_down() -> None:
         for f in (0, 1)
     )
     axes = (Axis("N", range(3, 5)), Axis("F", range(2)))
-    (grid,) = grids(Sweep("spec.py", axes, (), cells, 0.0, 0))
+    (grid,) = sweep_grids(Sweep("spec.py", axes, (), cells, 0.0, 0))
     assert (grid.across, grid.columns, grid.down) == ("N", (3, 4), "F")
     (none, above), (one, below) = grid.rows
     assert (none, one) == ("F=0", "F=1")

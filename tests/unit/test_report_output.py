@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.cli.delivery import report_to
+from modelcheck.cli.delivery import make_report_writer
 from modelcheck.cli.output import check_writable, write_report
-from modelcheck.cli.reports import Reports
+from modelcheck.cli.reports import Reporter
 from modelcheck.commands.check import check
-from modelcheck.commands.examining import Checked
+from modelcheck.commands.examining import SpecResult
 from modelcheck.commands.request import CheckRequest
 from modelcheck.report.progress import ProgressLine
 from modelcheck.source.diagnostic import ConfigError
@@ -82,13 +82,13 @@ def test_a_report_that_cannot_be_written_after_all_goes_to_standard_output(
 def test_ctrl_c_between_specs_loses_no_report_of_those_before(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    def interrupted() -> Iterator[Checked]:
+    def interrupted() -> Iterator[SpecResult]:
         yield from check(CheckRequest(str(Path(__file__).parents[2] / "specs" / "isis.py")))
         raise KeyboardInterrupt
 
     path = tmp_path / "report.json"
-    to = report_to("json", path, as_json=False, quiet=False, color="never")
-    assert Reports(to, brief=True).show_all(interrupted()) == 20
+    to = make_report_writer("json", path, as_json=False, quiet=False, color="never")
+    assert Reporter(to, brief=True).show_all(interrupted()) == 20
     found = [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
     assert [(each["verdict"], each["reason"]) for each in found] == [
         ("holds", None),

@@ -8,12 +8,12 @@ import pytest
 
 from modelcheck.commands.check import check
 from modelcheck.commands.request import CheckRequest
-from modelcheck.report.html.drawing import drawing, level
-from modelcheck.report.html.feet import feet
-from modelcheck.report.html.fitting import fitted
-from modelcheck.report.html.shape import Chapter, Finding, Moment, Run, Truth
-from modelcheck.report.html.story import chapter
-from modelcheck.report.html.taking_part import taking_part
+from modelcheck.report.html.drawing import layout_diagram, step_y
+from modelcheck.report.html.feet import footer_rows
+from modelcheck.report.html.fitting import truncate_label
+from modelcheck.report.html.shape import ClaimTimeline, Finding, Run, SpecView, StepView
+from modelcheck.report.html.story import build_spec_view
+from modelcheck.report.html.taking_part import drop_idle_lanes
 from modelcheck.report.outcome import Outcome
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
@@ -296,11 +296,11 @@ def told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Told:
 class Told:
     """Checks a spec, and gives what the page says of it."""
 
-    def chapter(self, spec: str, *properties: str) -> Chapter:
+    def chapter(self, spec: str, *properties: str) -> SpecView:
         Path("spec.py").write_text(HEAD + spec, encoding="utf-8")
         (outcome,) = check(CheckRequest("spec.py", properties=properties))
         assert isinstance(outcome, Outcome)
-        return chapter(outcome, "the text")
+        return build_spec_view(outcome, "the text")
 
     def finding(self, spec: str, *properties: str) -> Finding:
         (finding,) = self.chapter(spec, *properties).findings
@@ -345,8 +345,10 @@ def test_the_steps_that_the_run_is_about_have_marks_and_the_messages_to_them_mat
     run = finding.run
     assert run is not None
     assert [each.marks for each in run.moments] == [(), (), ("heard = True",), ()]
-    arrows = drawing(run).arrows
-    assert {step: each.text for step, each in drawing(run).chips.items()} == {2: "heard = True"}
+    arrows = layout_diagram(run).arrows
+    assert {step: each.text for step, each in layout_diagram(run).chips.items()} == {
+        2: "heard = True"
+    }
     assert [each.matters for each in arrows] == [True, False, False]
 
 
@@ -425,7 +427,7 @@ def test_the_lines_of_a_step_are_those_that_ran_in_helpers_too(told: Told) -> No
 
 def test_a_claim_is_true_until_the_step_that_breaks_it(told: Told) -> None:
     run = told.run(CRASH)
-    assert run.truths == (Truth("nobody_is_left_out", (True, True, True, False)),)
+    assert run.truths == (ClaimTimeline("nobody_is_left_out", (True, True, True, False)),)
     assert run.broken == (3,)
 
 
@@ -439,7 +441,7 @@ def test_the_state_has_a_cell_for_each_process(told: Told) -> None:
     names = [each.name for each in run.lanes]
     assert [name for name, _ in heard] == names
     assert sorted(cell for _, cell in heard) == ["False", "False", "True"]
-    (foot,) = [each for each in feet(run) if each.name == "heard"]
+    (foot,) = [each for each in footer_rows(run) if each.name == "heard"]
     assert foot.values == tuple(cell for _, cell in heard)
     assert foot.is_told
 
@@ -463,7 +465,7 @@ def test_where_a_run_is_over_it_is_said_what_a_process_waits_for() -> None:
     asked = CheckRequest(str(spec), (("N", "3"),), properties=(claim,), regardless=True)
     (outcome,) = check(asked)
     assert isinstance(outcome, Outcome)
-    (finding,) = chapter(outcome, "the text").findings
+    (finding,) = build_spec_view(outcome, "the text").findings
     lead, clause = finding.waiting
     assert "cannot take deliver(" in lead.text
     assert clause.values == "2 >= 3"
@@ -481,7 +483,7 @@ def test_the_step_after_which_there_is_no_way_back_is_told() -> None:
     for has_pictures, lost in ((True, 6), (False, None)):
         (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_pictures=has_pictures))
         assert isinstance(outcome, Outcome)
-        (finding,) = chapter(outcome, "the text").findings
+        (finding,) = build_spec_view(outcome, "the text").findings
         assert finding.run is not None
         assert finding.run.lost == lost
 
@@ -498,9 +500,9 @@ def test_where_nothing_is_broken_the_runs_to_covers_are_shown(told: Told) -> Non
 
 def test_of_many_processes_those_that_take_part_have_a_lane() -> None:
     lanes = tuple(Lane(f"Node{number}", "Node", "", ()) for number in range(12))
-    moments = tuple(Moment(lane, "act", "", "", (), (), (), ()) for lane in (None, 3, 9))
+    moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 3, 9))
     message = Message("NEWS", source=3, target=9, sent=1, taken=2)
-    found = taking_part(Run(lanes, moments, (message,), (), (), (), ()))
+    found = drop_idle_lanes(Run(lanes, moments, (message,), (), (), (), ()))
     assert [each.name for each in found.lanes] == ["Node3", "Node9"]
     assert len(found.idle) == 10
     assert [each.lane for each in found.moments] == [None, 0, 1]
@@ -509,32 +511,33 @@ def test_of_many_processes_those_that_take_part_have_a_lane() -> None:
 
 def test_of_a_long_text_the_part_stays_that_tells_it_from_others() -> None:
     one, two = (f"Proposal(Message1, Priority({n}, Receiver{n}))" for n in (1, 2))
-    assert fitted(one, [one, two], 28) == "…Priority(1, Receiver1))"
-    assert fitted(one, [one, two], 8) == "…1, Rec…"
-    assert fitted(one, [one], 28) == "Proposal(Message1, Priority…"
-    assert fitted(one, [one, two], 42) == one
+    assert truncate_label(one, [one, two], 28) == "…Priority(1, Receiver1))"
+    assert truncate_label(one, [one, two], 8) == "…1, Rec…"
+    assert truncate_label(one, [one], 28) == "Proposal(Message1, Priority…"
+    assert truncate_label(one, [one, two], 42) == one
 
 
 def test_a_box_stands_where_it_hides_no_message() -> None:
     lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2"))
     marks: tuple[tuple[str, ...], ...] = ((), ("heard = NEWS",), ())
     moments = tuple(
-        Moment(lane, "act", "", "", each, (), (), ())
+        StepView(lane, "act", "", "", each, (), (), ())
         for lane, each in zip((None, 0, 1), marks, strict=True)
     )
     message = Message("NEWS", source=0, target=1, sent=1, taken=2)
     below, above = (
-        drawing(Run(lanes, moments, sent, (), (), (), ())).chips[1] for sent in ((), (message,))
+        layout_diagram(Run(lanes, moments, sent, (), (), (), ())).chips[1]
+        for sent in ((), (message,))
     )
     assert below.y > 0 > above.y + 17
 
 
 def test_a_message_runs_through_no_step_of_another() -> None:
     lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2", "Node3"))
-    moments = tuple(Moment(lane, "act", "", "", (), (), (), ()) for lane in (None, 0, 1, 2))
+    moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 0, 1, 2))
     message = Message("NEWS", source=0, target=2, sent=1, taken=3)
-    (arrow,) = drawing(Run(lanes, moments, (message,), (), (), (), ())).arrows
+    (arrow,) = layout_diagram(Run(lanes, moments, (message,), (), (), (), ())).arrows
     first, aside, last = arrow.points
-    assert (first[1], last[1]) == (level(1), level(3))
+    assert (first[1], last[1]) == (step_y(1), step_y(3))
     assert aside[0] == 50
-    assert abs(aside[1] - level(2)) > 10
+    assert abs(aside[1] - step_y(2)) > 10

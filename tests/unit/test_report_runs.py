@@ -8,11 +8,11 @@ import pytest
 from hostile import HOSTILE, VISIBLE
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Engine, Means
+from modelcheck.commands.means import Engine, EngineOptions
 from modelcheck.commands.request import CheckRequest
 from modelcheck.report.check_text import text_report
 from modelcheck.report.outcome import Outcome
-from modelcheck.report.rows import Page
+from modelcheck.report.rows import RenderOptions
 
 SPEC = f'''from typing import Annotated
 
@@ -63,12 +63,12 @@ class Lamp(Spec):
 def check_lamp(tmp_path_factory: pytest.TempPathFactory) -> Outcome:
     path = tmp_path_factory.mktemp("lamp") / "lamp.py"
     path.write_text(SPEC, encoding="utf-8")
-    (found,) = check(CheckRequest(str(path), keep_going=True, means=Means(Engine.PYTHON)))
+    (found,) = check(CheckRequest(str(path), keep_going=True, means=EngineOptions(Engine.PYTHON)))
     assert isinstance(found, Outcome)
     return found
 
 
-def lines(lamp: Outcome, page: Page, label: str) -> list[str]:
+def lines(lamp: Outcome, page: RenderOptions, label: str) -> list[str]:
     """Give what stands behind a label, and the line after it."""
     found = text_report(lamp, page).split("\n")
     return [
@@ -77,24 +77,24 @@ def lines(lamp: Outcome, page: Page, label: str) -> list[str]:
 
 
 def test_a_claim_is_followed_by_the_first_paragraph_of_its_docstring(lamp: Outcome) -> None:
-    dark, quiet, still = lines(lamp, Page(400), "violated")
+    dark, quiet, still = lines(lamp, RenderOptions(400), "violated")
     assert dark.endswith(" / It is dark here.")
     assert "because" in quiet
     assert still.endswith(f" / {VISIBLE}")
 
 
 def test_a_run_that_breaks_several_claims_is_shown_once(lamp: Outcome) -> None:
-    runs = [line.partition(" / ")[0] for line in lines(lamp, Page(), "run")]
+    runs = [line.partition(" / ")[0] for line in lines(lamp, RenderOptions(), "run")]
     same = "run        1 step, the shortest: the one of dark"
     assert runs == ["run        1 step, the shortest", same, same]
-    assert len(lines(lamp, Page(), "step  ")) == 1
+    assert len(lines(lamp, RenderOptions(), "step  ")) == 1
 
 
 def test_the_run_to_a_cover_is_shown_where_it_is_asked_for(lamp: Outcome) -> None:
-    (reached,) = lines(lamp, Page(), "reached")
+    (reached,) = lines(lamp, RenderOptions(), "reached")
     assert "after 1 step / states" in reached
-    assert f"mc check {lamp.spec} --property bright" in text_report(lamp, Page())
-    asked = Page(asked=frozenset({"bright"}))
+    assert f"mc check {lamp.spec} --property bright" in text_report(lamp, RenderOptions())
+    asked = RenderOptions(asked=frozenset({"bright"}))
     (reached,) = lines(lamp, asked, "reached")
     assert reached.endswith(" / Somebody sees.")
     assert len(lines(lamp, asked, "run")) == 4

@@ -6,12 +6,12 @@ from modelcheck.ir.expr import (
     Call,
     Compare,
     Expr,
-    ListDisplay,
+    ListLiteral,
     Literal,
     Local,
     OneOf,
     Relation,
-    SetDisplay,
+    SetLiteral,
 )
 from modelcheck.ir.module import Action, Field, Module, Typed
 from modelcheck.ir.stmt import (
@@ -26,15 +26,15 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.types import INT, ListType, RecordType, SetType, SortType
 from modelcheck.ir.values import Atom, Record, Value
-from modelcheck.report.choices import Chooser, choice_lines, chosen_fields
-from modelcheck.report.rows import Page
+from modelcheck.report.choices import ChoiceLabeler, choice_lines, nondeterministic_init_fields
+from modelcheck.report.rows import RenderOptions
 from modelcheck.report.steps import step_table
 from modelcheck.semantics.trace import Step, Trace
 
 P = SortType("P", 2, symmetric=False)
 P1, P2 = Atom("P", "P1", 0), Atom("P", "P2", 1)
 JOB = RecordType("Request", (("first", P), ("second", P)))
-TWO = SetDisplay((Literal(1, INT), Literal(2, INT)), SetType(INT))
+TWO = SetLiteral((Literal(1, INT), Literal(2, INT)), SetType(INT))
 CHOICE = OneOf(TWO, INT)
 TURN, LOG, X = FieldPlace("turn", INT), FieldPlace("log", INT), LocalPlace("x", INT)
 
@@ -66,27 +66,27 @@ FIXED = (Assign(LOG, number(0)), Assign(TURN, number(1)))
 
 
 def table(spec: Typed, *steps: Step, width: int = 80) -> list[str]:
-    return step_table(spec, Trace(steps), Page(width)).splitlines()
+    return step_table(spec, Trace(steps), RenderOptions(width)).splitlines()
 
 
 def test_of_several_initial_states_the_fields_that_differ_are_shown() -> None:
-    assert chosen_fields(module(*CHOSEN)) == {"turn"}
+    assert nondeterministic_init_fields(module(*CHOSEN)) == {"turn"}
     assert table(module(*CHOSEN), Step(None, (), (2,), (2, 0)))[1:] == ["   0  start   turn: 2"]
 
 
 def test_of_the_one_initial_state_nothing_is_shown() -> None:
-    assert chosen_fields(module(*FIXED)) == set()
+    assert nondeterministic_init_fields(module(*FIXED)) == set()
     assert table(module(*FIXED), Step(None, (), (), (1, 0)))[1:] == ["   0  start"]
 
 
 def one_of(*values: int) -> OneOf:
     """Give a choice of its own: two are told apart by what they are, not by what they say."""
-    return OneOf(SetDisplay(tuple(map(number, values)), SetType(INT)), INT)
+    return OneOf(SetLiteral(tuple(map(number, values)), SetType(INT)), INT)
 
 
 def chosen(*body: Stmt, choices: tuple[Value, ...]) -> list[str]:
     """Give what is said of the choices of a step."""
-    found = Chooser(module(*FIXED, act=body)).choices((1, 0), Step("act", (), choices, None))
+    found = ChoiceLabeler(module(*FIXED, act=body)).choices((1, 0), Step("act", (), choices, None))
     return list(choice_lines(found))
 
 
@@ -106,7 +106,7 @@ def test_of_two_branches_the_one_that_was_taken_tells_the_name() -> None:
 
 
 def test_choices_that_are_parts_of_a_value_are_told_together() -> None:
-    parts = ListDisplay((one_of(1, 2), one_of(1, 2)), ListType(INT, None))
+    parts = ListLiteral((one_of(1, 2), one_of(1, 2)), ListType(INT, None))
     assert chosen(Assign(X, parts), choices=(1, 2)) == ["oneof for x: 1, 2"]
 
 
@@ -140,7 +140,7 @@ def counted(steps: int, *, loop: int | None = None, is_full: bool = False) -> li
     """Give the table of a run that counts."""
     taken = (Step("act", (), (), (number, 0)) for number in range(1, steps + 1))
     trace = Trace((Step(None, (), (), (0, 0)), *taken))
-    return step_table(module(*FIXED), trace, Page(is_full=is_full), loop=loop).splitlines()
+    return step_table(module(*FIXED), trace, RenderOptions(is_full=is_full), loop=loop).splitlines()
 
 
 def test_a_long_run_is_folded_unless_all_of_it_is_wanted() -> None:

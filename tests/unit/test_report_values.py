@@ -23,7 +23,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.report.json_values import MisfitError, decode, encode
+from modelcheck.report.json_values import DecodeError, decode, encode
 
 P = SortType("P", 3, symmetric=True)
 COLOUR = EnumType("Colour", ("RED", "BLUE"))
@@ -148,6 +148,6 @@ def test_values_are_written_as_the_contract_says(value: Value, written: str) -> 
 def test_what_does_not_fit_is_named_with_its_place(
     written: object, type_: Type, fault: str
 ) -> None:
-    with pytest.raises(MisfitError) as raised:
+    with pytest.raises(DecodeError) as raised:
         decode(written, type_, "x")
     assert str(raised.value) == fault

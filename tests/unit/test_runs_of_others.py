@@ -10,13 +10,13 @@ from library import SPECS, spec_of
 
 from modelcheck.commands.opening import program_of
 from modelcheck.explicit.reference.replay import Accepted
-from modelcheck.explicit.reference.retracing import Strayed, retrace
-from modelcheck.export.traces.reading import read_told
-from modelcheck.export.traces.tla_values import value_in
-from modelcheck.export.traces.told import Pairs, Raw, Told, UnreadableError
-from modelcheck.export.traces.typed import typed
+from modelcheck.explicit.reference.retracing import NoMatchingStep, infer_actions
+from modelcheck.export.traces.reading import parse_trace
+from modelcheck.export.traces.tla_values import parse_value
+from modelcheck.export.traces.told import RawFunction, RawTrace, RawValue, TraceParseError
+from modelcheck.export.traces.typed import decode_value
 from modelcheck.ir.types import BOOL, NONE, IntType, MapType, SetType, SortType, UnionType
-from modelcheck.ir.values import Atom, MapValue, show
+from modelcheck.ir.values import Atom, MapValue, format_value
 
 RANK = SortType("Rank", 2, symmetric=False)
 
@@ -54,56 +54,60 @@ State 3: <rm_receive_commit line 60, col 5 to line 63, col 33 of module TwoPhase
         ("<<1, <<>>, TRUE>>", (1, (), True)),
         ("{p1, p2}", ("p1", "p2")),
         ("2..4", (2, 3, 4)),
-        ("[a |-> 1, b |-> {}]", Pairs((("a", 1), ("b", ())))),
-        ("(p1 :> 0 @@ p2 :> <<p1>>)", Pairs((("p1", 0), ("p2", ("p1",))))),
+        ("[a |-> 1, b |-> {}]", RawFunction((("a", 1), ("b", ())))),
+        ("(p1 :> 0 @@ p2 :> <<p1>>)", RawFunction((("p1", 0), ("p2", ("p1",))))),
     ],
 )
-def test_a_value_is_read_as_tlc_prints_it(text: str, value: Raw) -> None:
-    assert value_in(text) == value
+def test_a_value_is_read_as_tlc_prints_it(text: str, value: RawValue) -> None:
+    assert parse_value(text) == value
 
 
 @pytest.mark.parametrize("text", ["", "{1,", "(1 :> )", "1 2", "?"])
 def test_a_value_that_is_cut_off_is_refused(text: str) -> None:
-    with pytest.raises(UnreadableError):
-        value_in(text)
+    with pytest.raises(TraceParseError):
+        parse_value(text)
 
 
 def test_an_ordered_sort_is_numbers_and_a_dict_of_it_a_sequence() -> None:
     first, second = (Atom("Rank", f"Rank{n + 1}", n) for n in range(2))
     kept = MapValue([(first, True), (second, False)])
-    assert typed((True, False), MapType(RANK, BOOL)) == kept
-    assert typed(("Rank2", 1), SetType(RANK)) == frozenset({first, second})
-    assert typed("None", UnionType((RANK, NONE))) is None
+    assert decode_value((True, False), MapType(RANK, BOOL)) == kept
+    assert decode_value(("Rank2", 1), SetType(RANK)) == frozenset({first, second})
+    assert decode_value("None", UnionType((RANK, NONE))) is None
 
 
 def test_a_value_of_another_type_is_refused() -> None:
-    with pytest.raises(UnreadableError, match="3 is not a value of Rank"):
-        typed(3, RANK)
-    with pytest.raises(UnreadableError, match=r"True is not a value of 0\.\.1"):
-        typed(True, IntType(0, 1))
+    with pytest.raises(TraceParseError, match="3 is not a value of Rank"):
+        decode_value(3, RANK)
+    with pytest.raises(TraceParseError, match=r"True is not a value of 0\.\.1"):
+        decode_value(True, IntType(0, 1))
 
 
-def taken(told: Told | None) -> Accepted | Strayed:
+def taken(told: RawTrace | None) -> Accepted | NoMatchingStep:
     """Take the run by two-phase commit."""
     assert told is not None
     path = next(each for each in SPECS if each.stem == "two_phase_commit")
     program = program_of(spec_of(path, "TwoPhaseCommit"))
     types = {each.name: each.type for each in program.module.fields}
-    states = [{name: typed(raw, types[name]) for name, raw in each.items()} for each in told.states]
-    return retrace(program, states)
+    states = [
+        {name: decode_value(raw, types[name]) for name, raw in each.items()} for each in told.states
+    ]
+    return infer_actions(program, states)
 
 
 def test_the_first_state_that_no_step_leads_to_is_named() -> None:
-    told = read_told(PRINTED)
+    told = parse_trace(PRINTED)
     found = taken(told)
-    assert isinstance(found, Strayed)
+    assert isinstance(found, NoMatchingStep)
     assert (found.number, told.actions[found.number]) == (2, "rm_receive_commit")
     assert [each.action for each in found.before.steps] == [None, "rm_prepare"]
-    assert [show(value) for _, value in found.before.steps[1].arguments] == ["ResourceManager2"]
+    assert [format_value(value) for _, value in found.before.steps[1].arguments] == [
+        "ResourceManager2"
+    ]
 
 
 def test_a_run_is_the_same_in_every_form() -> None:
-    told = read_told(PRINTED.partition("State 3")[0])
+    told = parse_trace(PRINTED.partition("State 3")[0])
     states = [
         {
             "rm": {f"ResourceManager{n}": kind if n == 2 else "WORKING" for n in (1, 2, 3)},
@@ -129,18 +133,18 @@ def test_a_run_is_the_same_in_every_form() -> None:
             ],
         }
     )
-    runs = [taken(each) for each in (told, read_told(written), read_told(itf))]
+    runs = [taken(each) for each in (told, parse_trace(written), parse_trace(itf))]
     assert isinstance(runs[0], Accepted)
     assert runs == [runs[0]] * 3
 
 
 def test_a_saved_report_is_in_none_of_these_forms() -> None:
-    assert read_told('{"schema": "modelcheck/1", "spec": "a.py::A"}') is None
-    assert read_told("no run at all") is None
+    assert parse_trace('{"schema": "modelcheck/1", "spec": "a.py::A"}') is None
+    assert parse_trace("no run at all") is None
 
 
 def test_where_a_run_goes_on_for_ever_is_known() -> None:
-    told = read_told(PRINTED.replace("State 3: <rm", "Back to state 1: <rm"))
+    told = parse_trace(PRINTED.replace("State 3: <rm", "Back to state 1: <rm"))
     assert told is not None
     assert told.loop == 0
     assert len(told.states) == 2

@@ -10,24 +10,24 @@ import pytest
 from modelcheck.ir.expr import Domain, OneOf
 from modelcheck.ir.module import Action, Field, Module, Typed
 from modelcheck.ir.stmt import Assign, FieldPlace, Function, Parameter
-from modelcheck.ir.types import IntType, SortType, StreamType
+from modelcheck.ir.types import IntType, IterableType, SortType
 from modelcheck.ir.values import Atom
 from modelcheck.report.errors import (
-    BrokenJson,
+    InvalidJson,
+    InvalidTraceValue,
     NoSuchTrace,
     NotAReport,
     NoTrace,
-    OtherSchema,
-    OtherSpec,
-    ValueMisfit,
+    ReportSpecMismatch,
+    SchemaMismatch,
 )
-from modelcheck.report.saved import read_saved, trace_of
+from modelcheck.report.saved import decode_trace, read_saved_trace
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 P = SortType("P", 2, symmetric=False)
 P1, P2 = Atom("P", "P1", 0), Atom("P", "P2", 1)
-CHOICE = OneOf(Domain(P, StreamType(P, ordered=True)), P)
+CHOICE = OneOf(Domain(P, IterableType(P, ordered=True)), P)
 
 
 def module() -> Typed:
@@ -66,46 +66,46 @@ def report(**changed: object) -> dict[str, Any]:  # Any: JSON that the tests tak
 
 def finding(text: str, name: str | None = None) -> Diagnostic:
     with pytest.raises(ConfigError) as raised:
-        trace_of(read_saved(text, "run.json", "Election", name), module())
+        decode_trace(read_saved_trace(text, "run.json", "Election", name), module())
     (found,) = raised.value.diagnostics
     return found
 
 
 def test_the_first_property_with_a_run_is_read_as_a_trace() -> None:
-    saved = read_saved(json.dumps(report()), "run.json", "Election", None)
+    saved = read_saved_trace(json.dumps(report()), "run.json", "Election", None)
     assert saved.name == "one_leader"
-    assert trace_of(saved, module()) == Trace(
+    assert decode_trace(saved, module()) == Trace(
         (Step(None, (), (P1,), (P1, 0)), Step("run", (("p", P2),), (), None))
     )
 
 
 def test_a_cover_is_read_by_its_name() -> None:
-    saved = read_saved(json.dumps(report()), "run.json", "Election", "elected")
+    saved = read_saved_trace(json.dumps(report()), "run.json", "Election", "elected")
     assert len(saved.steps) == 1
 
 
 def test_parameters_come_back_as_they_are_typed() -> None:
-    saved = read_saved(json.dumps(report()), "run.json", "Election", None)
+    saved = read_saved_trace(json.dumps(report()), "run.json", "Election", None)
     assert saved.parameters == (("P", "2"), ("FAST", "true"), ("K", "1,2"), ("W", "3,"))
 
 
 def test_of_one_report_a_line_the_one_of_the_spec_is_read() -> None:
     other = json.dumps(report(spec="specs/election.py::Broken"))
-    saved = read_saved(f"{other}\n{json.dumps(report())}\n", "run.json", "Election", None)
+    saved = read_saved_trace(f"{other}\n{json.dumps(report())}\n", "run.json", "Election", None)
     assert saved.name == "one_leader"
 
 
 def test_a_report_on_several_lines_is_read() -> None:
     text = json.dumps(report(), indent=2)
-    assert read_saved(text, "run.json", "Election", None).name == "one_leader"
+    assert read_saved_trace(text, "run.json", "Election", None).name == "one_leader"
 
 
 def test_a_truncated_file_is_named() -> None:
-    assert isinstance(finding(json.dumps(report())[:200]), BrokenJson)
+    assert isinstance(finding(json.dumps(report())[:200]), InvalidJson)
 
 
 def test_an_empty_file_is_named() -> None:
-    assert isinstance(finding(""), BrokenJson)
+    assert isinstance(finding(""), InvalidJson)
 
 
 @pytest.mark.parametrize(
@@ -122,12 +122,12 @@ def test_a_step_that_is_no_object_is_named() -> None:
 
 def test_another_version_is_named() -> None:
     text = json.dumps(report(schema="modelcheck/2"))
-    assert finding(text) == OtherSchema("run.json", "modelcheck/2", "modelcheck/1")
+    assert finding(text) == SchemaMismatch("run.json", "modelcheck/2", "modelcheck/1")
 
 
 def test_another_spec_is_named() -> None:
     text = json.dumps(report(spec="specs/isis.py::Isis"))
-    assert finding(text) == OtherSpec("run.json", "Isis", "Election")
+    assert finding(text) == ReportSpecMismatch("run.json", "Isis", "Election")
 
 
 def test_a_report_without_a_run_is_named() -> None:
@@ -160,11 +160,11 @@ def test_a_property_without_a_run_is_named() -> None:
 )
 def test_a_step_that_does_not_fit_is_named(step: dict[str, object], problem: str) -> None:
     text = json.dumps(report(properties=[{"name": "x", "trace": [step]}]))
-    assert finding(text) == ValueMisfit("run.json", 0, problem)
+    assert finding(text) == InvalidTraceValue("run.json", 0, problem)
 
 
 def test_a_state_outside_of_its_bound_is_read() -> None:
     step = {"action": None, "state": {"leader": "P1", "term": 9}, "error": "term is 9"}
     text = json.dumps(report(properties=[{"name": "x", "trace": [step]}]))
-    saved = read_saved(text, "run.json", "Election", None)
-    assert trace_of(saved, module()).steps == (Step(None, (), (), (P1, 9), "term is 9"),)
+    saved = read_saved_trace(text, "run.json", "Election", None)
+    assert decode_trace(saved, module()).steps == (Step(None, (), (), (P1, 9), "term is 9"),)

@@ -7,19 +7,19 @@ from typing import TYPE_CHECKING
 import pytest
 from smt_solvers import answer_of_cvc5
 
-from modelcheck.symbolic.smtlib import apart, decide, script
-from modelcheck.symbolic.solving import Clock, Satisfied, Unknown, Unsatisfiable
+from modelcheck.symbolic.smtlib import check_script, fresh_context, to_smtlib
+from modelcheck.symbolic.solving import Deadline, Sat, Unknown, Unsat
 from modelcheck.symbolic.terms import z3
 
 if TYPE_CHECKING:
     from modelcheck.symbolic.terms import Formula
 
-NEVER = Clock(None)
+NEVER = Deadline(None)
 
 
 def test_a_script_declares_asserts_and_asks() -> None:
     n, t = z3.Int("N"), z3.Int("T")
-    assert script([n > 3 * t, True], "enough processes") == (
+    assert to_smtlib([n > 3 * t, True], "enough processes") == (
         "; enough processes\n"
         "(set-logic QF_LIA)\n"
         "(declare-fun T () Int)\n"
@@ -41,7 +41,7 @@ def test_a_script_declares_asserts_and_asks() -> None:
     ],
 )
 def test_the_logic_is_the_smallest_that_will_do(formulas: list[Formula], logic: str) -> None:
-    text = script(formulas, "")
+    text = to_smtlib(formulas, "")
     assert f"(set-logic {logic})" in text
     assert answer_of_cvc5(text) == "sat"
 
@@ -54,14 +54,14 @@ def _constants(*names: str) -> list[Formula]:
     "name", ["div", "BINARY", "let", "Int", "kind of x as set[A | B]@0", "a\\b"]
 )
 def test_names_that_mean_something_else_are_changed(name: str) -> None:
-    text = script(_constants(name, "Größe@0", "Message(a=1, b=[2])@0"), "")
+    text = to_smtlib(_constants(name, "Größe@0", "Message(a=1, b=[2])@0"), "")
     assert answer_of_cvc5(text) == "sat"
-    assert isinstance(decide(text, NEVER, apart()), Satisfied)
+    assert isinstance(check_script(text, NEVER, fresh_context()), Sat)
 
 
 def test_two_names_never_become_one() -> None:
     with pytest.raises(ValueError, match="two constants"):
-        script(_constants("a|b", "a/b"), "")
+        to_smtlib(_constants("a|b", "a/b"), "")
 
 
 @pytest.mark.parametrize("divisor", [1, 2, 3, 7])
@@ -70,16 +70,16 @@ def test_quotients_round_down_as_those_of_python(number: int, divisor: int) -> N
     n = z3.Int("N")
     nested = (n / divisor) / 2
     right = [n == number, n / divisor == number // divisor, nested == number // divisor // 2]
-    assert "div" not in script(right, "")
-    assert answer_of_cvc5(script(right, "")) == "sat"
+    assert "div" not in to_smtlib(right, "")
+    assert answer_of_cvc5(to_smtlib(right, "")) == "sat"
     wrong = [n == number, z3.Or(n / divisor != number // divisor, nested != number // divisor // 2)]
-    assert answer_of_cvc5(script(wrong, "")) == "unsat"
+    assert answer_of_cvc5(to_smtlib(wrong, "")) == "unsat"
 
 
 def test_the_text_does_not_depend_on_what_was_made_before() -> None:
     def text() -> str:
         a, b = z3.Int("a@0"), z3.Int("b@0")
-        return script([z3.Or(a + b > 1, b / 2 > a), z3.If(a > b, a, b) == 2], "")
+        return to_smtlib([z3.Or(a + b > 1, b / 2 > a), z3.If(a > b, a, b) == 2], "")
 
     before = text()
     made = [z3.Int(f"x{n}") + n for n in range(100)]
@@ -89,14 +89,16 @@ def test_the_text_does_not_depend_on_what_was_made_before() -> None:
 
 def test_a_solver_that_knows_nothing_else_decides() -> None:
     n = z3.Int("N")
-    assert isinstance(decide(script([n * n == 4], ""), NEVER, apart()), Satisfied)
-    assert isinstance(decide(script([n * 2 == 3], ""), NEVER, apart()), Unsatisfiable)
+    assert isinstance(check_script(to_smtlib([n * n == 4], ""), NEVER, fresh_context()), Sat)
+    assert isinstance(check_script(to_smtlib([n * 2 == 3], ""), NEVER, fresh_context()), Unsat)
 
 
 def test_without_time_nothing_is_decided() -> None:
-    assert isinstance(decide(script([z3.Bool("p@0")], ""), Clock(0.0), apart()), Unknown)
+    assert isinstance(
+        check_script(to_smtlib([z3.Bool("p@0")], ""), Deadline(0.0), fresh_context()), Unknown
+    )
 
 
 def test_a_text_that_is_no_script_is_refused() -> None:
     with pytest.raises(ValueError, match="unknown constant"):
-        decide("(assert nothing)(check-sat)", NEVER, apart())
+        check_script("(assert nothing)(check-sat)", NEVER, fresh_context())

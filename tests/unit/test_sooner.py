@@ -8,11 +8,11 @@ from typing import Final
 
 import pytest
 
-from modelcheck.frontend.loading import open_spec
+from modelcheck.frontend.loading import load_spec_file
 from modelcheck.frontend.lower import lower
 from modelcheck.ir.module import Typed
 from modelcheck.ir.text_stmt import function_lines
-from modelcheck.passes.sooner import with_guards_soon
+from modelcheck.passes.sooner import hoist_guards
 from modelcheck.semantics.interpret import initial_states
 
 SPEC: Final = '''
@@ -147,7 +147,7 @@ LEFT: Final = {
 def numbers(folder: Path, body: str) -> Typed:
     path = folder / "numbers.py"
     path.write_text(SPEC + body, encoding="utf-8")
-    return lower(open_spec(path, {}), "Numbers").module
+    return lower(load_spec_file(path, {}), "Numbers").module
 
 
 def _shown(module: Typed) -> list[str]:
@@ -158,7 +158,7 @@ def _shown(module: Typed) -> list[str]:
 
 def _agree(module: Typed) -> Typed:
     """Give the spec with its guards sooner, which has the same initial states."""
-    sooner = Typed(replace(module, init=with_guards_soon(module.init)))
+    sooner = Typed(replace(module, init=hoist_guards(module.init)))
     assert list(initial_states(sooner)) == list(initial_states(module))
     return sooner
 

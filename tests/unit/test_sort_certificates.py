@@ -16,27 +16,27 @@ from smt_solvers import answer_of_cvc5
 from unsized import grounded
 
 from modelcheck.cli.main import run
-from modelcheck.commands.opening import one_target, opened, ready
-from modelcheck.commands.proofs.certificates import certificate_text, read_certificate
-from modelcheck.commands.proofs.every_size import EverySize
+from modelcheck.commands.opening import load_target, one_target, prepare_spec
+from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
+from modelcheck.commands.proofs.every_size import ParameterizedProver
 from modelcheck.commands.proofs.recheck import certified_for_sorts, recheck
 from modelcheck.semantics.certificate import (
     CardinalityAxiom,
     Certificate,
-    Expected,
+    ExpectedStatus,
     Hints,
-    Induction,
+    InductionProof,
     Obligation,
 )
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic import quantified_smtlib
-from modelcheck.symbolic.obligations import UnfoundedError
-from modelcheck.symbolic.smtlib import decide
-from modelcheck.symbolic.solving import Answer, Clock, Unknown
+from modelcheck.symbolic.obligations import InvalidCertificateError
+from modelcheck.symbolic.smtlib import check_script
+from modelcheck.symbolic.solving import Answer, Deadline, Unknown
 from modelcheck.symbolic.terms import as_term, z3
 from modelcheck.symbolic.unsized.axioms import cardinality_axiom
-from modelcheck.symbolic.unsized.scope import Counted
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition
 from modelcheck.symbolic.unsized.world import size_of
 
 # `Bool`, `distinct` and `ite` are reserved in SMT-LIB.
@@ -118,7 +118,7 @@ def _spec(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def save(certificate: Certificate) -> Path:
     path = Path("proof.json")
-    path.write_text(certificate_text(certificate), encoding="utf-8")
+    path.write_text(serialize_certificate(certificate), encoding="utf-8")
     return path
 
 
@@ -155,7 +155,7 @@ def test_an_undecided_obligation_makes_a_recheck_inconclusive(
     certificate: Certificate, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     unknown = Unknown(Reason.UNKNOWN, "incomplete quantifiers")
-    monkeypatch.setattr(quantified_smtlib, "decide", lambda *_, **__: unknown)
+    monkeypatch.setattr(quantified_smtlib, "check_script", lambda *_, **__: unknown)
     assert run(["prove", "--recheck", str(save(certificate))]) == 20
 
 
@@ -165,9 +165,9 @@ def test_an_undecided_obligation_is_tried_again_with_another_seed(
     def stuck_with_first_seed(*arguments: Any, **options: int) -> Answer:
         if options["random_seed"] == 0:
             return Unknown(Reason.TIME, "")
-        return decide(*arguments, **options)
+        return check_script(*arguments, **options)
 
-    monkeypatch.setattr(quantified_smtlib, "decide", stuck_with_first_seed)
+    monkeypatch.setattr(quantified_smtlib, "check_script", stuck_with_first_seed)
     assert recheck(save(certificate), None, None).open is None
 
 
@@ -194,16 +194,16 @@ def test_a_forged_certificate_is_rejected(certificate: Certificate) -> None:
     assert {rejection(each) for each in forgeries} == {"MC361"}
 
 
-def encode(*outline: Induction) -> Certificate:
+def encode(*outline: InductionProof) -> Certificate:
     """Return the certificate of inductions that need not be proofs."""
     target = one_target("poll.py")
-    file, (cls,) = opened(target, ())
-    prover = EverySize(ready(target, (), file, cls), file, NAMES, Clock(None))
+    file, (cls,) = load_target(target, ())
+    prover = ParameterizedProver(prepare_spec(target, (), file, cls), file, NAMES, Deadline(None))
     return certified_for_sorts(prover, outline)
 
 
 def test_the_obligations_of_a_false_claim_fail() -> None:
-    assert rejection(encode(Induction(("nobody",), 1))) == "MC362"
+    assert rejection(encode(InductionProof(("nobody",), 1))) == "MC362"
 
 
 @pytest.mark.parametrize(
@@ -213,9 +213,9 @@ def test_the_obligations_of_a_false_claim_fail() -> None:
 def test_a_hint_cannot_assume_an_unproved_claim_or_anything_in_an_initial_state(
     obligation: str, lemma: str
 ) -> None:
-    hinted = Obligation(obligation, Expected.UNSATISFIABLE, "", Hints((lemma,)))
-    with pytest.raises(UnfoundedError):
-        encode(Induction(("grows",), 1), Induction(("once",), 1, (hinted,)))
+    hinted = Obligation(obligation, ExpectedStatus.UNSATISFIABLE, "", Hints((lemma,)))
+    with pytest.raises(InvalidCertificateError):
+        encode(InductionProof(("grows",), 1), InductionProof(("once",), 1, (hinted,)))
 
 
 @pytest.mark.parametrize("size", [1, 2, 3])
@@ -224,7 +224,10 @@ def test_every_cardinality_axiom_is_true_of_finite_sets(size: int) -> None:
     element = z3.Const("element", sort)
     universe = [z3.Const(f"thing {at}", sort) for at in range(size)]
     contains = {name: z3.Function(f"in {name}", sort, z3.BoolSort()) for name in "ABC"}
-    counted = {name: Counted(name, (), element, has(element)) for name, has in contains.items()}
+    counted = {
+        name: CardinalityDefinition(name, (), element, has(element))
+        for name, has in contains.items()
+    }
     solver = z3.SimpleSolver()
     solver.add(z3.Distinct(*universe), size_of("Thing") == size)
     for name, has in contains.items():

@@ -12,10 +12,10 @@ from library import SPECS
 
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import Rejected
-from modelcheck.explicit.native.cells import cells_of
-from modelcheck.explicit.native.layout import lay_out
-from modelcheck.explicit.native.packing import pack_state, value_at
+from modelcheck.commands.rejected import RejectedSpec
+from modelcheck.explicit.native.cells import scalar_fields
+from modelcheck.explicit.native.layout import layout_fields
+from modelcheck.explicit.native.packing import pack_state, unrank
 from modelcheck.ir.module import Field
 from modelcheck.ir.size import cardinality
 from modelcheck.ir.types import (
@@ -32,14 +32,14 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import BagValue, Value
-from modelcheck.semantics.population import Population
+from modelcheck.semantics.population import PackedStates
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Result, Violated
 from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.leaves import Bit, Figure, leaves, write
-from modelcheck.symbolic.numbers import BitVectors
-from modelcheck.symbolic.pace import no_hurry
-from modelcheck.symbolic.strengthening.columns import columns_of
-from modelcheck.symbolic.strengthening.covering import never_all_so
+from modelcheck.symbolic.leaves import BoolLeaf, IntLeaf, flatten, leaves
+from modelcheck.symbolic.numbers import BitVectorEncoding
+from modelcheck.symbolic.pace import never_cancel
+from modelcheck.symbolic.strengthening.columns import make_evaluator
+from modelcheck.symbolic.strengthening.covering import minimal_hitting_sets
 from modelcheck.symbolic.terms import z3
 from modelcheck.symbolic.values import lift
 
@@ -74,7 +74,7 @@ def without_lemmas(path: Path) -> str:
 
 def proved(spec: str, *, find: bool = True) -> Result:
     (found,) = prove_all(ProveRequest(spec, k=1, find=find))
-    assert not isinstance(found, Rejected), found.error
+    assert not isinstance(found, RejectedSpec), found.error
     return found.result
 
 
@@ -109,37 +109,37 @@ def some_value(type_: Type, random: Random) -> Value:
     if isinstance(type_, ListType | BagType):
         items = [some_value(type_.element, random) for _ in range(random.randrange(3))]
         return tuple(items) if isinstance(type_, ListType) else BagValue(Counter(items).items())
-    return value_at(random.randrange(cardinality(type_)), type_)
+    return unrank(random.randrange(cardinality(type_)), type_)
 
 
 def test_columns_have_what_the_states_have() -> None:
     random = Random(0)  # noqa: S311  # the same values each time
-    layout = lay_out(tuple(Field(name, type_) for name, type_ in FIELDS.items()))
+    layout = layout_fields(tuple(Field(name, type_) for name, type_ in FIELDS.items()))
     states = [tuple(some_value(each, random) for each in FIELDS.values()) for _ in range(100)]
     size = layout.words * 8
     packed = b"".join(pack_state(each, layout).to_bytes(size, "little") for each in states)
-    population = Population(len(states), size, packed, cells_of(layout), is_complete=True)
+    population = PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=True)
 
-    algebra = Algebra.over(BitVectors(), [P, COLOUR], no_hurry)
+    algebra = Algebra.over(BitVectorEncoding(), [P, COLOUR], never_cancel)
     found = [leaf for name, type_ in FIELDS.items() for leaf in leaves(type_, name)]
     terms = [
         z3.Bool(each.name)
-        if isinstance(each, Bit)
+        if isinstance(each, BoolLeaf)
         else algebra.numbers.variable(each.name, each.low, each.high)[0]
         for each in found
     ]
-    columns = columns_of(terms, population)
+    columns = make_evaluator(terms, population)
     for at, state in enumerate(states):
         pairs = zip(FIELDS.values(), state, strict=True)
         written = [
-            piece for type_, value in pairs for piece in write(type_, lift(value), algebra).pieces
+            piece for type_, value in pairs for piece in flatten(type_, lift(value), algebra).pieces
         ]
         for leaf, term, piece in zip(found, terms, written, strict=True):
-            if isinstance(leaf, Figure):
+            if isinstance(leaf, IntLeaf):
                 is_so = term == algebra.numbers.constant(piece, leaf.low, leaf.high)
             else:
                 is_so = term if piece is True else z3.Not(term)
-            assert columns.of(is_so) >> at & 1, (state, leaf)
+            assert columns.evaluate(is_so) >> at & 1, (state, leaf)
 
 
 def test_a_claim_that_is_false_is_violated_and_no_lemma_is_looked_for() -> None:
@@ -207,6 +207,8 @@ def test_sets_of_facts_that_are_never_all_so_come_by_their_price() -> None:
     def example(places: Sequence[int]) -> Sequence[bool] | None:
         return next((each for each in examples if all(each[at] for at in places)), None)
 
-    found = never_all_so([1.0, 1.0, 1.5, 5.0], example)
+    found = minimal_hitting_sets([1.0, 1.0, 1.5, 5.0], example)
     assert list(found) == [(2.5, (1, 2))]
-    assert list(never_all_so([1.0], lambda places: None if places else [False])) == [(1.0, (0,))]
+    assert list(minimal_hitting_sets([1.0], lambda places: None if places else [False])) == [
+        (1.0, (0,))
+    ]

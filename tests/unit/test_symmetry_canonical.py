@@ -8,8 +8,8 @@ from itertools import pairwise
 import pytest
 from orbits import Canonical
 
-from modelcheck.explicit.native.symmetry.group import Classes, Group
-from modelcheck.explicit.native.symmetry.renaming import Renaming
+from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup
+from modelcheck.explicit.native.symmetry.renaming import Permutation
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import IntType, MapType, RecordType, SetType, SortType
 from modelcheck.ir.values import Atom, MapValue, Record, Value
@@ -18,7 +18,7 @@ from modelcheck.semantics.trace import State
 SIZE = 7
 P = SortType("P", SIZE, symmetric=True)
 COPY = RecordType("Copy", (("source", P), ("target", P)))
-WHOLE = Group((Classes(P, (tuple(range(SIZE)),)),))
+WHOLE = SymmetryGroup((SortPartition(P, (tuple(range(SIZE)),)),))
 
 
 def atom(index: int) -> Atom:
@@ -33,7 +33,7 @@ def edges(*cycles: tuple[int, ...], back: bool = False) -> State:
     return (frozenset(Record("Copy", ("source", "target"), (atom(a), atom(b))) for a, b in pairs),)
 
 
-def some(count: int) -> list[Renaming]:
+def some(count: int) -> list[Permutation]:
     """Give so many permutations, always the same."""
     chance = random.Random(3)  # noqa: S311  # a test, not a secret
     return [{"P": tuple(chance.sample(range(SIZE), SIZE))} for _ in range(count)]
@@ -79,12 +79,14 @@ def test_a_state_of_many_words_has_a_canonical_state() -> None:
 @pytest.mark.parametrize("size", [3, 25, 60])
 def test_columns_of_any_number_and_width_are_sorted(size: int) -> None:
     sort = SortType("P", size, symmetric=True)
-    group = Group((Classes(sort, ((0,), tuple(range(1, size)))),))
+    group = SymmetryGroup((SortPartition(sort, ((0,), tuple(range(1, size)))),))
     fields = (Field("a", SetType(sort)), Field("b", MapType(sort, IntType(0, 1 << 40))))
     chance = random.Random(size)  # noqa: S311  # a test, not a secret
     there = frozenset(atom(i) for i in range(size) if chance.random() < 0.5)
     counts = MapValue((atom(i), chance.choice((0, 7, 1 << 40))) for i in range(size))
-    ways: list[Renaming] = [{"P": (0, *chance.sample(range(1, size), size - 1))} for _ in range(50)]
+    ways: list[Permutation] = [
+        {"P": (0, *chance.sample(range(1, size), size - 1))} for _ in range(50)
+    ]
     found = Canonical.of(fields, group).check((there, counts), ways)
     after = found[1]
     assert isinstance(after, MapValue)

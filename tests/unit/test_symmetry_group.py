@@ -7,12 +7,12 @@ from itertools import permutations, product
 
 import pytest
 
-from modelcheck.explicit.native.layout import lay_out
-from modelcheck.explicit.native.symmetry.canonical import plan
-from modelcheck.explicit.native.symmetry.columns import Run, columns_of
-from modelcheck.explicit.native.symmetry.group import Classes, Group, symmetry_group
-from modelcheck.explicit.native.symmetry.renaming import renamed
-from modelcheck.explicit.native.symmetry.sorting import network
+from modelcheck.explicit.native.layout import layout_fields
+from modelcheck.explicit.native.symmetry.canonical import plan_canonicalisation
+from modelcheck.explicit.native.symmetry.columns import StridedBits, columns_of
+from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
+from modelcheck.explicit.native.symmetry.renaming import permute_value
+from modelcheck.explicit.native.symmetry.sorting import batcher_network
 from modelcheck.ir.expr import Constant
 from modelcheck.ir.module import Field, Module, NamedConstant
 from modelcheck.ir.stmt import Assign, FieldPlace, Function
@@ -22,11 +22,11 @@ from modelcheck.ir.types import (
     IntType,
     ListType,
     MapType,
-    Named,
     RecordType,
     SetType,
     SortType,
     Type,
+    TypeDeclaration,
     UnionType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
@@ -36,7 +36,7 @@ Q = SortType("Q", 3, symmetric=True)
 R = SortType("R", 2, symmetric=False)
 COPY = RecordType("Copy", (("source", P), ("target", P)))
 SENT = RecordType("Sent", (("source", P), ("number", IntType(1, 2))))
-BOTH = Group((Classes(P, ((0, 1, 2, 3),)), Classes(Q, ((0, 1, 2),))))
+BOTH = SymmetryGroup((SortPartition(P, ((0, 1, 2, 3),)), SortPartition(Q, ((0, 1, 2),))))
 
 
 def atom(sort: SortType, index: int) -> Atom:
@@ -58,7 +58,7 @@ def spec(
         name="Spec",
         path="spec.py",
         doc="",
-        named=tuple(map(Named, sorts)),
+        named=tuple(map(TypeDeclaration, sorts)),
         constants=tuple(
             NamedConstant(f"C{i}", each, parameter=False) for i, each in enumerate(constants)
         ),
@@ -117,7 +117,7 @@ def test_what_a_constant_says_of_elements_tells_them_apart(
 
 def test_several_constants_tell_more_elements_apart_together() -> None:
     group = symmetry_group(spec(atom(P, 0), each(P, 1, 2, 2, 1), each(Q, 3, 3, 4)))
-    assert group.sorts == (Classes(P, ((0,), (1, 2), (3,))), Classes(Q, ((0, 1), (2,))))
+    assert group.sorts == (SortPartition(P, ((0,), (1, 2), (3,))), SortPartition(Q, ((0, 1), (2,))))
     assert group.order == 4
 
 
@@ -135,7 +135,7 @@ def test_a_permutation_changes_elements_wherever_they_stand() -> None:
         None,
         True,
     )
-    assert renamed(value, ways) == (
+    assert permute_value(value, ways) == (
         frozenset({atom(P, 1)}),
         each(P, 7, 5, 6, 8),
         BagValue([(atom(P, 0), 2)]),
@@ -148,21 +148,21 @@ def test_a_permutation_changes_elements_wherever_they_stand() -> None:
 @pytest.mark.parametrize(
     ("type_", "runs"),
     [
-        (SetType(P), (Run(0, 1, 1),)),
-        (MapType(P, IntType(0, 3)), (Run(0, 1, 1), Run(4, 2, 2))),
-        (SetType(SENT), (Run(0, 2, 1), Run(1, 2, 1))),
-        (SetType(UnionType((NONE, P))), (Run(1, 1, 1),)),
-        (BagType(P, 3), (Run(0, 2, 2),)),
-        (MapType(R, SetType(P)), (Run(2, 1, 1), Run(6, 1, 1))),
-        (ListType(SetType(P), 2), (Run(2, 1, 1), Run(6, 1, 1))),
+        (SetType(P), (StridedBits(0, 1, 1),)),
+        (MapType(P, IntType(0, 3)), (StridedBits(0, 1, 1), StridedBits(4, 2, 2))),
+        (SetType(SENT), (StridedBits(0, 2, 1), StridedBits(1, 2, 1))),
+        (SetType(UnionType((NONE, P))), (StridedBits(1, 1, 1),)),
+        (BagType(P, 3), (StridedBits(0, 2, 2),)),
+        (MapType(R, SetType(P)), (StridedBits(2, 1, 1), StridedBits(6, 1, 1))),
+        (ListType(SetType(P), 2), (StridedBits(2, 1, 1), StridedBits(6, 1, 1))),
         (SetType(Q), ()),
-        (MapType(P, IntType(1, 1)), (Run(0, 1, 1),)),
+        (MapType(P, IntType(1, 1)), (StridedBits(0, 1, 1),)),
     ],
 )
 def test_a_type_in_which_every_bit_speaks_of_one_element_has_columns(
-    type_: Type, runs: tuple[Run, ...]
+    type_: Type, runs: tuple[StridedBits, ...]
 ) -> None:
-    assert columns_of(P, BOTH, lay_out((Field("x", type_),))) == runs
+    assert columns_of(P, BOTH, layout_fields((Field("x", type_),))) == runs
 
 
 @pytest.mark.parametrize(
@@ -181,12 +181,12 @@ def test_a_type_in_which_every_bit_speaks_of_one_element_has_columns(
     ],
 )
 def test_where_bits_relate_elements_there_are_no_columns(type_: Type) -> None:
-    assert columns_of(P, BOTH, lay_out((Field("x", type_),))) is None
+    assert columns_of(P, BOTH, layout_fields((Field("x", type_),))) is None
 
 
 def test_sorts_with_columns_are_sorted_and_the_others_searched() -> None:
     fields = (Field("x", SetType(P)), Field("y", SetType(RecordType("Two", (("a", Q), ("b", Q))))))
-    planned = plan(BOTH, lay_out(fields))
+    planned = plan_canonicalisation(BOTH, layout_fields(fields))
     assert [classes.sort for classes, _ in planned.columns] == [P]
     assert planned.entangled.names == ("Q",)
 
@@ -195,7 +195,7 @@ def test_sorts_with_columns_are_sorted_and_the_others_searched() -> None:
 def test_a_network_sorts_every_order(size: int) -> None:
     for order in (*permutations(range(size)), *product((0, 1), repeat=size)):
         values = list(order)
-        for low, high in network(size):
+        for low, high in batcher_network(size):
             if values[low] > values[high]:
                 values[low], values[high] = values[high], values[low]
         assert values == sorted(order)

@@ -37,12 +37,10 @@ from modelcheck.ir.expr import (
     Arith,
     ArithOp,
     Attribute,
-    Component,
     Conditional,
     Convert,
     CountOf,
     Expr,
-    Extreme,
     Extremum,
     Fold,
     GetOr,
@@ -50,12 +48,14 @@ from modelcheck.ir.expr import (
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
-    MapDisplay,
-    MapOf,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
+    MinMax,
     Narrow,
     Negate,
     Not,
@@ -64,30 +64,30 @@ from modelcheck.ir.expr import (
     Range,
     Removed,
     Reversed,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
-from modelcheck.ir.stmt import Break, Continue, Fail, For, If, LocalPlace, Perform, Require, Return
+from modelcheck.ir.stmt import Break, CallStmt, Continue, Fail, For, If, LocalPlace, Require, Return
 from modelcheck.ir.text import show_expr
 from modelcheck.ir.text_module import WIDTH, show_normal, show_typed
 from modelcheck.ir.types import (
     BOOL,
     INT,
     BagType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
-    StreamType,
     TupleType,
 )
 from modelcheck.passes.normalise import normalise
@@ -95,7 +95,7 @@ from modelcheck.source.span import Span
 
 p, n, seen, count, log = local("p", P), read("n"), read("seen"), read("count"), read("log")
 done = read("done")
-INTS = StreamType(INT, ordered=True)
+INTS = IterableType(INT, ordered=True)
 ENTRY = RecordType("Entry", (("number", INT), ("agreed", BOOL)))
 BAG = BagType(P, 3)
 PAIR = TupleType((INT, BOOL))
@@ -127,18 +127,24 @@ def times(left: Expr, right: Expr) -> Expr:
         (union(seen, without(seen, set_of(p))), "seen | seen - {p}"),
         (without(seen, union(seen, seen)), "seen - (seen | seen)"),
         (set_of(), "set()"),
-        (SetDisplay((), SetType(P, frozen=True)), "frozenset()"),
+        (SetLiteral((), SetType(P, frozen=True)), "frozenset()"),
         (Literal(frozenset(), SetType(P)), "set()"),
-        (MapDisplay(((p, num(1)),), MapType(P, INT, frozen=True)), "Map({p: 1})"),
-        (MapOf(p, num(0), (over("p", every()),), MapType(P, INT)), "{p: 0 for p in P}"),
-        (SetOf(p, (over("p", log, done, done),), SetType(P)), "{p for p in log if done if done}"),
+        (MapLiteral(((p, num(1)),), MapType(P, INT, frozen=True)), "Map({p: 1})"),
+        (MapComprehension(p, num(0), (over("p", every()),), MapType(P, INT)), "{p: 0 for p in P}"),
+        (
+            SetComprehension(p, (over("p", log, done, done),), SetType(P)),
+            "{p for p in log if done if done}",
+        ),
         (Sum(stream(at(count, p), over("p", every()))), "sum(count[p] for p in P)"),
-        (ListOf(p, (over("p", log),), ListType(P)), "[p for p in log]"),
+        (ListComprehension(p, (over("p", log),), ListType(P)), "[p for p in log]"),
         (every_one(within(p, seen), over("p", log)), "all(p in seen for p in log)"),
-        (The(stream(p, over("p", log)), element(0), P), "the((p for p in log), default=P1)"),
-        (Extreme(Extremum.MAX, MapValues(count, INTS), None, INT), "max(count.values())"),
-        (Keys(count, StreamType(P, ordered=False)), "count"),
-        (Items(count, StreamType(PAIR, ordered=False)), "count.items()"),
+        (
+            UniqueElement(stream(p, over("p", log)), element(0), P),
+            "the((p for p in log), default=P1)",
+        ),
+        (MinMax(Extremum.MAX, MapValues(count, INTS), None, INT), "max(count.values())"),
+        (Keys(count, IterableType(P, ordered=False)), "count"),
+        (Items(count, IterableType(PAIR, ordered=False)), "count.items()"),
         (GetOr(count, p, num(0), INT), "count.get(p, 0)"),
         (CountOf(log, p), "log.count(p)"),
         (CountOf(local("bag", BAG), p), "bag[p]"),
@@ -149,7 +155,7 @@ def times(left: Expr, right: Expr) -> Expr:
         (Range(num(1), n, num(1), INTS), "range(1, n)"),
         (Range(n, num(0), num(-1), INTS), "range(n, 0, -1)"),
         (Sorted(log, descending=True, type=ListType(P)), "sorted(log, reverse=True)"),
-        (Reversed(log, StreamType(P, ordered=True)), "reversed(log)"),
+        (Reversed(log, IterableType(P, ordered=True)), "reversed(log)"),
         (Convert(log, SetType(P)), "set(log)"),
         (
             OneOf(Subsets(seen, num(1), None, ListType(SetType(P))), SetType(P)),
@@ -165,13 +171,13 @@ def times(left: Expr, right: Expr) -> Expr:
             call(function("lead", parameters=(parameter("p"),), result=INT), p, old=True),
             "old(self).lead(p)",
         ),
-        (Updated(count, p, num(1), MapType(P, INT)), "{**count, p: 1}"),
-        (Updated(log, num(0), p, ListType(P)), "updated(log, 0, p)"),
+        (Store(count, p, num(1), MapType(P, INT)), "{**count, p: 1}"),
+        (Store(log, num(0), p, ListType(P)), "updated(log, 0, p)"),
         (Removed(seen, p, SetType(P)), "removed(seen, p)"),
         (Let("k", n, less(local("k"), num(1)), BOOL), "let k = n in k < 1"),
-        (TupleOf((n, done), PAIR), "(n, done)"),
-        (Component(local("both", PAIR), 1, BOOL), "both[1]"),
-        (ListDisplay((p, p), ListType(P)), "[p, p]"),
+        (MakeTuple((n, done), PAIR), "(n, done)"),
+        (TupleItem(local("both", PAIR), 1, BOOL), "both[1]"),
+        (ListLiteral((p, p), ListType(P)), "[p, p]"),
     ],
 )
 def test_an_expression_reads_as_python_with_the_parentheses_that_it_needs(
@@ -181,13 +187,13 @@ def test_an_expression_reads_as_python_with_the_parentheses_that_it_needs(
 
 
 def test_a_loop_as_a_value_names_what_it_carries() -> None:
-    step = TupleOf((plus(local("k"), num(1)), done), PAIR)
+    step = MakeTuple((plus(local("k"), num(1)), done), PAIR)
     fold = Fold(("k", "end"), (num(0), done), ("p",), log, step, local("end", BOOL), PAIR)
     text = "fold k = 0, end = done over p in log until end with k + 1, done"
     assert show_expr(fold) == text
     apart = replace(fold, unpack=True)
     assert show_expr(apart) == text.replace("over p in", "over p, in")
-    last = Component(local("loop", PAIR), 0, INT)
+    last = TupleItem(local("loop", PAIR), 0, INT)
     assert show_expr(Let("loop", fold, last, INT)) == f"let loop = ({text}) in loop.k"
 
 
@@ -205,7 +211,7 @@ def test_a_typed_body_reads_as_it_was_written() -> None:
         Require(within(p, seen)),
         to_local("k", num(1)),
         to_local("k", num(2)),
-        If(done, (Fail("twice"),), (Perform(call(helper, n), LocalPlace("k", INT)),)),
+        If(done, (Fail("twice"),), (CallStmt(call(helper, n), LocalPlace("k", INT)),)),
         For(("q",), unpack=False, iterable=log, body=(If(done, (Break(),), (Continue(),)),)),
         parameters=(parameter("p"),),
         doc="Do it.\n\nAnd more.",

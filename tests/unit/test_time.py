@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.engines import explore
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import Ready, ready_one
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
 from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.simulate import Runs, simulate
+from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
 from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Result
 
 HEAD = """
@@ -78,16 +78,16 @@ class Large(Spec):
 SOON = Limits(seconds=0.1)
 
 
-def natively(spec: Ready) -> Result:
-    return explore(spec, Options(SOON), Means(Engine.NATIVE))
+def natively(spec: PreparedSpec) -> Result:
+    return explore(spec, Options(SOON), EngineOptions(Engine.NATIVE))
 
 
-def in_python(spec: Ready) -> Result:
-    return explore(spec, Options(SOON), Means(Engine.PYTHON))
+def in_python(spec: PreparedSpec) -> Result:
+    return explore(spec, Options(SOON), EngineOptions(Engine.PYTHON))
 
 
-def at_random(spec: Ready) -> Result:
-    return simulate(spec.program, Runs(1_000_000_000, 100, 1, SOON))
+def at_random(spec: PreparedSpec) -> Result:
+    return simulate(spec.program, SimulationOptions(1_000_000_000, 100, 1, SOON))
 
 
 @pytest.fixture(autouse=True)
@@ -101,10 +101,10 @@ def _no_callbacks() -> Generator[None]:
 @pytest.mark.parametrize("text", [CHOICES, ELEMENTS], ids=["choices", "elements"])
 @pytest.mark.parametrize("engine", [natively, in_python, at_random])
 def test_a_run_ends_with_its_time(
-    text: str, engine: Callable[[Ready], Result], tmp_path: Path
+    text: str, engine: Callable[[PreparedSpec], Result], tmp_path: Path
 ) -> None:
     path = tmp_path / "slow.py"
     path.write_text(text, encoding="utf-8")
-    result = engine(ready_one(str(path), ()))
+    result = engine(prepare_single_spec(str(path), ()))
     assert result.stopped is Reason.TIME
     assert [each.verdict for each in result.properties] == [Inconclusive(Reason.TIME)]

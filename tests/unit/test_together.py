@@ -6,7 +6,7 @@ from pathlib import Path
 
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import Rejected
+from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.semantics.verdict import Holds
 
 PAIR = """
@@ -39,7 +39,7 @@ def test_a_lemma_may_rest_on_the_claim_that_it_helps_with(tmp_path: Path) -> Non
     path = tmp_path / "pair.py"
     path.write_text(PAIR, encoding="utf-8")
     (found,) = prove_all(ProveRequest(str(path), k=1, certified=True))
-    assert not isinstance(found, Rejected), found.error
+    assert not isinstance(found, RejectedSpec), found.error
     assert all(isinstance(each.verdict, Holds) for each in found.result.properties)
     certificate = found.result.certificate
     assert certificate is not None

@@ -8,9 +8,9 @@ from typing import assert_never
 
 import pytest
 
-from modelcheck.frontend.loading import LoadedFile, open_spec
+from modelcheck.frontend.loading import LoadedFile, load_spec_file
 from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.frontend.unknowns import unknowns
+from modelcheck.frontend.unknowns import analyse_symbolic_parameters
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -23,7 +23,14 @@ from modelcheck.ir.expr import (
     Relation,
 )
 from modelcheck.ir.types import INT, IntType, MapType, RecordType, Type
-from modelcheck.ir.unknowns import Between, Bounds, OfFields, OfValues, Unbounded, Unknowns
+from modelcheck.ir.unknowns import (
+    Bounds,
+    IntBounds,
+    MapBounds,
+    NoSymbolicBounds,
+    RecordBounds,
+    SymbolicParameters,
+)
 from modelcheck.ir.walk import rewrite
 from modelcheck.passes.simplify import simplify
 from modelcheck.semantics.env import Env
@@ -128,12 +135,12 @@ class Twin(Tally):
 def opened(folder: Path, text: str, given: Mapping[str, str]) -> tuple[LoadedFile, LoadedSpec]:
     path = folder / "tally.py"
     path.write_text(text, encoding="utf-8")
-    file = open_spec(path, given, shown="tally.py")
+    file = load_spec_file(path, given, shown="tally.py")
     return file, lower(file, file.main().name)
 
 
-def found(folder: Path, text: str = SPEC, names: str = "N,T") -> Unknowns:
-    return unknowns(*opened(folder, text, {}), tuple(names.split(",")))
+def found(folder: Path, text: str = SPEC, names: str = "N,T") -> SymbolicParameters:
+    return analyse_symbolic_parameters(*opened(folder, text, {}), tuple(names.split(",")))
 
 
 def refused(folder: Path, old: str, new: str, names: str = "N,T") -> tuple[Diagnostic, ...]:
@@ -166,16 +173,16 @@ def value(expr: Expr, constants: Mapping[str, int], definitions: Mapping[str, Ex
 def agrees(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> bool:
     """Tell whether bounds are those of a type; `number` gives what an expression comes to."""
     match bounds:
-        case Between(low, high):
+        case IntBounds(low, high):
             ends = [None if each is None else number(each) for each in (low, high)]
             return type_ == IntType(*ends)
-        case OfValues(of):
+        case MapBounds(of):
             return isinstance(type_, MapType) and agrees(of, type_.value, number)
-        case OfFields(fields):
+        case RecordBounds(fields):
             assert isinstance(type_, RecordType)
             pairs = zip(fields, type_.fields, strict=True)
             return all(a == b and agrees(of, each, number) for (a, of), (b, each) in pairs)
-        case Unbounded():
+        case NoSymbolicBounds():
             return not isinstance(type_, IntType | MapType | RecordType)
         case _:
             assert_never(bounds)
@@ -197,11 +204,11 @@ def test_bounds_and_definitions_follow_the_parameters(n: int, t: int, tmp_path: 
 
 def test_what_does_not_depend_on_an_unknown_keeps_its_value(tmp_path: Path) -> None:
     bounds = dict(found(tmp_path, names="T").bounds)
-    assert bounds["fixed"] == Between(Literal(0, IntType(0, 0)), Literal(3, IntType(3, 3)))
-    assert bounds["flag"] == bounds["nodes"] == bounds["log"] == Unbounded()
+    assert bounds["fixed"] == IntBounds(Literal(0, IntType(0, 0)), Literal(3, IntType(3, 3)))
+    assert bounds["flag"] == bounds["nodes"] == bounds["log"] == NoSymbolicBounds()
     votes = bounds["votes"]
-    assert isinstance(votes, OfValues)
-    assert votes.of == Between(
+    assert isinstance(votes, MapBounds)
+    assert votes.of == IntBounds(
         Literal(0, IntType(0, 0)),
         Arith(ArithOp.SUB, Constant("N", 7, INT), Constant("T", 2, INT)),
     )
@@ -209,9 +216,9 @@ def test_what_does_not_depend_on_an_unknown_keeps_its_value(tmp_path: Path) -> N
 
 def test_a_twin_has_the_fields_of_its_base_and_its_own(tmp_path: Path) -> None:
     file, _ = opened(tmp_path, SPEC, {})
-    bounds = dict(unknowns(file, lower(file, "Twin"), ("N", "T")).bounds)
+    bounds = dict(analyse_symbolic_parameters(file, lower(file, "Twin"), ("N", "T")).bounds)
     most = Constant("MOST", 5, INT)
-    assert bounds["more"] == Between(Literal(0, IntType(0, 0)), most)
+    assert bounds["more"] == IntBounds(Literal(0, IntType(0, 0)), most)
     assert bounds["votes"] == dict(found(tmp_path).bounds)["votes"]
 
 
@@ -383,7 +390,7 @@ def test_a_division_by_a_constant_stays_since_that_may_be_zero() -> None:
 def test_findings_are_told_with_their_places(tmp_path: Path) -> None:
     file, spec = opened(tmp_path, SPEC, {})
     with pytest.raises(ConfigError) as caught:
-        unknowns(file, spec, ("SPARE",))
+        analyse_symbolic_parameters(file, spec, ("SPARE",))
     text = render(caught.value.diagnostics, {file.path: file.source})
     assert "class Node(Symmetric, size=SPARE):" in text
     assert "the field `nodes` does not count: `set[Node]` depends on `SPARE`" in text

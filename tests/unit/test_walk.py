@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import fields
 from typing import get_args, get_type_hints
 
 from modelcheck.ir import expr, stmt, types, values, walk
 from modelcheck.ir.walk import Node
-from dataclasses import fields
 
 KINDS = get_args(Node)
 NAMES = {name: each for part in (values, types, expr, stmt) for name, each in vars(part).items()}
@@ -23,4 +23,4 @@ def test_no_field_is_left_out_that_may_hold_a_node() -> None:
     for kind in KINDS:
         types = get_type_hints(kind, localns=NAMES)
         holding = {name for name in names_of(kind) if {*kinds_in(types[name])} & {*KINDS}}
-        assert holding <= {*walk._INNER[kind]}  # noqa: SLF001
+        assert holding <= {*walk._CHILD_FIELDS[kind]}  # noqa: SLF001

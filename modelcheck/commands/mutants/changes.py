@@ -26,11 +26,11 @@ from modelcheck.ir.expr import (
     Sum,
     Total,
 )
-from modelcheck.ir.stmt import Assign, FieldPlace, KeyPlace, Perform, Require
+from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, KeyPlace, Require
 from modelcheck.ir.types import BagType, IntType, ListType, MapType, RecordType, SetType, UnionType
 from modelcheck.ir.walk import children, walk
 from modelcheck.passes.effects import effects
-from modelcheck.report.mutants import Change, ChangeKind
+from modelcheck.report.mutants import Mutation, MutationKind
 from modelcheck.source.edits import text_at
 
 if TYPE_CHECKING:
@@ -44,18 +44,18 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile, Span
 
 _ORDER: Final = (Relation.LT, Relation.LE, Relation.GT, Relation.GE)
-_OTHER: Final = {Quantifier.ALL: "any", Quantifier.ANY: "all"}
+_SWAPPED_QUANTIFIER: Final = {Quantifier.ALL: "any", Quantifier.ANY: "all"}
 
 
-def changes_of(module: Module, source: SourceFile) -> tuple[Change, ...]:
+def find_mutations(module: Module, source: SourceFile) -> tuple[Mutation, ...]:
     """Give every change of the protocol that stands in `source`, in the order of the text.
 
     Two that give the same text are one.
     """
-    claims = _called_by(module.judged().values())
+    claims = _called_by(module.evaluated_claims().values())
     claims |= _called_by(body for each in module.temporal for body in each.bodies)
     ghosts = frozenset(each.name for each in module.fields if each.ghost)
-    finder = _Finder(source, ghosts, claims)
+    finder = _MutationFinder(source, ghosts, claims)
     for action in module.actions:
         finder.body(action.function, is_step=True)
     different = {(each.span, each.text): each for each in finder.found}
@@ -81,11 +81,11 @@ def _calls(function: Function) -> Iterator[Call]:
                 yield node
 
 
-class _Finder:
+class _MutationFinder:
     """Collects the changes of bodies, each looked at once."""
 
     def __init__(self, source: SourceFile, ghosts: frozenset[str], claims: set[Span]) -> None:
-        self.found: list[Change] = []
+        self.found: list[Mutation] = []
         self._source = source
         self._ghosts = ghosts
         self._seen = set(claims)
@@ -106,33 +106,33 @@ class _Finder:
             # What a component calls is to the author what a step is.
             self.body(call.function, is_step=not is_here)
 
-    def _add(self, kind: ChangeKind, span: Span, text: str) -> None:
-        self.found.append(Change(kind, span, text))
+    def _add(self, kind: MutationKind, span: Span, text: str) -> None:
+        self.found.append(Mutation(kind, span, text))
 
     def _look(self, node: Node) -> None:
         """Find how a node can be changed, and what is in it."""
         match node:
-            case Assign(place) if _root(place) in self._ghosts:
+            case Assign(place) if _root_field(place) in self._ghosts:
                 return
             case Assign(place):
-                if _root(place) is not None:
-                    self._add(ChangeKind.ASSIGNMENT, node.span, "pass")
+                if _root_field(place) is not None:
+                    self._add(MutationKind.ASSIGNMENT, node.span, "pass")
             case Require(test):
                 for each in test.operands if isinstance(test, And) else (test,):
-                    self._add(ChangeKind.GUARD, each.span, "True")
+                    self._add(MutationKind.GUARD, each.span, "True")
             case Compare(op, left, right) if _is_threshold(op, left, right):
-                for text in _moved(right, text_at(self._source, right.span)):
-                    self._add(ChangeKind.THRESHOLD, right.span, text)
+                for text in _off_by_one(right, text_at(self._source, right.span)):
+                    self._add(MutationKind.THRESHOLD, right.span, text)
             case Quantified(quantifier):
                 text, word = text_at(self._source, node.span), quantifier.value
                 if text.startswith(word):
-                    swapped = _OTHER[quantifier] + text[len(word) :]
-                    self._add(ChangeKind.QUANTIFIER, node.span, swapped)
+                    swapped = _SWAPPED_QUANTIFIER[quantifier] + text[len(word) :]
+                    self._add(MutationKind.QUANTIFIER, node.span, swapped)
             case _:
                 pass
         if _sends(node, self._source.path):
             text = f"if oneof(bool): {text_at(self._source, node.span)}"
-            self._add(ChangeKind.MESSAGE, node.span, text)
+            self._add(MutationKind.MESSAGE, node.span, text)
         for inner in children(node):
             self._look(inner)
 
@@ -148,14 +148,14 @@ class _Finder:
             text = text_at(self._source, each.span)
             indent = " " * (each.span.column - 1)
             stop = f"if oneof(bool): return\n{indent}{text}"
-            self._add(ChangeKind.CRASH, each.span, stop)
+            self._add(MutationKind.CRASH, each.span, stop)
 
     def _changes(self, statement: Stmt) -> bool:
         """Tell whether a statement may change a field that the protocol reads."""
         return any(name not in self._ghosts for name in effects((statement,)).fields)
 
 
-def _root(place: Place) -> str | None:
+def _root_field(place: Place) -> str | None:
     """Give the field that a place is in, if it is none of a local name."""
     while isinstance(place, KeyPlace):
         place = place.base
@@ -169,7 +169,7 @@ def _is_threshold(op: Relation, left: Expr, right: Expr) -> bool:
     return op in _ORDER or isinstance(left, Size | Sum | Total | CountOf)
 
 
-def _moved(limit: Expr, text: str) -> tuple[str, str]:
+def _off_by_one(limit: Expr, text: str) -> tuple[str, str]:
     """Give the text of a limit that is one less, and one more."""
     if isinstance(limit, Literal) and isinstance(limit.value, int):
         return str(limit.value - 1), str(limit.value + 1)
@@ -179,9 +179,9 @@ def _moved(limit: Expr, text: str) -> tuple[str, str]:
 def _sends(node: Node, path: str) -> bool:
     """Tell whether a statement puts a message on its way: into a link, or among records."""
     match node:
-        case Perform(call, None):
+        case CallStmt(call, None):
             return call.function.span.path != path and bool(effects(call.function.body).fields)
-        case Assign(place, value, in_place=True) if _root(place) is not None:
+        case Assign(place, value, in_place=True) if _root_field(place) is not None:
             is_more = not isinstance(value, Removed | SetBinary | BagBinary) or (
                 getattr(value, "op", None) in {SetOp.UNION, BagOp.SUM, BagOp.UPDATE}
             )

@@ -6,22 +6,22 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.commands.engines import why_not_compiled
-from modelcheck.explicit.native.layout import lay_out
-from modelcheck.explicit.native.means import Native
+from modelcheck.commands.engines import native_unavailable_reason
+from modelcheck.explicit.native.layout import layout_fields
+from modelcheck.explicit.native.means import NativeOptions
 from modelcheck.explicit.native.packing import pack_state, unpack_state
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.mirror import Live
-from modelcheck.explicit.reference.running import Packed, running
-from modelcheck.explicit.reference.simulate import ByClass
-from modelcheck.explicit.reference.steps import Machine
-from modelcheck.explicit.reference.watch import Watch
+from modelcheck.explicit.reference.mirror import PyObject
+from modelcheck.explicit.reference.running import InternedState, use_context
+from modelcheck.explicit.reference.simulate import ReferenceStepper
+from modelcheck.explicit.reference.steps import TransitionSystem
+from modelcheck.explicit.reference.watch import LimitMonitor
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.program import Program
-    from modelcheck.explicit.reference.simulate import Walking
-    from modelcheck.explicit.reference.steps import Taken
+    from modelcheck.explicit.reference.simulate import Stepper
+    from modelcheck.explicit.reference.steps import Transition
     from modelcheck.semantics.verdict import Limits
 
 State: TypeAlias = bytes
@@ -29,7 +29,7 @@ State: TypeAlias = bytes
 
 
 @dataclass(frozen=True)
-class Graph:
+class StateGraph:
     """The states that a spec reaches, nearer ones first, with the steps from each.
 
     Steps are told apart by where they lead, whoever takes them; those that change nothing are left
@@ -47,7 +47,7 @@ class Graph:
             path.append(before)
         return path[::-1]
 
-    def beyond(self, other: Graph) -> list[State] | None:
+    def beyond(self, other: StateGraph) -> list[State] | None:
         """Give a shortest run of this spec that the other one does not have, if there is one."""
         for state, afters in self.steps.items():
             # Up to here all steps are those of the other one, so that it has the state.
@@ -57,74 +57,78 @@ class Graph:
         return None
 
 
-def graph_of(program: Program, limits: Limits) -> Graph:
+def build_state_graph(program: Program, limits: Limits) -> StateGraph:
     """Visit all that a spec reaches, by compiled code where that can be.
 
     Cost: time and memory in the number of its steps, here and below.
-    Raises: what `Watch` does at a limit.
+    Raises: what `LimitMonitor` does at a limit.
     """
-    machine, watch = Machine(program), Watch(limits, None)
-    with running(machine.run):
-        return watch.bounded(lambda: _visited(machine, _walking(machine)))
+    machine, watch = TransitionSystem(program), LimitMonitor(limits, None)
+    with use_context(machine.run):
+        return watch.bounded(lambda: _explore(machine, _walking(machine)))
 
 
-def beyond(known: Graph, program: Program, limits: Limits) -> list[State] | Graph:
+def find_distinguishing_path(
+    known: StateGraph, program: Program, limits: Limits
+) -> list[State] | StateGraph:
     """Give a shortest run of a spec that is not in the graph `known`; if there is none, its graph.
 
     Requires: the specs have the same fields and initial states.
-    Raises: as `graph_of` does.
+    Raises: as `build_state_graph` does.
     """
-    machine, watch = Machine(program), Watch(limits, None)
-    with running(machine.run):
-        found = watch.bounded(lambda: _visited(machine, _walking(machine), known))
+    machine, watch = TransitionSystem(program), LimitMonitor(limits, None)
+    with use_context(machine.run):
+        found = watch.bounded(lambda: _explore(machine, _walking(machine), known))
     return found.beyond(known) or found
 
 
-def _walking(machine: Machine) -> Walking:
-    if why_not_compiled() is None:
-        from modelcheck.explicit.native.walking import Compiled  # loads LLVM
+def _walking(machine: TransitionSystem) -> Stepper:
+    if native_unavailable_reason() is None:
+        from modelcheck.explicit.native.walking import NativeStepper  # loads LLVM
 
         with suppress(Unsupported):
-            return Compiled(machine, None, Native())
-    return ByClass(machine, None)
+            return NativeStepper(machine, None, NativeOptions())
+    return ReferenceStepper(machine, None)
 
 
-def _visited(machine: Machine, walking: Walking, known: Graph | None = None) -> Graph:
+def _explore(
+    machine: TransitionSystem, walking: Stepper, known: StateGraph | None = None
+) -> StateGraph:
     """Visit all states, or those up to the first with a step that is not in the graph `known`."""
-    layout = lay_out(machine.program.module.fields)
+    layout = layout_fields(machine.program.module.fields)
 
-    def key(state: Live) -> State:
+    def key(state: PyObject) -> State:
         """Give the bits of a state, whoever takes the steps."""
         if isinstance(state, bytes):
             return state
         packed = pack_state(machine.instances.state(state), layout)
         return packed.to_bytes(layout.words * 8, "little")
 
-    level: dict[State, Live] = {key(each): each for _, each in walking.starts()}
+    level: dict[State, PyObject] = {key(each): each for _, each in walking.starts()}
     steps, before = dict[State, frozenset[State]](), dict[State, State | None]()
     before.update(dict.fromkeys(level))
     while level:
-        found = dict[State, Live]()
+        found = dict[State, PyObject]()
         for state, live in level.items():
             afters = {key(each): each for _, each in walking.steps(live) if each is not None}
             steps[state] = frozenset(afters.keys() - {state})
             if known is not None and not steps[state] <= known.steps[state]:
-                return Graph(steps, before)
+                return StateGraph(steps, before)
             for after in sorted(steps[state]):
                 if after not in before:
                     before[after] = state
                     found[after] = afters[after]
         level = found
-    return Graph(steps, before)
+    return StateGraph(steps, before)
 
 
-def run_along(program: Program, path: list[State]) -> Trace:
+def trace_from_path(program: Program, path: list[State]) -> Trace:
     """Give the run of a spec through these states, taken by its class."""
-    machine = Machine(program)
-    layout = lay_out(program.module.fields)
-    taken: list[Taken] = []
-    last: Packed | None = None
-    with running(machine.run):
+    machine = TransitionSystem(program)
+    layout = layout_fields(program.module.fields)
+    taken: list[Transition] = []
+    last: InternedState | None = None
+    with use_context(machine.run):
         for state in path:
             wanted = machine.instances.packed(unpack_state(int.from_bytes(state, "little"), layout))
             ways = machine.initial() if last is None else machine.steps(last)

@@ -18,7 +18,7 @@ class UnreadableCertificate(Diagnostic):
     why: str
 
 
-class ChangedCertificate(Diagnostic):
+class CertificateDigestMismatch(Diagnostic):
     """A certificate is not what was written: its digest is that of another text."""
 
     code: ClassVar[str] = "MC358"
@@ -29,7 +29,7 @@ class ChangedCertificate(Diagnostic):
     spec: str
 
 
-class OtherSpec(Diagnostic):
+class CertificateSpecMismatch(Diagnostic):
     """A certificate is of another spec than the call names."""
 
     code: ClassVar[str] = "MC359"
@@ -41,7 +41,7 @@ class OtherSpec(Diagnostic):
     now: str
 
 
-class ChangedSpec(Diagnostic):
+class StaleCertificate(Diagnostic):
     """The spec has changed since the certificate was written."""
 
     code: ClassVar[str] = "MC360"
@@ -52,7 +52,7 @@ class ChangedSpec(Diagnostic):
     spec: str
 
 
-class OtherObligations(Diagnostic):
+class ObligationMismatch(Diagnostic):
     """A certificate says something else than what its inductions come down to."""
 
     code: ClassVar[str] = "MC361"
@@ -67,7 +67,7 @@ class OtherObligations(Diagnostic):
     what: str
 
 
-class NoProof(Diagnostic):
+class ObligationFailed(Diagnostic):
     """A solver finds that an obligation of a certificate is not as the proof needs it."""
 
     code: ClassVar[str] = "MC362"
@@ -85,11 +85,11 @@ class NoProof(Diagnostic):
     expected: str
 
 
-CERTIFICATES: tuple[type[Diagnostic], ...] = (
+CERTIFICATE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnreadableCertificate,
-    ChangedCertificate,
-    OtherSpec,
-    ChangedSpec,
-    OtherObligations,
-    NoProof,
+    CertificateDigestMismatch,
+    CertificateSpecMismatch,
+    StaleCertificate,
+    ObligationMismatch,
+    ObligationFailed,
 )

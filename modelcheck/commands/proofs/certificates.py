@@ -10,14 +10,17 @@ import json
 from pathlib import Path, PurePath
 from typing import Final, TypeGuard
 
-from modelcheck.commands.proofs.certificate_errors import ChangedCertificate, UnreadableCertificate
+from modelcheck.commands.proofs.certificate_errors import (
+    CertificateDigestMismatch,
+    UnreadableCertificate,
+)
 from modelcheck.report.json_values import Json
 from modelcheck.semantics.certificate import (
     CardinalityAxiom,
     Certificate,
-    Expected,
+    ExpectedStatus,
     Hints,
-    Induction,
+    InductionProof,
     Obligation,
 )
 from modelcheck.source.decoding import read_text
@@ -29,14 +32,14 @@ _MAX_ELEMENTS: Final = 1000
 """More than any search for a proof introduces; the text of an axiom is quadratic in it."""
 
 
-def certificate_text(certificate: Certificate) -> str:
+def serialize_certificate(certificate: Certificate) -> str:
     """Give a certificate as it stands in a file; the same one gives the same bytes."""
     content = _content(certificate)
     digest = hashlib.sha256(_rendered(content).encode()).hexdigest()
     return _rendered({**content, "digest": f"sha256:{digest}"})
 
 
-def way_to(spec: str) -> str:
+def relative_spec_path(spec: str) -> str:
     """Give the way to `path.py::Class` from the current folder; if there is none down, its name."""
     path, separator, name = spec.rpartition("::")
     file = PurePath(path)
@@ -57,8 +60,8 @@ def read_certificate(path: Path) -> Certificate:
     except (ValueError, RecursionError) as error:
         why = "it is not JSON" if isinstance(error, json.JSONDecodeError) else str(error)
         raise ConfigError(UnreadableCertificate(str(path), why)) from error
-    if certificate_text(certificate) != text:
-        raise ConfigError(ChangedCertificate(str(path), certificate.spec))
+    if serialize_certificate(certificate) != text:
+        raise ConfigError(CertificateDigestMismatch(str(path), certificate.spec))
     return certificate
 
 
@@ -141,19 +144,19 @@ def _certificate(found: dict[str, object]) -> Certificate:
     )
 
 
-def _induction(json: object) -> Induction:
+def _induction(json: object) -> InductionProof:
     found = _object(json, "an induction")
     k = found.get("k")
     obligations = tuple(map(_read_obligation, _list(found, "obligations")))
     if type(k) is not int or not 1 <= k <= len(obligations):
         message = "`k` of an induction does not fit its obligations"
         raise ValueError(message)
-    return Induction(_texts(found, "claims"), k, obligations)
+    return InductionProof(_texts(found, "claims"), k, obligations)
 
 
 def _read_obligation(json: object) -> Obligation:
     found: dict[str, object] = {"lemmas": [], "axioms": [], **_object(json, "an obligation")}
-    answer = Expected(_text(found, "answer"))
+    answer = ExpectedStatus(_text(found, "answer"))
     hints = Hints(_texts(found, "lemmas"), tuple(map(_read_axiom, _list(found, "axioms"))))
     return Obligation(_text(found, "name"), answer, _text(found, "smtlib"), hints)
 

@@ -11,16 +11,16 @@ from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.commands.engines import explore
-from modelcheck.commands.means import Engine, Means
-from modelcheck.commands.opening import Ready
+from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.opening import PreparedSpec
 from modelcheck.commands.proofs.refuting import instance_at
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.verdict import Limits, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.symbolic.induction import EVALUATION, Theory
+from modelcheck.symbolic.induction import EVALUATION, ProofContext
 from modelcheck.symbolic.smaller import smallest_values
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.solving import Deadline
 from modelcheck.symbolic.terms import Formula, Term
 
 _SIZES: Final = (1, 2, 3)
@@ -50,17 +50,17 @@ class SmallModels:
 NO_MODELS: Final = SmallModels({})
 
 
-def search_counter_models(spec: Ready, theory: Theory) -> SmallModels:
+def search_counter_models(spec: PreparedSpec, theory: ProofContext) -> SmallModels:
     """Search the smallest models of a theory whose symbolic parameters are all integers."""
     return search_small_models(spec, theory.assumed, {}, theory.system.unknowns, theory.clock)
 
 
 def search_small_models(
-    spec: Ready,
+    spec: PreparedSpec,
     assumed: Formula,
     sorts: Mapping[str, Term],
     integers: Mapping[str, Term],
-    clock: Clock,
+    clock: Deadline,
 ) -> SmallModels:
     """Search the smallest models in which the sizes of `sorts` and the `integers` are as assumed.
 
@@ -76,7 +76,7 @@ def search_small_models(
             continue
         limits = Limits(states=_MAX_STATES, seconds=_budget_s(clock))
         options = Options(limits, keep_going=True, properties=properties, is_read=False)
-        result = explore(model, options, Means(Engine.PYTHON))
+        result = explore(model, options, EngineOptions(Engine.PYTHON))
         if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
         for each in result.properties:
@@ -87,18 +87,18 @@ def search_small_models(
 
 
 def _smallest_parameters(
-    assumed: Formula, sorts: Mapping[str, Term], integers: Mapping[str, Term], clock: Clock
+    assumed: Formula, sorts: Mapping[str, Term], integers: Mapping[str, Term], clock: Deadline
 ) -> Iterator[Mapping[str, int]]:
     """Yield the least solutions with sorts of at least 1, 2 and 3, and integers of one less."""
     seen: list[Mapping[str, int]] = []
     for size in _SIZES:
         floors = {**dict.fromkeys(sorts, size), **dict.fromkeys(integers, size - 1)}
-        soon = Clock.of(_budget_s(clock), clock.is_interrupted)
+        soon = Deadline.of(_budget_s(clock), clock.is_interrupted)
         values = smallest_values(assumed, {**sorts, **integers}, floors, soon) or floors
         if values not in seen:
             seen.append(values)
             yield values
 
 
-def _budget_s(clock: Clock) -> float:
+def _budget_s(clock: Deadline) -> float:
     return min(_TIMEOUT_S, _TIME_FRACTION * clock.seconds)

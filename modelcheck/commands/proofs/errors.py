@@ -7,7 +7,7 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class NoSuchSizes(Diagnostic):
+class ContradictoryAssumptions(Diagnostic):
     """The assumptions contradict each other: everything would be true."""
 
     code: ClassVar[str] = "MC355"
@@ -19,7 +19,7 @@ class NoSuchSizes(Diagnostic):
     assumptions: str
 
 
-class BeyondFormulas(Diagnostic):
+class NotEncodable(Diagnostic):
     """Something in the spec is more than formulas are made of."""
 
     code: ClassVar[str] = "MC356"
@@ -30,7 +30,7 @@ class BeyondFormulas(Diagnostic):
     spec: str
 
 
-class FixedUnknown(Diagnostic):
+class SymbolicConstantFixed(Diagnostic):
     """A variant sets a constant that is to stand for any integer."""
 
     code: ClassVar[str] = "MC363"
@@ -44,7 +44,7 @@ class FixedUnknown(Diagnostic):
     own: str
 
 
-class GivenUnknown(Diagnostic):
+class SymbolicConstantGiven(Diagnostic):
     """A constant that is to stand for any integer is given a value."""
 
     code: ClassVar[str] = "MC367"
@@ -55,7 +55,7 @@ class GivenUnknown(Diagnostic):
     value: str
 
 
-class NoInvariant(Diagnostic):
+class NotAnInvariant(Diagnostic):
     """A claim is to be proved that is not about every state or step by itself."""
 
     code: ClassVar[str] = "MC366"
@@ -78,7 +78,7 @@ class RefusedSizes(Diagnostic):
     why: str
 
 
-class AtOneSize(Diagnostic):
+class RequiresFixedSize(Diagnostic):
     """Something is asked for that there is of proofs at one size only."""
 
     code: ClassVar[str] = "MC376"
@@ -91,11 +91,11 @@ class AtOneSize(Diagnostic):
 
 
 PROVING: tuple[type[Diagnostic], ...] = (
-    NoSuchSizes,
-    BeyondFormulas,
-    FixedUnknown,
-    GivenUnknown,
-    NoInvariant,
+    ContradictoryAssumptions,
+    NotEncodable,
+    SymbolicConstantFixed,
+    SymbolicConstantGiven,
+    NotAnInvariant,
     RefusedSizes,
-    AtOneSize,
+    RequiresFixedSize,
 )

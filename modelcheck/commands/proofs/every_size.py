@@ -8,50 +8,55 @@ from functools import cached_property
 from itertools import product
 from typing import Final
 
-from modelcheck.commands.opening import Ready
+from modelcheck.commands.opening import PreparedSpec
 from modelcheck.commands.proofs.cross_check import search_small_models
-from modelcheck.commands.proofs.errors import BeyondFormulas, NoSuchSizes
-from modelcheck.commands.proofs.looking import look_for_runs
-from modelcheck.commands.proofs.proving import Proving
-from modelcheck.commands.proofs.refuting import at_sizes, instance_at
-from modelcheck.explicit.reference.claims import assumptions
+from modelcheck.commands.proofs.errors import ContradictoryAssumptions, NotEncodable
+from modelcheck.commands.proofs.looking import find_counterexamples
+from modelcheck.commands.proofs.proving import InductionProver
+from modelcheck.commands.proofs.refuting import instance_at, instantiate_spec
+from modelcheck.explicit.reference.claims import check_assumptions
 from modelcheck.frontend.loading import LoadedFile
-from modelcheck.frontend.open_sorts import OpenSorts, check_alike, open_sorts
+from modelcheck.frontend.open_sorts import (
+    UnboundedSorts,
+    analyse_unbounded_sorts,
+    check_size_independent,
+)
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.module import Normal
+from modelcheck.ir.module import NormalModule
 from modelcheck.ir.text import show_expr
 from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.proof import Need, Numbers
+from modelcheck.semantics.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.induction import EVALUATION, Goal, Proof, Proved, Refuted, Stuck
-from modelcheck.symbolic.solving import Clock, Unknown, Unsatisfiable
-from modelcheck.symbolic.unsized.proving import Induction, Open, Outcome, ProvedOfAll
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.induction import EVALUATION, Goal, InductionFailure, Proof, Proved, Refuted
+from modelcheck.symbolic.solving import Deadline, Unknown, Unsat
+from modelcheck.symbolic.unsized.proving import InductionProver as Induction
+from modelcheck.symbolic.unsized.proving import NotInductive, Outcome, ProvedForAllSizes
 from modelcheck.symbolic.unsized.queries import Conditions, verification_conditions
-from modelcheck.symbolic.unsized.system import Unsized
+from modelcheck.symbolic.unsized.system import FirstOrderSystem
 from modelcheck.symbolic.unsized.values import Number
 from modelcheck.symbolic.unsized.world import size_of
 
-_MOST_SIZE: Final = 4
+_MAX_COUNTEREXAMPLE_SIZE: Final = 4
 """Runs without an assumption are looked for at sizes up to this."""
-_SECONDS_EACH: Final = 1.0
+_TIMEOUT_PER_SIZE_S: Final = 1.0
 """How long a run is looked for at each of these sizes."""
-_SECONDS_TO_LOOK: Final = 5.0
+_REFUTATION_TIMEOUT_S: Final = 5.0
 """How long it is looked whether a claim is false, or what is in the way, at the sizes found."""
 
 
 @dataclass(frozen=True, eq=False)
-class EverySize:
+class ParameterizedProver:
     """The proofs of one spec, some of whose sorts may have any size."""
 
-    spec: Ready
+    spec: PreparedSpec
     file: LoadedFile
     names: tuple[str, ...]
-    clock: Clock
+    clock: Deadline
 
     @cached_property
-    def normal(self) -> Normal:
+    def normal(self) -> NormalModule:
         """The spec as guarded assignments."""
         return normalise(self.spec.loaded.module)
 
@@ -63,12 +68,14 @@ class EverySize:
         return _proved_names(self.outcomes)
 
     @cached_property
-    def _opened(self) -> OpenSorts:
+    def _opened(self) -> UnboundedSorts:
         """Give what follows from the names, having made sure that nothing else does."""
         module = self.spec.loaded.module
-        opened = open_sorts(self.file, module, self.names)
-        other = at_sizes(self.spec, {name: sort.size + 1 for name, sort in opened.sorts.items()})
-        check_alike(self.normal, normalise(other.loaded.module), opened.sorts)
+        opened = analyse_unbounded_sorts(self.file, module, self.names)
+        other = instantiate_spec(
+            self.spec, {name: sort.size + 1 for name, sort in opened.sorts.items()}
+        )
+        check_size_independent(self.normal, normalise(other.loaded.module), opened.sorts)
         return opened
 
     @cached_property
@@ -76,10 +83,12 @@ class EverySize:
         """The verification conditions of the spec."""
         opened = self._opened
         try:
-            spec = Unsized.of(self.normal, opened.sorts, opened.integers, opened.definitions)
+            spec = FirstOrderSystem.of(
+                self.normal, opened.sorts, opened.integers, opened.definitions
+            )
             return verification_conditions(spec, self.clock.tick)
-        except BeyondError as error:
-            raise ConfigError(BeyondFormulas(str(error), self.spec.spec)) from None
+        except EncodingError as error:
+            raise ConfigError(NotEncodable(str(error), self.spec.spec)) from None
 
     @cached_property
     def outcomes(self) -> Mapping[str, Outcome]:
@@ -87,11 +96,13 @@ class EverySize:
         conditions = self.conditions
         induction = Induction(conditions, self.clock)
         induction.check_consistency()
-        if not all(each.holds for each in assumptions(self.spec.program)):
+        if not all(each.holds for each in check_assumptions(self.spec.program)):
             answer = induction.check_assumptions()
-            if isinstance(answer, Unsatisfiable):
+            if isinstance(answer, Unsat):
                 named = ", ".join(f"`{each}`" for each in conditions.assumptions)
-                raise ConfigError(NoSuchSizes(", ".join(self.names), self.spec.spec, named))
+                raise ConfigError(
+                    ContradictoryAssumptions(", ".join(self.names), self.spec.spec, named)
+                )
             if isinstance(answer, Unknown):
                 unknown = Unknown(answer.reason, "whether any size satisfies the assumptions")
                 return dict.fromkeys(conditions.queries, unknown)
@@ -107,7 +118,9 @@ class EverySize:
         models.confirm(_proved_names(outcomes))
         return outcomes
 
-    def proofs(self) -> tuple[tuple[tuple[Goal, Proof], ...], Mapping[str, tuple[Need, ...]]]:
+    def proofs(
+        self,
+    ) -> tuple[tuple[tuple[Goal, Proof], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
         """Prove every claim, and say which assumptions each needs.
 
         Raises: `ConfigError` where something depends on a size that is not followed (MC340 to
@@ -126,9 +139,9 @@ class EverySize:
 
     def _proof(self, goal: Goal, outcome: Outcome) -> Proof:
         match outcome:
-            case ProvedOfAll(lemmas):
+            case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))
-            case Open(sizes):
+            case NotInductive(sizes):
                 return self._in_the_way(goal, sizes)
             case Unknown():
                 return outcome
@@ -136,16 +149,18 @@ class EverySize:
     def _in_the_way(self, goal: Goal, sizes: Mapping[str, int]) -> Proof:
         """Say what stands in the way of a proof: a run that breaks the claim, or a step."""
         spec = instance_at(self.spec, sizes)
-        clock = Clock.of(min(_SECONDS_TO_LOOK, self.clock.seconds))
+        clock = Deadline.of(min(_REFUTATION_TIMEOUT_S, self.clock.seconds))
         if spec is None:
             return Unknown(Reason.UNKNOWN, "")
-        found = look_for_runs(spec, [goal.name], clock).broken.get(goal.name)
+        found = find_counterexamples(spec, [goal.name], clock).broken.get(goal.name)
         if found is not None and isinstance(found.verdict, Violated):
             return Refuted(found.verdict.trace, sizes)
         marked = [each.name for each in spec.loaded.module.claims if each.lemma]
-        ((_, proof),) = Proving(spec, self.file, self.clock).proofs([goal.name], marked, None, None)
+        ((_, proof),) = InductionProver(spec, self.file, self.clock).proofs(
+            [goal.name], marked, None, None
+        )
         match proof:
-            case Stuck() | Refuted():
+            case InductionFailure() | Refuted():
                 return replace(proof, values=sizes)
             case Unknown():
                 return proof
@@ -154,10 +169,12 @@ class EverySize:
                 model = shown or "the declared sizes"
                 return Unknown(Reason.UNKNOWN, f"it is proved with {model}, but not for every size")
 
-    def _needs(self, name: str, outcome: Outcome, opened: OpenSorts) -> tuple[Need, ...]:
+    def _needs(
+        self, name: str, outcome: Outcome, opened: UnboundedSorts
+    ) -> tuple[AssumptionNecessity, ...]:
         """Say which assumptions the proof of a claim rests on, and which runs show that."""
         claims = {each.name: each for each in self.spec.loaded.module.claims}
-        if not isinstance(outcome, ProvedOfAll) or name not in claims or claims[name].lemma:
+        if not isinstance(outcome, ProvedForAllSizes) or name not in claims or claims[name].lemma:
             return ()
         conditions = {
             each.name: show_expr(each.condition)
@@ -165,7 +182,7 @@ class EverySize:
             if each.kind is ClaimKind.ASSUME
         }
         return tuple(
-            Need(
+            AssumptionNecessity(
                 assumed,
                 text,
                 is_needed=assumed in outcome.assumptions,
@@ -176,33 +193,35 @@ class EverySize:
             for assumed, text in conditions.items()
         )
 
-    def _shown(self, name: str, assumed: str, opened: OpenSorts) -> Numbers | None:
+    def _shown(
+        self, name: str, assumed: str, opened: UnboundedSorts
+    ) -> ParameterCounterexample | None:
         """Give a run that breaks a claim at a small size of which one assumption is false."""
-        for sizes in _small(opened):
+        for sizes in _small_instances(opened):
             if self.clock.is_over:
                 return None
             try:
-                spec = at_sizes(self.spec, sizes)
+                spec = instantiate_spec(self.spec, sizes)
             except (SpecError, ConfigError):
                 continue
-            false = [each.name for each in assumptions(spec.program) if not each.holds]
+            false = [each.name for each in check_assumptions(spec.program) if not each.holds]
             if false != [assumed]:
                 continue
-            clock = Clock.of(min(_SECONDS_EACH, self.clock.seconds))
-            found = look_for_runs(spec, [name], clock).broken.get(name)
+            clock = Deadline.of(min(_TIMEOUT_PER_SIZE_S, self.clock.seconds))
+            found = find_counterexamples(spec, [name], clock).broken.get(name)
             if found is not None and isinstance(found.verdict, Violated):
-                return Numbers(None, tuple(sizes.items()), found.verdict.trace)
+                return ParameterCounterexample(None, tuple(sizes.items()), found.verdict.trace)
         return None
 
 
 def _proved_names(outcomes: Mapping[str, Outcome]) -> frozenset[str]:
-    return frozenset(name for name, each in outcomes.items() if isinstance(each, ProvedOfAll))
+    return frozenset(name for name, each in outcomes.items() if isinstance(each, ProvedForAllSizes))
 
 
-def _small(opened: OpenSorts) -> Iterator[Mapping[str, int]]:
+def _small_instances(opened: UnboundedSorts) -> Iterator[Mapping[str, int]]:
     """Give small sizes of sorts and values of integers, the smallest first."""
     names = (*opened.sorts, *opened.integers)
-    ranges = [range(1, _MOST_SIZE + 1) for _ in opened.sorts]
-    ranges += [range(_MOST_SIZE) for _ in opened.integers]
+    ranges = [range(1, _MAX_COUNTEREXAMPLE_SIZE + 1) for _ in opened.sorts]
+    ranges += [range(_MAX_COUNTEREXAMPLE_SIZE) for _ in opened.integers]
     for values in sorted(product(*ranges), key=lambda each: (sum(each), each)):
         yield dict(zip(names, values, strict=True))

@@ -7,23 +7,23 @@ from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.commands.engines import explore
-from modelcheck.commands.means import DEFAULT_MEANS, Engine, Means
-from modelcheck.commands.opening import Ready
+from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS, Engine, EngineOptions
+from modelcheck.commands.opening import PreparedSpec
 from modelcheck.explicit.reference.explore import Options
 from modelcheck.semantics.verdict import Limits, PropertyResult, Reason, Violated
-from modelcheck.symbolic.solving import Clock
+from modelcheck.symbolic.solving import Deadline
 
-MOST_SECONDS: Final = 5.0
+SEARCH_TIMEOUT_S: Final = 5.0
 """How long the explorer looks at most."""
-_EFFORTS: Final = (
-    (Means(Engine.PYTHON), 300, 0.5),
-    (DEFAULT_MEANS, 200_000, MOST_SECONDS),
+_SEARCH_STAGES: Final = (
+    (EngineOptions(Engine.PYTHON), 300, 0.5),
+    (DEFAULT_ENGINE_OPTIONS, 200_000, SEARCH_TIMEOUT_S),
 )
 """What explores, how many states, and for how long: few are seen before code is compiled."""
 
 
 @dataclass(frozen=True)
-class Looked:
+class CounterexampleSearch:
     """The claims that a run breaks, each with a shortest one.
 
     With `is_complete`, every state that a run reaches was seen: no run breaks the others.
@@ -33,13 +33,15 @@ class Looked:
     is_complete: bool
 
 
-def look_for_runs(spec: Ready, names: Iterable[str], clock: Clock) -> Looked:
+def find_counterexamples(
+    spec: PreparedSpec, names: Iterable[str], clock: Deadline
+) -> CounterexampleSearch:
     """Look for runs that break the claims named, until the clock is over.
 
     Raises: `KeyboardInterrupt` after Ctrl-C.
     """
     open_, broken = [*names], dict[str, PropertyResult]()
-    for means, states, most_seconds in _EFFORTS:
+    for means, states, most_seconds in _SEARCH_STAGES:
         if clock.is_over:
             break
         limits = Limits(states=states, seconds=min(most_seconds, clock.seconds))
@@ -51,5 +53,5 @@ def look_for_runs(spec: Ready, names: Iterable[str], clock: Clock) -> Looked:
         broken |= {each.name: each for each in violated if each.name in open_}
         open_ = [each for each in open_ if each not in broken]
         if found.complete or not open_:
-            return Looked(broken, found.complete)
-    return Looked(broken, is_complete=False)
+            return CounterexampleSearch(broken, found.complete)
+    return CounterexampleSearch(broken, is_complete=False)

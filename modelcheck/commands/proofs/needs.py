@@ -14,24 +14,24 @@ from typing import Final
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.text import show_expr
-from modelcheck.semantics.proof import Need, Numbers
+from modelcheck.semantics.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.trace import Trace
 from modelcheck.semantics.verdict import Reason
 from modelcheck.symbolic.induction import (
     Goal,
     Proof,
+    ProofContext,
     Proved,
     Refuted,
-    Theory,
-    inductive_lemmas,
+    houdini,
     prove,
     refute,
 )
-from modelcheck.symbolic.smaller import SIZES, of_sizes
+from modelcheck.symbolic.smaller import SIZES, parameter_range
 from modelcheck.symbolic.solving import Unknown
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.system import TransitionSystem
 from modelcheck.symbolic.terms import Formula, conj, conj_all, neg
-from modelcheck.symbolic.weakening import weaker
+from modelcheck.symbolic.weakening import weakenings
 
 _LONGEST: Final = 8
 """Runs of up to so many steps are looked for."""
@@ -47,51 +47,55 @@ class Assumption:
 
 
 @dataclass(frozen=True, eq=False)
-class _Without:
+class _DroppedAssumption:
     """What is known where an assumption is left out; why that could not be told, if so."""
 
     assumption: Assumption
     others: Formula
-    theory: Theory
+    theory: ProofContext
     unknown: Unknown | None
 
 
 @dataclass(frozen=True, eq=False)
-class Leaving:
+class AssumptionAnalysis:
     """What it takes to prove goals without an assumption."""
 
-    theory: Theory
+    theory: ProofContext
     candidates: tuple[Goal, ...]
     most_k: int
     replayed: Callable[[dict[str, int], str, Trace], Trace | None]
     """Takes a run under these values by the class; `None` where it cannot be run."""
 
     @cached_property
-    def each(self) -> tuple[_Without, ...]:
+    def each(self) -> tuple[_DroppedAssumption, ...]:
         """What is known without each assumption in turn."""
-        return tuple(map(self._without, assumed(self.theory.system)))
+        return tuple(map(self._without, spec_assumptions(self.theory.system)))
 
-    def _without(self, assumption: Assumption) -> _Without:
+    def _without(self, assumption: Assumption) -> _DroppedAssumption:
         others = _others(self.theory.system, assumption)
         theory = replace(self.theory, assumed=others, known=())
-        lemmas, unknown = inductive_lemmas(theory, self.candidates)
-        return _Without(assumption, others, replace(theory, known=lemmas), unknown)
+        lemmas, unknown = houdini(theory, self.candidates)
+        return _DroppedAssumption(assumption, others, replace(theory, known=lemmas), unknown)
 
 
-def needs(leaving: Leaving, goal: Goal) -> tuple[Need, ...]:
+def required_assumptions(
+    leaving: AssumptionAnalysis, goal: Goal
+) -> tuple[AssumptionNecessity, ...]:
     """Say of each assumption whether the proof of the goal needs it, as far as there is time."""
     if leaving.theory.clock.is_over:
         return unknown_needs(leaving)
     return tuple(_need(leaving, goal, each) for each in leaving.each)
 
 
-def unknown_needs(leaving: Leaving) -> tuple[Need, ...]:
+def unknown_needs(leaving: AssumptionAnalysis) -> tuple[AssumptionNecessity, ...]:
     """Return every assumption as undecided: an empty result would say that none is needed."""
-    every = assumed(leaving.theory.system)
-    return tuple(Need(each.name, show_expr(each.condition), is_needed=None) for each in every)
+    every = spec_assumptions(leaving.theory.system)
+    return tuple(
+        AssumptionNecessity(each.name, show_expr(each.condition), is_needed=None) for each in every
+    )
 
 
-def assumed(system: System) -> tuple[Assumption, ...]:
+def spec_assumptions(system: TransitionSystem) -> tuple[Assumption, ...]:
     """Give the assumptions of a spec."""
     conditions = {
         each.name: each.condition for each in system.normal.claims if each.kind is ClaimKind.ASSUME
@@ -102,17 +106,19 @@ def assumed(system: System) -> tuple[Assumption, ...]:
     )
 
 
-def _need(leaving: Leaving, goal: Goal, without: _Without) -> Need:
+def _need(
+    leaving: AssumptionAnalysis, goal: Goal, without: _DroppedAssumption
+) -> AssumptionNecessity:
     name, text = without.assumption.name, show_expr(without.assumption.condition)
     clock = without.theory.clock
     if clock.is_over:
-        return Need(name, text, is_needed=None)
+        return AssumptionNecessity(name, text, is_needed=None)
     proof = without.unknown or prove(without.theory, goal, leaving.most_k)
     if isinstance(proof, Proved):
-        return Need(name, text, is_needed=False)
+        return AssumptionNecessity(name, text, is_needed=False)
     shown = _shown(leaving, goal, without.assumption, without.others)
     is_told = shown is not None or not (_is_open(proof) or clock.is_over)
-    return Need(name, text, is_needed=True if is_told else None, shown_by=shown)
+    return AssumptionNecessity(name, text, is_needed=True if is_told else None, shown_by=shown)
 
 
 def _is_open(proof: Proof) -> bool:
@@ -120,34 +126,40 @@ def _is_open(proof: Proof) -> bool:
     return isinstance(proof, Unknown) and proof.reason is not Reason.CONSTRAINT
 
 
-def _others(system: System, assumption: Assumption) -> Formula:
-    return conj_all(each.formula for each in assumed(system) if each.name != assumption.name)
+def _others(system: TransitionSystem, assumption: Assumption) -> Formula:
+    return conj_all(
+        each.formula for each in spec_assumptions(system) if each.name != assumption.name
+    )
 
 
-def _shown(leaving: Leaving, goal: Goal, assumption: Assumption, others: Formula) -> Numbers | None:
+def _shown(
+    leaving: AssumptionAnalysis, goal: Goal, assumption: Assumption, others: Formula
+) -> ParameterCounterexample | None:
     """Give a run that breaks the goal where the assumption is false, the nearest such."""
-    for text, instead in _instead(leaving, assumption):
+    for text, instead in _weakenings(leaving, assumption):
         given = conj_all((others, neg(assumption.formula), instead))
         theory = replace(leaving.theory, assumed=given, known=())
-        for found in refuted_at_small_sizes(theory, goal):
+        for found in small_counterexamples(theory, goal):
             run = leaving.replayed(dict(found.values), goal.name, found.trace)
             if run is not None:
-                return Numbers(text, tuple(found.values.items()), run)
+                return ParameterCounterexample(text, tuple(found.values.items()), run)
     return None
 
 
-def refuted_at_small_sizes(theory: Theory, goal: Goal) -> Iterator[Refuted]:
+def small_counterexamples(theory: ProofContext, goal: Goal) -> Iterator[Refuted]:
     """Give runs that break the goal, of small sizes, the smallest first."""
     for least, most in SIZES:
         if theory.clock.is_over:
             return
-        small = of_sizes(theory.system, least, most)
+        small = parameter_range(theory.system, least, most)
         found = refute(replace(theory, assumed=conj(theory.assumed, small)), goal, _LONGEST)
         if found is not None:
             yield found
 
 
-def _instead(leaving: Leaving, assumption: Assumption) -> Iterator[tuple[str | None, Formula]]:
-    for condition in weaker(assumption.condition):
+def _weakenings(
+    leaving: AssumptionAnalysis, assumption: Assumption
+) -> Iterator[tuple[str | None, Formula]]:
+    for condition in weakenings(assumption.condition):
         yield show_expr(condition), leaving.theory.system.of_constants(condition)
     yield None, True

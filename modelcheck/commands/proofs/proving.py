@@ -5,41 +5,41 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from modelcheck.commands.opening import Ready
-from modelcheck.commands.proofs.theories import theory_of
+from modelcheck.commands.opening import PreparedSpec
+from modelcheck.commands.proofs.theories import encode_spec
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.semantics.verdict import Reason
 from modelcheck.symbolic.induction import (
     EVALUATION,
     Goal,
+    InductionFailure,
     Proof,
+    ProofContext,
     Proved,
-    Stuck,
-    Theory,
-    evaluation,
+    find_size_without_init,
     goals,
-    inductive_lemmas,
+    houdini,
     lemmas,
+    no_error_goal,
     prove,
-    without_start,
 )
-from modelcheck.symbolic.induction import obstacle as in_the_way
-from modelcheck.symbolic.solving import Clock, Unknown
-from modelcheck.symbolic.system import System
+from modelcheck.symbolic.induction import find_cti as in_the_way
+from modelcheck.symbolic.solving import Deadline, Unknown
+from modelcheck.symbolic.system import TransitionSystem
 
 
-def goals_of(system: System) -> tuple[Goal, ...]:
+def proof_goals(system: TransitionSystem) -> tuple[Goal, ...]:
     """Give all that can be proved of a spec."""
-    return (*lemmas(system), *goals(system), evaluation(system))
+    return (*lemmas(system), *goals(system), no_error_goal(system))
 
 
 @dataclass(frozen=True, eq=False)
-class Proving:
+class InductionProver:
     """Proofs by plain induction over one step, of a spec that has the lemmas."""
 
-    spec: Ready
+    spec: PreparedSpec
     file: LoadedFile
-    clock: Clock
+    clock: Deadline
     for_all: tuple[str, ...] = ()
 
     def proofs(
@@ -53,10 +53,10 @@ class Proving:
 
         Raises: `StoppedError`.
         """
-        theory = theory_of(self.spec, self.file, self.for_all, self.clock)
+        theory = encode_spec(self.spec, self.file, self.for_all, self.clock)
         system = theory.system
-        every = {each.name: each for each in goals_of(system)}
-        missing = without_start(theory)
+        every = {each.name: each for each in proof_goals(system)}
+        missing = find_size_without_init(theory)
         if missing is not None:  # of no state at all, everything is true
             why = missing if isinstance(missing, Unknown) else Unknown(Reason.EVALUATION, "")
             return tuple((every[name], why) for name in names)
@@ -67,7 +67,7 @@ class Proving:
             for name in dict.fromkeys((*implied, *helping, *names))
             if name != EVALUATION and not every[name].over_steps
         ]
-        kept, unknown = inductive_lemmas(theory, together)
+        kept, unknown = houdini(theory, together)
         theory = replace(theory, known=kept)
         known = {each.name for each in kept}
         found: list[tuple[Goal, Proof]] = []
@@ -80,15 +80,15 @@ class Proving:
                 proof = prove(theory, goal, 1)
                 if not isinstance(proof, Proved) and obstacle is not None:
                     proof = obstacle
-                elif isinstance(proof, Stuck) and open_ is not None:
+                elif isinstance(proof, InductionFailure) and open_ is not None:
                     proof = self._stuck(theory, every[open_], together, goal) or proof
                     obstacle = Unknown(Reason.INDUCTION, "")
             found.append((goal, proof))
         return tuple(found)
 
     def _stuck(
-        self, theory: Theory, open_: Goal, together: Sequence[Goal], goal: Goal
-    ) -> Stuck | None:
+        self, theory: ProofContext, open_: Goal, together: Sequence[Goal], goal: Goal
+    ) -> InductionFailure | None:
         """Give the step that breaks what is open though all that was found holds before it."""
         if open_.over_steps or open_.name == EVALUATION:
             return None

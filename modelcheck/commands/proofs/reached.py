@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
-from modelcheck.commands.engines import native_means, why_not_compiled
-from modelcheck.commands.means import Means
-from modelcheck.commands.opening import Ready
-from modelcheck.semantics.population import Population
+from modelcheck.commands.engines import native_options, native_unavailable_reason
+from modelcheck.commands.means import EngineOptions
+from modelcheck.commands.opening import PreparedSpec
+from modelcheck.semantics.population import PackedStates
 from modelcheck.semantics.verdict import Limits
 
 
-def reached(spec: Ready, limits: Limits) -> Population:
+def collect_reachable_states(spec: PreparedSpec, limits: Limits) -> PackedStates:
     """Give the states that runs reach, within the limits."""
-    if why_not_compiled() is None:
-        from modelcheck.explicit.native.populating import population  # needs LLVM
+    if native_unavailable_reason() is None:
+        from modelcheck.explicit.native.populating import native_reachable_states  # needs LLVM
         from modelcheck.explicit.native.unsupported import Unsupported
 
         try:
-            return population(spec.program, limits, native_means(Means(is_symmetric=False)))
+            return native_reachable_states(
+                spec.program, limits, native_options(EngineOptions(is_symmetric=False))
+            )
         except Unsupported:
             pass
-    from modelcheck.explicit.native.visiting import visited
+    from modelcheck.explicit.native.visiting import reference_reachable_states
 
-    return visited(spec.program, limits)
+    return reference_reachable_states(spec.program, limits)

@@ -12,76 +12,93 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.commands.opening import Ready, Target, one_target, opened, ready
+from modelcheck.commands.opening import PreparedSpec, Target, load_target, one_target, prepare_spec
 from modelcheck.commands.proofs.certificate_errors import (
-    ChangedSpec,
-    NoProof,
-    OtherObligations,
-    OtherSpec,
+    CertificateSpecMismatch,
+    ObligationFailed,
+    ObligationMismatch,
+    StaleCertificate,
 )
-from modelcheck.commands.proofs.certificates import read_certificate, way_to
-from modelcheck.commands.proofs.needs import assumed
-from modelcheck.commands.proofs.theories import theory_of
-from modelcheck.frontend.loading import LoadedFile, open_spec
+from modelcheck.commands.proofs.certificates import read_certificate, relative_spec_path
+from modelcheck.commands.proofs.needs import spec_assumptions
+from modelcheck.commands.proofs.theories import encode_spec
+from modelcheck.frontend.loading import LoadedFile, load_spec_file
 from modelcheck.frontend.open_sorts import sorts_among
-from modelcheck.host.interrupts import interrupts
+from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.text import show_expr
-from modelcheck.manifests.given import Given
+from modelcheck.manifests.given import RawParameters
 from modelcheck.semantics.certificate import (
     Certificate,
-    Expected,
-    Induction,
+    ExpectedStatus,
+    InductionProof,
     Obligation,
 )
-from modelcheck.semantics.rechecked import Rechecked, Unanswered
+from modelcheck.semantics.rechecked import RecheckResult, UnknownObligation
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.induction import Theory, evaluation, goals
-from modelcheck.symbolic.obligations import UnfoundedError, every_size_starts, inductions, sizes
-from modelcheck.symbolic.pace import StoppedError, Tick, at_work, no_hurry
+from modelcheck.symbolic.induction import ProofContext, goals, no_error_goal
+from modelcheck.symbolic.obligations import (
+    InvalidCertificateError,
+    assumptions_satisfiable,
+    generate_obligations,
+    init_exists_obligation,
+)
+from modelcheck.symbolic.pace import (
+    CancellationCheck,
+    CancelledError,
+    never_cancel,
+    translate_z3_errors,
+)
 from modelcheck.symbolic.quantified_smtlib import decide_quantified
-from modelcheck.symbolic.smtlib import apart, decide
-from modelcheck.symbolic.solving import Clock, Satisfied, Unknown, Unsatisfiable
+from modelcheck.symbolic.smtlib import check_script, fresh_context
+from modelcheck.symbolic.solving import Deadline, Sat, Unknown, Unsat
 
 if TYPE_CHECKING:
-    from modelcheck.commands.proofs.every_size import EverySize
+    from modelcheck.commands.proofs.every_size import ParameterizedProver
 
 _SORTS_VERSION: Final = 3
 
 
-def certified(
-    spec: Ready, theory: Theory, made: Iterable[Induction], tick: Tick = no_hurry
+def build_certificate(
+    spec: PreparedSpec,
+    theory: ProofContext,
+    made: Iterable[InductionProof],
+    tick: CancellationCheck = never_cancel,
 ) -> Certificate:
     """Give the certificate of inductions, in the order in which they were made.
 
     Requires: the theory knows nothing yet.
-    Raises: `UnfoundedError` for what is not an induction of the spec, and what `tick` raises.
+    Raises: `InvalidCertificateError` for what is not an induction of the spec, and what `tick`
+    raises.
     """
     system = theory.system
-    found = inductions(theory, made, tick)
+    found = generate_obligations(theory, made, tick)
     proved = {name for each in found for name in each.claims}
     marked = [each.name for each in spec.loaded.module.claims if each.lemma]
-    wanted = [*marked, *(each.name for each in (*goals(system), evaluation(system)))]
-    of_sizes = assumed(system) if system.unknowns else ()
+    wanted = [*marked, *(each.name for each in (*goals(system), no_error_goal(system)))]
+    of_sizes = spec_assumptions(system) if system.unknowns else ()
     return Certificate(
-        spec=way_to(spec.spec),
+        spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
         parameters=spec.given,
         unknowns=tuple(system.unknowns),
         assumptions=tuple((each.name, show_expr(each.condition)) for each in of_sizes),
         claims=tuple(name for name in wanted if name in proved),
         not_proved=tuple(name for name in wanted if name not in proved),
-        sizes=(*sizes(theory), every_size_starts(theory)),
+        sizes=(*assumptions_satisfiable(theory), init_exists_obligation(theory)),
         inductions=found,
     )
 
 
 def certified_for_sorts(
-    prover: EverySize, outline: Iterable[Induction], tick: Tick = no_hurry
+    prover: ParameterizedProver,
+    outline: Iterable[InductionProof],
+    tick: CancellationCheck = never_cancel,
 ) -> Certificate:
     """Return the certificate of inductions over sorts of every size, from their hints.
 
-    Raises: `UnfoundedError` for what is not an induction of the spec, and what `tick` raises.
+    Raises: `InvalidCertificateError` for what is not an induction of the spec, and what `tick`
+    raises.
     """
     from modelcheck.symbolic.unsized.obligations import sizes_obligation, with_scripts  # slow
 
@@ -92,7 +109,7 @@ def certified_for_sorts(
     wanted = sorted(conditions.queries, key=lambda name: name not in marked)
     of_sizes = conditions.spec.of_kind(ClaimKind.ASSUME)
     return Certificate(
-        spec=way_to(spec.spec),
+        spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
         parameters=spec.given,
         unknowns=prover.names,
@@ -105,42 +122,46 @@ def certified_for_sorts(
     )
 
 
-@at_work()
-def recheck(path: Path, spec: str | None, seconds: float | None) -> Rechecked:
+@translate_z3_errors()
+def recheck(path: Path, spec: str | None, seconds: float | None) -> RecheckResult:
     """Check the certificate at `path`, of `spec` or, where that is `None`, of the spec it names.
 
     Raises: `ConfigError` when it is none, or was changed (MC357, MC358), is of another spec or of
     the spec before it was changed (MC359, MC360), or is not a proof (MC361, MC362); `SpecError`.
     """
     certificate = read_certificate(path)
-    found, file = _opened(path, certificate, spec)
-    clock = Clock.of(seconds, interrupts().are_noted)
+    found, file = _load_certified_spec(path, certificate, spec)
+    clock = Deadline.of(seconds, current_latch().are_noted)
     try:
         made = _rebuilt(certificate, found, file, clock)
-    except StoppedError as error:
+    except CancelledError as error:
         says = "its obligations were not all made again"
-        return Rechecked(certificate, (), 0, Unanswered((), "", error.reason, says))
-    except UnfoundedError as error:
+        return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, says))
+    except InvalidCertificateError as error:
         what = f"the induction of {error}"
-        raise ConfigError(OtherObligations(str(path), found.spec, what)) from error
+        raise ConfigError(ObligationMismatch(str(path), found.spec, what)) from error
     made = replace(made, spec=certificate.spec)
-    other = _difference(certificate, _as_written_by(certificate.version, made))
+    other = _difference(certificate, _downgrade_schema(certificate.version, made))
     if other is not None:
-        raise ConfigError(OtherObligations(str(path), found.spec, other))
-    return _answered(path, made, clock)
+        raise ConfigError(ObligationMismatch(str(path), found.spec, other))
+    return _check_obligations(path, made, clock)
 
 
-def _rebuilt(certificate: Certificate, spec: Ready, file: LoadedFile, clock: Clock) -> Certificate:
+def _rebuilt(
+    certificate: Certificate, spec: PreparedSpec, file: LoadedFile, clock: Deadline
+) -> Certificate:
     """Return the certificate of the same inductions, with obligations encoded from the spec."""
     names, outline = certificate.unknowns, certificate.inductions
     if sorts_among(spec.loaded.module, names):
-        from modelcheck.commands.proofs.every_size import EverySize  # slow to load
+        from modelcheck.commands.proofs.every_size import ParameterizedProver  # slow to load
 
-        return certified_for_sorts(EverySize(spec, file, names, clock), outline, clock.tick)
-    return certified(spec, theory_of(spec, file, names, clock), outline, clock.tick)
+        return certified_for_sorts(
+            ParameterizedProver(spec, file, names, clock), outline, clock.tick
+        )
+    return build_certificate(spec, encode_spec(spec, file, names, clock), outline, clock.tick)
 
 
-def _as_written_by(version: int, made: Certificate) -> Certificate:
+def _downgrade_schema(version: int, made: Certificate) -> Certificate:
     """Give a certificate as an earlier version of the schema has it.
 
     What is missing there is asked all the same: answered is the certificate as it is now.
@@ -150,20 +171,22 @@ def _as_written_by(version: int, made: Certificate) -> Certificate:
     return replace(made, sizes=made.sizes[:-1], version=version)
 
 
-def _opened(path: Path, certificate: Certificate, spec: str | None) -> tuple[Ready, LoadedFile]:
+def _load_certified_spec(
+    path: Path, certificate: Certificate, spec: str | None
+) -> tuple[PreparedSpec, LoadedFile]:
     """Open the spec of a certificate, which must be the one that it was made of."""
     asked = certificate.spec if spec is None else spec
     target = one_target(asked)
-    file = open_spec(target.path, {})
+    file = load_spec_file(target.path, {})
     _, _, name = certificate.spec.rpartition("::")
     if target.class_name not in {None, name} or name not in {each.name for each in file.specs}:
-        raise ConfigError(OtherSpec(str(path), name, asked))
+        raise ConfigError(CertificateSpecMismatch(str(path), name, asked))
     if file.hash != certificate.spec_hash:
-        raise ConfigError(ChangedSpec(str(path), asked))
+        raise ConfigError(StaleCertificate(str(path), asked))
     target = Target(target.path, name)
-    given: Given = certificate.parameters
-    file, (found,) = opened(target, given)
-    return ready(target, given, file, found), file
+    given: RawParameters = certificate.parameters
+    file, (found,) = load_target(target, given)
+    return prepare_spec(target, given, file, found), file
 
 
 def _difference(found: Certificate, made: Certificate) -> str | None:
@@ -182,37 +205,39 @@ def _difference(found: Certificate, made: Certificate) -> str | None:
     return "something"
 
 
-def _answered(path: Path, certificate: Certificate, clock: Clock) -> Rechecked:
+def _check_obligations(path: Path, certificate: Certificate, clock: Deadline) -> RecheckResult:
     """Let a solver that knows nothing answer each obligation."""
     number, proved = 0, list[str]()
-    context = apart()  # one for all: making it takes longer than most answers
-    solve = decide_quantified if certificate.version == _SORTS_VERSION else decide
-    every = [Induction((), 0, certificate.sizes), *certificate.inductions]
+    context = fresh_context()  # one for all: making it takes longer than most answers
+    solve = decide_quantified if certificate.version == _SORTS_VERSION else check_script
+    every = [InductionProof((), 0, certificate.sizes), *certificate.inductions]
     for induction in every:
         for obligation in induction.obligations:
             answer = solve(obligation.smtlib, clock, context)
             if isinstance(answer, Unknown):
-                open_ = Unanswered(induction.claims, obligation.name, answer.reason, answer.says)
-                return Rechecked(certificate, tuple(proved), number, open_)
+                open_ = UnknownObligation(
+                    induction.claims, obligation.name, answer.reason, answer.says
+                )
+                return RecheckResult(certificate, tuple(proved), number, open_)
             if _said(answer) is not obligation.answer:
-                raise ConfigError(_no_proof(path, certificate, induction, obligation))
+                raise ConfigError(_obligation_failed(path, certificate, induction, obligation))
             number += 1
         proved += induction.claims
-    return Rechecked(certificate, tuple(proved), number, None)
+    return RecheckResult(certificate, tuple(proved), number, None)
 
 
-def _said(answer: Satisfied | Unsatisfiable) -> Expected:
-    is_satisfied = isinstance(answer, Satisfied)
-    return Expected.SATISFIABLE if is_satisfied else Expected.UNSATISFIABLE
+def _said(answer: Sat | Unsat) -> ExpectedStatus:
+    is_satisfied = isinstance(answer, Sat)
+    return ExpectedStatus.SATISFIABLE if is_satisfied else ExpectedStatus.UNSATISFIABLE
 
 
-def _no_proof(
-    path: Path, certificate: Certificate, induction: Induction, obligation: Obligation
-) -> NoProof:
+def _obligation_failed(
+    path: Path, certificate: Certificate, induction: InductionProof, obligation: Obligation
+) -> ObligationFailed:
     expected = obligation.answer.name.lower()
-    (found,) = (each.name.lower() for each in Expected if each is not obligation.answer)
+    (found,) = (each.name.lower() for each in ExpectedStatus if each is not obligation.answer)
     claims = _listed(induction.claims) or "any claim"
-    return NoProof(str(path), certificate.spec, claims, obligation.name, found, expected)
+    return ObligationFailed(str(path), certificate.spec, claims, obligation.name, found, expected)
 
 
 def _listed(names: tuple[str, ...]) -> str:

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from modelcheck.commands.opening import Ready, Target, opened, ready
-from modelcheck.explicit.reference.claims import assumptions
-from modelcheck.explicit.reference.confirm import hits_at_the_end
+from modelcheck.commands.opening import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.explicit.reference.claims import check_assumptions
+from modelcheck.explicit.reference.confirm import final_hits
 from modelcheck.explicit.reference.replay import Refused, replay
 from modelcheck.explicit.reference.steps import successors
 from modelcheck.semantics.trace import Trace
@@ -17,27 +17,27 @@ from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.symbolic.induction import EVALUATION
 
 
-def at_sizes(spec: Ready, values: Mapping[str, int]) -> Ready:
+def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec:
     """Give the spec under these values of constants."""
     if not values:
         return spec
     path, _, name = spec.spec.rpartition("::")
     given = {**dict(spec.given), **{each: str(value) for each, value in values.items()}}
     target = Target(Path(path), name)
-    file, (cls,) = opened(target, tuple(given.items()))
-    return ready(target, tuple(given.items()), file, cls)
+    file, (cls,) = load_target(target, tuple(given.items()))
+    return prepare_spec(target, tuple(given.items()), file, cls)
 
 
-def instance_at(spec: Ready, values: Mapping[str, int]) -> Ready | None:
+def instance_at(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
     """Return the spec with these parameters; `None` if it or an assumption rejects them."""
     try:
-        instance = at_sizes(spec, values)
+        instance = instantiate_spec(spec, values)
     except (SpecError, ConfigError):
         return None
-    return instance if all(each.holds for each in assumptions(instance.program)) else None
+    return instance if all(each.holds for each in check_assumptions(instance.program)) else None
 
 
-def violated(spec: Ready, name: str, trace: Trace) -> Violated | None:
+def violated(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
     """Give what a run breaks, replayed by the class; `None` where the claim raises at its end.
 
     Raises: `InternalError` if the class does not take the run, or it breaks nothing there.
@@ -51,13 +51,13 @@ def violated(spec: Ready, name: str, trace: Trace) -> Violated | None:
         message = f"step {replayed.step} of a run for {name}: {replayed.why.message}"
         raise InternalError(message)
     run = replayed.trace
-    every = hits_at_the_end(spec.program, run)
+    every = final_hits(spec.program, run)
     if any(each.raiser == name for each in every):
         return None
     hits = [each for each in every if each.name == name]
     if not hits and name == EVALUATION:
-        run = _with_error(spec, run)
-        hits = [each for each in hits_at_the_end(spec.program, run) if each.name == name]
+        run = _append_failing_step(spec, run)
+        hits = [each for each in final_hits(spec.program, run) if each.name == name]
     if not hits:
         message = f"a run for {name} does not show it when it is replayed"
         raise InternalError(message)
@@ -65,7 +65,7 @@ def violated(spec: Ready, name: str, trace: Trace) -> Violated | None:
     return Violated(run, first.binding, first.message, first.raiser)
 
 
-def with_message(spec: Ready, trace: Trace) -> Trace:
+def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
     """Give a step that raises with the message of the class, from whatever state it is."""
     before, last = trace.steps
     taken = () if before.state is None else successors(spec.program, before.state)
@@ -75,12 +75,12 @@ def with_message(spec: Ready, trace: Trace) -> Trace:
     return trace
 
 
-def _with_error(spec: Ready, run: Trace) -> Trace:
+def _append_failing_step(spec: PreparedSpec, run: Trace) -> Trace:
     """Give the run with a step at its end that raises, or after which a claim does, if any."""
     last = run.steps[-1].state
     after = [] if last is None else list(successors(spec.program, last))
     for each in sorted(after, key=lambda step: step.error is None):
         longer = Trace((*run.steps, each))
-        if any(hit.name == EVALUATION for hit in hits_at_the_end(spec.program, longer)):
+        if any(hit.name == EVALUATION for hit in final_hits(spec.program, longer)):
             return longer
     return run

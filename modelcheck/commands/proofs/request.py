@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from modelcheck.commands.opening import Tell, tell_nobody
+from modelcheck.commands.opening import NoteCallback, ignore_note
 from modelcheck.semantics.verdict import (
     Method,
 )
@@ -29,7 +29,7 @@ class ProveRequest:
     """Whether results have certificates."""
     find: bool = False
     memory_bytes: int | None = None
-    tell: Tell = tell_nobody
+    tell: NoteCallback = ignore_note
 
     @property
     def method(self) -> Method:

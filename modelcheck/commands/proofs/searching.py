@@ -6,39 +6,44 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.commands.opening import Ready
-from modelcheck.commands.proofs.searching_errors import NoInvariantOver
-from modelcheck.commands.proofs.theories import theory_of
+from modelcheck.commands.opening import PreparedSpec
+from modelcheck.commands.proofs.searching_errors import InferenceUnsupported
+from modelcheck.commands.proofs.theories import encode_spec
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.finding import Finder, Invariant, find, finder
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.finding import (
+    InferenceContext,
+    Invariant,
+    infer_invariant,
+    prepare_inference,
+)
 from modelcheck.symbolic.induction import (
     EVALUATION,
     Goal,
     Proof,
+    ProofContext,
     Proved,
-    Theory,
-    evaluation,
+    find_size_without_init,
     goals,
     lemmas,
+    no_error_goal,
     prove,
-    without_start,
 )
-from modelcheck.symbolic.pace import StoppedError, at_work
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.pace import CancelledError, translate_z3_errors
+from modelcheck.symbolic.solving import Deadline, Unknown
 
-_SECONDS_EACH: Final = 60.0
+_TIMEOUT_PER_CLAIM_S: Final = 60.0
 """How long each claim is searched for, if nobody says how long all are."""
-_NOTHING: Final = Unknown(Reason.EVALUATION, "")
+_NO_INITIAL_STATE: Final = Unknown(Reason.EVALUATION, "")
 
 
 @dataclass(frozen=True, eq=False)
-class Searched:
+class InferenceResult:
     """What came of the search for each claim, and the invariants that were found."""
 
-    theory: Theory
+    theory: ProofContext
     proofs: tuple[tuple[Goal, Proof], ...]
     invariants: Mapping[str, Invariant]
     stopped: Reason | None = None
@@ -52,66 +57,68 @@ class Searched:
         return tuple({each.name: each for each in every}.values())
 
 
-def searched(
-    spec: Ready,
+def infer_invariants(
+    spec: PreparedSpec,
     file: LoadedFile,
     for_all: tuple[str, ...],
     names: tuple[str, ...],
-    clock: Clock,
-) -> Searched:
+    clock: Deadline,
+) -> InferenceResult:
     """Search for invariants that imply the claims named, or all without `names`.
 
     After Ctrl-C, or the end of time, what was found until then is given.
-    Raises: `ConfigError` and `StoppedError` as `theory_of` does; `ConfigError` (MC364) where a
+    Raises: `ConfigError` and `CancelledError` as `encode_spec` does; `ConfigError` (MC364) where a
     field is beyond invariants.
     """
-    theory = theory_of(spec, file, for_all, clock, as_counters=True)
-    wanted = _wanted(theory, names)
+    theory = encode_spec(spec, file, for_all, clock, as_counters=True)
+    wanted = _selected_goals(theory, names)
     proofs: dict[str, Proof] = {}
     invariants: dict[str, Invariant] = {}
     stopped: Reason | None = None
     try:
-        with at_work():
-            missing = without_start(theory)
+        with translate_z3_errors():
+            missing = find_size_without_init(theory)
             if missing is not None:
                 # Of no state at all, nothing is claimed: what `evaluation` then shows is why.
-                nothing = missing if isinstance(missing, Unknown) else _NOTHING
+                nothing = missing if isinstance(missing, Unknown) else _NO_INITIAL_STATE
                 proofs = {each.name: nothing for each in wanted}
-                proofs[EVALUATION] = prove(theory, evaluation(theory.system), 1)
+                proofs[EVALUATION] = prove(theory, no_error_goal(theory.system), 1)
             else:
-                begun = finder(theory)
+                begun = prepare_inference(theory)
                 for at, goal in enumerate(wanted):
-                    mine = _share(clock, len(wanted) - at)
+                    mine = _time_slice(clock, len(wanted) - at)
                     proofs[goal.name] = _proof(begun, goal, mine, invariants)
-    except BeyondError as error:
-        raise ConfigError(NoInvariantOver(spec.spec, str(error))) from None
-    except StoppedError as error:
+    except EncodingError as error:
+        raise ConfigError(InferenceUnsupported(spec.spec, str(error))) from None
+    except CancelledError as error:
         stopped = error.reason
     except KeyboardInterrupt:
         stopped = Reason.INTERRUPTED
     untold = Unknown(stopped or Reason.INTERRUPTED, "")
     found = tuple((each, proofs.get(each.name, untold)) for each in wanted)
-    return Searched(theory, found, invariants, stopped)
+    return InferenceResult(theory, found, invariants, stopped)
 
 
-def _wanted(theory: Theory, names: tuple[str, ...]) -> tuple[Goal, ...]:
+def _selected_goals(theory: ProofContext, names: tuple[str, ...]) -> tuple[Goal, ...]:
     """Give what is to be proved: lemmas only if they are named."""
     system = theory.system
     marked = {each.claim.name for each in system.claims if each.claim.lemma}
     helping = [each for each in lemmas(system) if each.name in marked & {*names}]
-    every = (*helping, *goals(system), evaluation(system))
+    every = (*helping, *goals(system), no_error_goal(system))
     return tuple(each for each in every if not names or each.name in names)
 
 
-def _share(clock: Clock, claims: int) -> Clock:
+def _time_slice(clock: Deadline, claims: int) -> Deadline:
     """Give the time that one of so many claims has: its part of what is left."""
-    seconds = _SECONDS_EACH if clock.deadline is None else clock.seconds / claims
-    return Clock.of(seconds, clock.is_interrupted)
+    seconds = _TIMEOUT_PER_CLAIM_S if clock.deadline is None else clock.seconds / claims
+    return Deadline.of(seconds, clock.is_interrupted)
 
 
-def _proof(begun: Finder, goal: Goal, clock: Clock, invariants: dict[str, Invariant]) -> Proof:
+def _proof(
+    begun: InferenceContext, goal: Goal, clock: Deadline, invariants: dict[str, Invariant]
+) -> Proof:
     """Search for one claim, and note the invariant that is found."""
-    found = find(begun, goal, clock)
+    found = infer_invariant(begun, goal, clock)
     if not isinstance(found, Invariant):
         return found
     invariants[goal.name] = found

@@ -7,7 +7,7 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class NoInvariantOver(Diagnostic):
+class InferenceUnsupported(Diagnostic):
     """A search for invariants is asked for of a spec whose state is not of integers."""
 
     code: ClassVar[str] = "MC364"
@@ -18,5 +18,5 @@ class NoInvariantOver(Diagnostic):
     why: str
 
 
-SEARCHING: tuple[type[Diagnostic], ...] = (NoInvariantOver,)
+INFERENCE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (InferenceUnsupported,)
 """All findings of this file."""

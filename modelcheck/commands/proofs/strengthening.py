@@ -11,90 +11,90 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from modelcheck.commands.opening import Ready
-from modelcheck.commands.proofs.proving import Proving, goals_of
-from modelcheck.commands.proofs.reached import reached
-from modelcheck.commands.proofs.theories import theory_of
+from modelcheck.commands.opening import PreparedSpec
+from modelcheck.commands.proofs.proving import InductionProver, proof_goals
+from modelcheck.commands.proofs.reached import collect_reachable_states
+from modelcheck.commands.proofs.theories import encode_spec
 from modelcheck.frontend.loading import LoadedFile
 from modelcheck.ir.module import Claim, Typed
 from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.population import Population
-from modelcheck.semantics.proof import FoundLemma
+from modelcheck.semantics.population import PackedStates
+from modelcheck.semantics.proof import InferredLemma
 from modelcheck.semantics.verdict import Limits, Reason
 from modelcheck.symbolic.induction import (
     Goal,
     Proof,
+    ProofContext,
     Proved,
-    Theory,
-    inductive_lemmas,
+    houdini,
     lemmas,
 )
-from modelcheck.symbolic.pace import StoppedError
-from modelcheck.symbolic.solving import Clock, Unknown
-from modelcheck.symbolic.strengthening.columns import columns_of
-from modelcheck.symbolic.strengthening.phrases import claimed, phrases
+from modelcheck.symbolic.pace import CancelledError
+from modelcheck.symbolic.solving import Deadline, Unknown
+from modelcheck.symbolic.strengthening.columns import make_evaluator
+from modelcheck.symbolic.strengthening.phrases import as_claims, mine_templates
 from modelcheck.symbolic.strengthening.search import strengthen
-from modelcheck.symbolic.strengthening.support import support
-from modelcheck.symbolic.strengthening.vocabulary import Vocabulary, vocabulary
-from modelcheck.symbolic.strengthening.written import written
+from modelcheck.symbolic.strengthening.support import build_proof_graph
+from modelcheck.symbolic.strengthening.vocabulary import AtomTable, instantiate_templates
+from modelcheck.symbolic.strengthening.written import print_lemmas
 
 _SECONDS_EACH: Final = 60.0
 """How long is searched for each claim, if nobody says how long for all."""
-_MOST_STATES: Final = 1_000_000
+_MAX_SAMPLE_STATES: Final = 1_000_000
 """So many states say what is true of all."""
-_FOR_THE_SEARCH: Final = 0.7
+_SEARCH_TIME_FRACTION: Final = 0.7
 """The part of the time that is left for it; the rest is for the proof of what it finds."""
-_FOR_THE_STATES: Final = 0.3
+_SAMPLING_TIME_FRACTION: Final = 0.3
 """The part of that in which the explorer looks at states."""
-_FOR_THOSE_THERE: Final = 0.2
+_EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 """The part of the time in which a proof from the lemmas of the spec is to be done."""
 
 
 @dataclass(frozen=True, eq=False)
-class Lemmas:
+class InferredLemmas:
     """The proofs of claims, and the lemmas that were found for them."""
 
     proofs: tuple[tuple[Goal, Proof], ...]
-    found: tuple[FoundLemma, ...]
-    under: Mapping[str, tuple[FoundLemma, ...]]
+    found: tuple[InferredLemma, ...]
+    under: Mapping[str, tuple[InferredLemma, ...]]
     """For each claim the lemmas that it rests on."""
     stopped: Reason | None
     """Why the work was ended, if it was."""
 
 
-def strengthened(
-    spec: Ready, file: LoadedFile, names: Sequence[str], limits: Limits, clock: Clock
-) -> Lemmas:
+def prove_with_inferred_lemmas(
+    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], limits: Limits, clock: Deadline
+) -> InferredLemmas:
     """Prove the claims named with lemmas that are found, and those of the spec where they help.
 
     Requires: no short run breaks these claims.
-    Raises: as `theory_of` does, where that is before anything is found.
+    Raises: as `encode_spec` does, where that is before anything is found.
     """
     if clock.deadline is None:
         clock = replace(clock, deadline=clock.now() + _SECONDS_EACH * len(names))
     proved = _without_search(spec, file, names, clock)
     if proved:
-        return Lemmas(proved, (), {}, None)
-    searching = replace(clock, deadline=clock.now() + _FOR_THE_SEARCH * clock.seconds)
-    exploring = _FOR_THE_STATES * searching.seconds
-    limits = replace(limits, states=_MOST_STATES, seconds=exploring)
-    theory, words, hints = _theory(spec, file, reached(spec, limits), searching)
-    wanted = [each for each in goals_of(theory.system) if each.name in names]
+        return InferredLemmas(proved, (), {}, None)
+    searching = replace(clock, deadline=clock.now() + _SEARCH_TIME_FRACTION * clock.seconds)
+    exploring = _SAMPLING_TIME_FRACTION * searching.seconds
+    limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=exploring)
+    theory, words, hints = _theory(spec, file, collect_reachable_states(spec, limits), searching)
+    wanted = [each for each in proof_goals(theory.system) if each.name in names]
     hints = [each for each in hints if each.name not in names]
     found = strengthen(theory, words, wanted, hints)
     theory = replace(theory, clock=clock)
     stopped = None if found.why is None else found.why.reason
     if stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
-        said = written(found.lemmas, words.phrases, spec.loaded.module)
+        said = print_lemmas(found.lemmas, words.phrases, spec.loaded.module)
         nothing = Unknown(stopped, "")
-        return Lemmas(
+        return InferredLemmas(
             tuple((each, nothing) for each in wanted),
             tuple(each.found for each in said),
             {},
             stopped,
         )
-    rests = support(theory, wanted, found.lemmas)
-    said = written(rests.needed, words.phrases, spec.loaded.module)
+    rests = build_proof_graph(theory, wanted, found.lemmas)
+    said = print_lemmas(rests.needed, words.phrases, spec.loaded.module)
     names_of = {
         each.goal.name: one.found.name
         for each, one in zip((x for x in rests.needed if x.clause), said, strict=True)
@@ -108,34 +108,34 @@ def strengthened(
     }
     helping = [names_of.get(each.goal.name, each.goal.name) for each in rests.needed]
     open_ = None if found.open is None else names_of.get(found.open.name, found.open.name)
-    proving = Proving(_with_claims(spec, [each.claim for each in said]), file, clock)
+    proving = InductionProver(_with_claims(spec, [each.claim for each in said]), file, clock)
     proofs: tuple[tuple[Goal, Proof], ...]
     try:
         proofs = proving.proofs([each.name for each in wanted], helping, open_, stopped)
-    except StoppedError as error:
+    except CancelledError as error:
         stopped = error.reason
         proofs = tuple((each, Unknown(error.reason, "")) for each in wanted)
-    return Lemmas(proofs, tuple(by_name.values()), under, stopped)
+    return InferredLemmas(proofs, tuple(by_name.values()), under, stopped)
 
 
 def _without_search(
-    spec: Ready, file: LoadedFile, names: Sequence[str], clock: Clock
+    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], clock: Deadline
 ) -> tuple[tuple[Goal, Proof], ...]:
     """Prove the claims named from the lemmas of the spec; give nothing where one stays open."""
     marked = [each.name for each in spec.loaded.module.claims if each.lemma]
     if not marked:
         return ()
-    soon = replace(clock, deadline=clock.now() + _FOR_THOSE_THERE * clock.seconds)
+    soon = replace(clock, deadline=clock.now() + _EXISTING_LEMMAS_TIME_FRACTION * clock.seconds)
     try:
-        proofs = Proving(spec, file, soon).proofs(names, marked, None, None)
-    except StoppedError as error:
+        proofs = InductionProver(spec, file, soon).proofs(names, marked, None, None)
+    except CancelledError as error:
         if error.reason is not Reason.TIME:
             raise
         return ()
     return proofs if all(isinstance(proof, Proved) for _, proof in proofs) else ()
 
 
-def _with_claims(spec: Ready, claims: Sequence[Claim]) -> Ready:
+def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:
     """Give the spec as formulas are made of it, with more claims."""
     module = spec.loaded.module
     more = Typed(replace(module, claims=(*module.claims, *claims)))
@@ -143,21 +143,21 @@ def _with_claims(spec: Ready, claims: Sequence[Claim]) -> Ready:
 
 
 def _theory(
-    spec: Ready, file: LoadedFile, states: Population, clock: Clock
-) -> tuple[Theory, Vocabulary, list[Goal]]:
+    spec: PreparedSpec, file: LoadedFile, states: PackedStates, clock: Deadline
+) -> tuple[ProofContext, AtomTable, list[Goal]]:
     """Give a spec as formulas, what can be said of its states, and its lemmas that may be true."""
     module = spec.loaded.module
-    said = phrases(normalise(module))
-    theory = theory_of(_with_claims(spec, claimed(said, module)), file, (), clock)
+    said = mine_templates(normalise(module))
+    theory = encode_spec(_with_claims(spec, as_claims(said, module)), file, (), clock)
     count = len(module.claims)
     terms = theory.system.claims[count:]
     # What is said of states is not a claim: it may well raise, and is mostly false.
     system = replace(theory.system, claims=theory.system.claims[:count])
     theory = replace(theory, system=system, unrolled=None)
     theory = replace(theory, unrolled=theory.unrolling)
-    columns = columns_of(system.now, states)
+    columns = make_evaluator(system.now, states)
     whole = {name for name, _ in system.whole}
-    true = [each for each in lemmas(system) if columns.is_always(each.formula)]
-    known, _ = inductive_lemmas(theory, [each for each in true if each.name in whole])
+    true = [each for each in lemmas(system) if columns.holds_everywhere(each.formula)]
+    known, _ = houdini(theory, [each for each in true if each.name in whole])
     hints = [each for each in true if each.name not in whole]
-    return replace(theory, known=known), vocabulary(said, terms, columns), hints
+    return replace(theory, known=known), instantiate_templates(said, terms, columns), hints

@@ -7,18 +7,23 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
-from modelcheck.commands.opening import Ready
+from modelcheck.commands.opening import PreparedSpec
 from modelcheck.commands.proofs.errors import (
     RefusedSizes,
 )
-from modelcheck.commands.proofs.looking import Looked, look_for_runs
-from modelcheck.commands.proofs.needs import Leaving, needs, refuted_at_small_sizes, unknown_needs
-from modelcheck.commands.proofs.refuting import at_sizes, violated, with_message
+from modelcheck.commands.proofs.looking import CounterexampleSearch, find_counterexamples
+from modelcheck.commands.proofs.needs import (
+    AssumptionAnalysis,
+    required_assumptions,
+    small_counterexamples,
+    unknown_needs,
+)
+from modelcheck.commands.proofs.refuting import instantiate_spec, violated, with_error_message
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.proofs.work import Work
-from modelcheck.explicit.reference.claims import assumptions
+from modelcheck.commands.proofs.work import TimeBudget
+from modelcheck.explicit.reference.claims import check_assumptions
 from modelcheck.explicit.reference.reach import is_reachable
-from modelcheck.semantics.proof import ClaimProof, CounterexampleToInduction, Need
+from modelcheck.semantics.proof import AssumptionNecessity, ClaimProof, CounterexampleToInduction
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.semantics.verdict import (
     Completeness,
@@ -29,31 +34,31 @@ from modelcheck.semantics.verdict import (
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.induction import (
     Goal,
+    InductionFailure,
     Proof,
     Proved,
     Refuted,
-    Stuck,
 )
 from modelcheck.symbolic.solving import Unknown
 
-_STATES_FOR_REACH: Final = 20_000
+_REACHABILITY_MAX_STATES: Final = 20_000
 """How many states are looked at for one that a counterexample to induction begins in."""
-_SECONDS_FOR_REACH: Final = 2.0
-_LARGE: Final = 7
+_REACHABILITY_TIMEOUT_S: Final = 2.0
+_MAX_READABLE_SIZE: Final = 7
 """Where a size is larger or negative, a run of small ones is looked for."""
-_NOT_LOOKED: Final = Looked({}, is_complete=False)
+_NOT_SEARCHED: Final = CounterexampleSearch({}, is_complete=False)
 
 
 @dataclass(eq=False)
-class Telling:
+class VerdictBuilder:
     """The proofs of one spec, as they are told; `open` names what is not proved."""
 
-    spec: Ready
+    spec: PreparedSpec
     request: ProveRequest
-    work: Work
-    leaving: Leaving | None
+    work: TimeBudget
+    leaving: AssumptionAnalysis | None
     invariants: Mapping[str, tuple[str, ...]]
-    needed: Mapping[str, tuple[Need, ...]]
+    needed: Mapping[str, tuple[AssumptionNecessity, ...]]
     """Which assumptions each proof needs, where that is known already."""
     open: Sequence[str]
 
@@ -73,11 +78,11 @@ class Telling:
                 claim = ClaimProof(goal.name, k, names, needs=needed, found=lines)
                 return Completeness(self.request.method, cutoff=None).verdict(), claim
             case Refuted(_, values):
-                if any(not 0 <= each <= _LARGE for each in values.values()):
+                if any(not 0 <= each <= _MAX_READABLE_SIZE for each in values.values()):
                     for small in self._refuted_at_small_sizes(goal):
                         return self._refuted(goal, small)
                 return self._refuted(goal, proof)
-            case Stuck():
+            case InductionFailure():
                 return self._stuck(goal, proof)
             case Unknown(reason, says):
                 broken = self._broken(goal) if reason in {Reason.TIME, Reason.UNKNOWN} else None
@@ -88,9 +93,11 @@ class Telling:
         found = self._looked.broken.get(goal.name)
         if found is None:
             return None
-        return found.verdict, ClaimProof(goal.name, values=sizes_of(self.spec, self.request))
+        return found.verdict, ClaimProof(
+            goal.name, values=symbolic_constant_values(self.spec, self.request)
+        )
 
-    def _stuck(self, goal: Goal, proof: Stuck) -> tuple[Verdict, ClaimProof]:
+    def _stuck(self, goal: Goal, proof: InductionFailure) -> tuple[Verdict, ClaimProof]:
         """Say what is in the way of an induction; of a claim that is false, the run instead."""
         for refuted in self._refuted_at_small_sizes(goal):
             return self._refuted(goal, refuted)
@@ -105,29 +112,30 @@ class Telling:
         claim = ClaimProof(goal.name, proof.k, obstacle=obstacle, found=lines)
         return Inconclusive(Reason.INDUCTION), claim
 
-    def _with_message(self, proof: Stuck) -> Trace:
+    def _with_message(self, proof: InductionFailure) -> Trace:
         """Give the step that is in the way; of one that raises, with what the class raises."""
         *_, last = proof.trace.steps
         if last.error is None:
             return proof.trace
         try:
-            spec = at_sizes(self.spec, proof.values)
+            spec = instantiate_spec(self.spec, proof.values)
         except (SpecError, ConfigError):
             return proof.trace
-        return with_message(spec, proof.trace)
+        return with_error_message(spec, proof.trace)
 
     @cached_property
-    def _looked(self) -> Looked:
+    def _looked(self) -> CounterexampleSearch:
         """What the explorer finds of all that is not proved, at the sizes of the spec."""
         if self.work.stopped is Reason.INTERRUPTED or (
-            self.request.for_all and not all(each.holds for each in assumptions(self.spec.program))
+            self.request.for_all
+            and not all(each.holds for each in check_assumptions(self.spec.program))
         ):
-            return _NOT_LOOKED
+            return _NOT_SEARCHED
         with self.work.ending():
-            return look_for_runs(self.spec, self.open, self.work.clock)
-        return _NOT_LOOKED
+            return find_counterexamples(self.spec, self.open, self.work.clock)
+        return _NOT_SEARCHED
 
-    def _needs(self, goal: Goal) -> tuple[Need, ...]:
+    def _needs(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
         """Say what a proof of the goal needs: of claims that are asked for, for every size."""
         marked = {each.name for each in self.spec.loaded.module.claims if not each.lemma}
         wanted = self.request.properties
@@ -138,26 +146,28 @@ class Telling:
             return self.needed.get(goal.name, ())
         if self.work.stopped is not None:
             return unknown_needs(self.leaving)
-        return needs(self.leaving, goal)
+        return required_assumptions(self.leaving, goal)
 
-    def _is_reachable(self, proof: Stuck) -> bool | None:
+    def _is_reachable(self, proof: InductionFailure) -> bool | None:
         state = proof.trace.steps[0].state
         if self.request.for_all or state is None or self.work.stopped is not None:
             return None
         if proof.breaks is None and self._looked.is_complete:
             return False  # the step after it would break the claim
-        seconds = min(_SECONDS_FOR_REACH, self.work.clock.seconds)
-        return is_reachable(self.spec.program, state, most=_STATES_FOR_REACH, seconds=seconds)
+        seconds = min(_REACHABILITY_TIMEOUT_S, self.work.clock.seconds)
+        return is_reachable(
+            self.spec.program, state, most=_REACHABILITY_MAX_STATES, seconds=seconds
+        )
 
     def _refuted_at_small_sizes(self, goal: Goal) -> Iterator[Refuted]:
         """Give runs that break a claim which is not inductive, of constants that are unknown."""
         if self.request.for_all and self.leaving is not None and self.work.stopped is None:
-            yield from refuted_at_small_sizes(self.leaving.theory, goal)
+            yield from small_counterexamples(self.leaving.theory, goal)
 
     def _refuted(self, goal: Goal, found: Refuted) -> tuple[Verdict, ClaimProof]:
         """Give the run that breaks a claim, as the class takes it, under the values found."""
         try:
-            spec = at_sizes(self.spec, found.values)
+            spec = instantiate_spec(self.spec, found.values)
         except SpecError as error:
             (first, *_) = error.diagnostics
             sizes = ", ".join(f"{name}={value}" for name, value in found.values.items())
@@ -168,6 +178,6 @@ class Telling:
         return verdict, ClaimProof(goal.name, values=values, module=spec.loaded.module)
 
 
-def sizes_of(spec: Ready, request: ProveRequest) -> Binding:
+def symbolic_constant_values(spec: PreparedSpec, request: ProveRequest) -> Binding:
     """Give the values that the unknown constants have in the spec as it was opened."""
     return tuple(each for each in spec.loaded.module.parameters if each[0] in request.for_all)

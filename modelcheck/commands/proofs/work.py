@@ -7,24 +7,24 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.pace import StoppedError, at_work
-from modelcheck.symbolic.solving import Clock, Unknown
+from modelcheck.symbolic.pace import CancelledError, translate_z3_errors
+from modelcheck.symbolic.solving import Deadline, Unknown
 
 
 @dataclass(eq=False)
-class Work:
+class TimeBudget:
     """The work on the claims of a spec; `stopped` once time or a person has ended it."""
 
-    clock: Clock
+    clock: Deadline
     stopped: Reason | None = None
 
     @contextmanager
     def ending(self) -> Generator[None]:
         """Do work that time or a person may end; note which."""
         try:
-            with at_work(self.clock.is_full):
+            with translate_z3_errors(self.clock.is_full):
                 yield
-        except StoppedError as error:
+        except CancelledError as error:
             self.stopped = error.reason
         except KeyboardInterrupt:
             self.stopped = Reason.INTERRUPTED

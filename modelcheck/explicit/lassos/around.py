@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-from modelcheck.explicit.lassos.graph import Run
-from modelcheck.explicit.lassos.heeded import Heeded
-from modelcheck.explicit.lassos.short_loop import Around, short_loop
+from modelcheck.explicit.lassos.graph import StateLasso
+from modelcheck.explicit.lassos.heeded import FairnessMasks
+from modelcheck.explicit.lassos.short_loop import CycleGraph, short_accepting_cycle
 
 
-class Nodes(Around, Protocol):
+class StemGraph(CycleGraph, Protocol):
     """The nodes of a part, and how they are reached."""
 
     def stem(self, node: int) -> Sequence[int]:
@@ -18,27 +18,32 @@ class Nodes(Around, Protocol):
         ...
 
 
-def run_in(nodes: Nodes, fair: Heeded, nearest: int, part: frozenset[int]) -> Run:
+def lasso_in_scc(
+    nodes: StemGraph, fair: FairnessMasks, nearest: int, part: frozenset[int]
+) -> StateLasso:
     """Give a run with a short way to a short loop in a part, in which one is accepted and fair.
 
     Requires: a loop through all ways of the part is; `nearest` is its node nearest to a start.
     """
-    loop = short_loop(nodes, fair, nearest, part)
+    loop = short_accepting_cycle(nodes, fair, nearest, part)
     # The nearest node may lie off the shortest loop; what the loop is for is far from there.
     farthest = loop[len(loop) // 2]
-    runs = [_run(nodes, loop), _run(nodes, short_loop(nodes, fair, farthest, part))]
+    runs = [
+        _make_lasso(nodes, loop),
+        _make_lasso(nodes, short_accepting_cycle(nodes, fair, farthest, part)),
+    ]
     return min(runs, key=lambda run: len(run.states))
 
 
-def _run(nodes: Nodes, loop: list[int]) -> Run:
+def _make_lasso(nodes: StemGraph, loop: list[int]) -> StateLasso:
     """Give the run that goes to a loop and round in it."""
     stem = nodes.stem(loop[0])
     states = [nodes.state(node) for node in [*stem, *loop[1:]]]
-    states, start = _folded(states, len(stem) - 1)
-    return Run(tuple(states), start, (stem[start],))
+    states, start = _normalise_lasso(states, len(stem) - 1)
+    return StateLasso(tuple(states), start, (stem[start],))
 
 
-def _folded(states: list[int], loop: int) -> tuple[list[int], int]:
+def _normalise_lasso(states: list[int], loop: int) -> tuple[list[int], int]:
     """Give the same run with its loop as early and as short as it can be written."""
     around = states[loop:]
     sizes = (size for size in range(1, len(around) + 1) if len(around) % size == 0)

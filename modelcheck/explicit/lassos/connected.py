@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 
 
-def connected_parts(
+def nontrivial_sccs(
     nodes: Collection[int], ways: Callable[[int], Sequence[int]]
 ) -> Iterator[list[int]]:
     """Give the largest parts of at least two nodes that are strongly connected.

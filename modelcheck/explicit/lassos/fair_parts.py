@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.lassos.connected import connected_parts
-from modelcheck.explicit.lassos.heeded import Heeded
+from modelcheck.explicit.lassos.connected import nontrivial_sccs
+from modelcheck.explicit.lassos.heeded import FairnessMasks
 from modelcheck.explicit.lassos.product import Product
 
 
-def nearest_fair_part(product: Product, fair: Heeded) -> tuple[int, frozenset[int]] | None:
+def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozenset[int]] | None:
     """Give the nearest node on an accepted fair loop, and a part that a loop may go all around.
 
     A loop through all ways of the part is accepted and fair.  Parts are looked at one by one, as
@@ -25,14 +25,14 @@ def nearest_fair_part(product: Product, fair: Heeded) -> tuple[int, frozenset[in
             part = frozenset(nodes)
             if not product.bears_all(part):
                 continue
-            missing = _missing(product, fair, part)
+            missing = _unsatisfied_fairness(product, fair, part)
             # A loop in this part takes no step of the missing sets.  It is fair to strong ones only
             # where they are impossible; weak ones are possible everywhere, which leaves nothing.
             kept = frozenset(n for n in part if not fair.possible(product.state(n)) & missing)
             if kept == part:
                 best = nearest, part
             else:
-                left += connected_parts(kept, product.ways)
+                left += nontrivial_sccs(kept, product.ways)
     return best
 
 
@@ -41,7 +41,7 @@ def sample(part: frozenset[int], size: int) -> list[int]:
     return sorted(part)[:: -(-len(part) // size)]
 
 
-def _missing(product: Product, fair: Heeded, part: frozenset[int]) -> int:
+def _unsatisfied_fairness(product: Product, fair: FairnessMasks, part: frozenset[int]) -> int:
     """Give the sets that no step in a part is in, without the weak ones that it need not take."""
     missing = fair.sets
     for node in part:

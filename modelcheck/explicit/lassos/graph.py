@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Protocol
 
-from modelcheck.semantics.lasso import Lasso, Moment
+from modelcheck.semantics.lasso import Lasso, Position
 
 
-class Steps(Protocol):
+class LabelledGraph(Protocol):
     """States by number, the steps between them, and what is true of them.
 
     The answers must not change.
@@ -33,7 +33,7 @@ class Steps(Protocol):
         ...
 
 
-class FairSteps(Protocol):
+class FairnessLabels(Protocol):
     """Which steps are in which fair set; a search asks this only where a run may go for ever."""
 
     def taken(self, before: int, after: int) -> int:
@@ -45,12 +45,12 @@ class FairSteps(Protocol):
         ...
 
 
-class Graph(Steps, FairSteps, Protocol):
+class FairGraph(LabelledGraph, FairnessLabels, Protocol):
     """States, steps, and the fair sets that they are in."""
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class StateLasso:
     """A run without end: after its last state comes state number `loop` again, and so on.
 
     Where `loop` is the number of the last state, the run has ended there: no step leads from a
@@ -69,18 +69,18 @@ class Run:
         return self.loop == len(self.states) - 1
 
 
-def moments_of(run: Run, graph: Graph) -> Lasso:
+def positions_of(run: StateLasso, graph: FairGraph) -> Lasso:
     """Give the moments of a run, of which the definition says what is true and what is fair.
 
     There is one more than the run has states: the last is the return to state number `loop`, or,
     of a run that has ended, what repeats after its end.
     """
     back = run.states[run.loop]
-    first = Moment(graph.truths(run.states[0], run.states[0]), 0, graph.possible(run.states[0]))
-    later = (_moment(graph, *step) for step in pairwise((*run.states, back)))
+    first = Position(graph.truths(run.states[0], run.states[0]), 0, graph.possible(run.states[0]))
+    later = (_position(graph, *step) for step in pairwise((*run.states, back)))
     return Lasso((first, *later), run.loop + 1)
 
 
-def _moment(graph: Graph, before: int, after: int) -> Moment:
+def _position(graph: FairGraph, before: int, after: int) -> Position:
     taken = 0 if before == after else graph.taken(before, after)
-    return Moment(graph.truths(before, after), taken, graph.possible(after))
+    return Position(graph.truths(before, after), taken, graph.possible(after))

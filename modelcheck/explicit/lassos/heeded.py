@@ -6,13 +6,13 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
 
-from modelcheck.explicit.lassos.graph import FairSteps
+from modelcheck.explicit.lassos.graph import FairnessLabels
 from modelcheck.semantics.lasso import Fairness
 
 
 @dataclass(frozen=True, slots=True)
-class Heeded:
-    """The sets of each kind, a bit each, and `FairSteps` that are asked nothing twice."""
+class FairnessMasks:
+    """The sets of each kind, a bit each, and `FairnessLabels` that are asked nothing twice."""
 
     weak: int
     strong: int
@@ -28,15 +28,15 @@ class Heeded:
         """Tell whether a run that ends in a state is fair to them."""
         return not self.sets or not self.possible(state) & self.sets
 
-    def only(self, sets: int) -> Heeded:
+    def only(self, sets: int) -> FairnessMasks:
         """Leave out the sets that are not among these."""
-        return Heeded(self.weak & sets, self.strong & sets, self.taken, self.possible)
+        return FairnessMasks(self.weak & sets, self.strong & sets, self.taken, self.possible)
 
 
-def heeded(kinds: Fairness, steps: FairSteps) -> Heeded:
+def fairness_masks(kinds: Fairness, steps: FairnessLabels) -> FairnessMasks:
     """Give all sets, by their kinds."""
     weak, strong = (
         sum(1 << number for number, each in enumerate(kinds) if each == kind)
         for kind in ("weak", "strong")
     )
-    return Heeded(weak, strong, cache(steps.taken), cache(steps.possible))
+    return FairnessMasks(weak, strong, cache(steps.taken), cache(steps.possible))

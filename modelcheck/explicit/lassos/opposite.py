@@ -12,49 +12,49 @@ from collections.abc import Sequence
 from typing import Final, assert_never
 
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
 
-TRUE: Final = AllOf(())
-FALSE: Final = AnyOf(())
+TRUE: Final = Conjunction(())
+FALSE: Final = Disjunction(())
 
 
-def opposite(formula: Formula) -> Formula:
+def negate(formula: Formula) -> Formula:
     """Give a formula that is true of a run where this one is false."""
-    return _rewritten(formula, wanted=False)
+    return _to_nnf(formula, wanted=False)
 
 
-def _rewritten(formula: Formula, *, wanted: bool) -> Formula:
+def _to_nnf(formula: Formula, *, wanted: bool) -> Formula:
     """Give a formula that is true where this one is, or where it is not."""
     both, either = (_all, _any) if wanted else (_any, _all)
     match formula:
-        case Condition():
+        case Proposition():
             return formula if wanted else Implies(formula, FALSE)
         case Always(of=of):
-            inner = _rewritten(of, wanted=wanted)
+            inner = _to_nnf(of, wanted=wanted)
             return _always(inner) if wanted else _eventually(inner)
         case Eventually(of=of):
-            inner = _rewritten(of, wanted=wanted)
+            inner = _to_nnf(of, wanted=wanted)
             return _eventually(inner) if wanted else _always(inner)
         case Implies(first=first, then=then):
-            return either([_rewritten(first, wanted=not wanted), _rewritten(then, wanted=wanted)])
-        case AllOf(of=parts):
-            return both([_rewritten(part, wanted=wanted) for part in parts])
-        case AnyOf(of=parts):
-            return either([_rewritten(part, wanted=wanted) for part in parts])
+            return either([_to_nnf(first, wanted=not wanted), _to_nnf(then, wanted=wanted)])
+        case Conjunction(of=parts):
+            return both([_to_nnf(part, wanted=wanted) for part in parts])
+        case Disjunction(of=parts):
+            return either([_to_nnf(part, wanted=wanted) for part in parts])
         case _:
             assert_never(formula)
 
 
 def _always(inner: Formula) -> Formula:
     match inner:
-        case Always() | Eventually(of=Always()) | AllOf(of=()) | AnyOf(of=()):
+        case Always() | Eventually(of=Always()) | Conjunction(of=()) | Disjunction(of=()):
             return inner
         case _:
             return Always(inner)
@@ -62,7 +62,7 @@ def _always(inner: Formula) -> Formula:
 
 def _eventually(inner: Formula) -> Formula:
     match inner:
-        case Eventually() | Always(of=Eventually()) | AllOf(of=()) | AnyOf(of=()):
+        case Eventually() | Always(of=Eventually()) | Conjunction(of=()) | Disjunction(of=()):
             return inner
         case _:
             return Eventually(inner)
@@ -73,9 +73,9 @@ def _all(parts: Sequence[Formula]) -> Formula:
     others: list[Formula] = []
     settled: list[Formula] = []  # what is true at every moment from some moment on
     for part in parts:
-        for each in part.of if isinstance(part, AllOf) else (part,):
+        for each in part.of if isinstance(part, Conjunction) else (part,):
             match each:
-                case AnyOf(of=()):
+                case Disjunction(of=()):
                     return FALSE
                 case Eventually(of=Always(of=of)):
                     settled.append(of)
@@ -83,7 +83,7 @@ def _all(parts: Sequence[Formula]) -> Formula:
                     others.append(each)
     if settled:
         others.append(_eventually(_always(_all(settled))))
-    return others[0] if len(others) == 1 else AllOf(tuple(dict.fromkeys(others)))
+    return others[0] if len(others) == 1 else Conjunction(tuple(dict.fromkeys(others)))
 
 
 def _any(parts: Sequence[Formula]) -> Formula:
@@ -92,9 +92,9 @@ def _any(parts: Sequence[Formula]) -> Formula:
     once: list[Formula] = []  # what is true at some moment
     often: list[Formula] = []  # what is true again and again
     for part in parts:
-        for each in part.of if isinstance(part, AnyOf) else (part,):
+        for each in part.of if isinstance(part, Disjunction) else (part,):
             match each:
-                case AllOf(of=()):
+                case Conjunction(of=()):
                     return TRUE
                 case Eventually(of=of):
                     once.append(of)
@@ -106,4 +106,4 @@ def _any(parts: Sequence[Formula]) -> Formula:
         others.append(_eventually(_any(once)))
     if often:
         others.append(_always(_eventually(_any(often))))
-    return others[0] if len(others) == 1 else AnyOf(tuple(dict.fromkeys(others)))
+    return others[0] if len(others) == 1 else Disjunction(tuple(dict.fromkeys(others)))

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, cached_property, partial
 from itertools import chain
 
-from modelcheck.explicit.lassos.automaton import Automaton
-from modelcheck.explicit.lassos.connected import connected_parts
-from modelcheck.explicit.lassos.graph import Steps
-from modelcheck.explicit.lassos.way_in import levels
+from modelcheck.explicit.lassos.automaton import BuchiAutomaton
+from modelcheck.explicit.lassos.connected import nontrivial_sccs
+from modelcheck.explicit.lassos.graph import LabelledGraph
+from modelcheck.explicit.lassos.way_in import bfs_level_starts
 
 
 class Product:
@@ -20,12 +20,12 @@ class Product:
     a smaller number.
     """
 
-    def __init__(self, automaton: Automaton, graph: Steps) -> None:
+    def __init__(self, automaton: BuchiAutomaton, graph: LabelledGraph) -> None:
         """Make the nodes in which runs begin."""
         self.marks = automaton.marks
         """The marks that a loop must bear, a bit each."""
-        self._steps = cache(partial(_steps, graph))
-        self._rest = cache(partial(_rest, graph))
+        self._steps = cache(partial(_labelled_successors, graph))
+        self._rest = cache(partial(_stutter_label, graph))
         self._automaton = automaton
         self._states = array("q")
         self._owed = array("q")
@@ -63,7 +63,7 @@ class Product:
 
         Requires: all nodes before that level are explored.
         """
-        return levels(self._parents.__getitem__, len(self._states), last)
+        return bfs_level_starts(self._parents.__getitem__, len(self._states), last)
 
     def ends(self) -> Iterator[int]:
         """Explore, and give the nodes in which a run may end and is accepted, nearest first."""
@@ -102,7 +102,7 @@ class Product:
         """The strongly connected parts that bear all marks, that with the nearest node first."""
         for _ in self.ends():
             pass
-        found = connected_parts(range(len(self._states)), self.ways)
+        found = nontrivial_sccs(range(len(self._states)), self.ways)
         return sorted((part for part in found if self.bears_all(frozenset(part))), key=min)
 
     def bears_all(self, part: frozenset[int]) -> bool:
@@ -135,11 +135,11 @@ class Product:
         return number
 
 
-def _steps(graph: Steps, state: int) -> Sequence[tuple[int, int]]:
+def _labelled_successors(graph: LabelledGraph, state: int) -> Sequence[tuple[int, int]]:
     """Give the states that a step leads to, and the truths at the moments when it has."""
     return [(after, graph.truths(state, after)) for after in graph.ways(state)]
 
 
-def _rest(graph: Steps, state: int) -> int:
+def _stutter_label(graph: LabelledGraph, state: int) -> int:
     """Give the truths where no step led to a state."""
     return graph.truths(state, state)

@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 from typing import Protocol
 
-from modelcheck.explicit.lassos.heeded import Heeded
+from modelcheck.explicit.lassos.heeded import FairnessMasks
 from modelcheck.source.diagnostic import InternalError
 
 
-class Around(Protocol):
+class CycleGraph(Protocol):
     """The nodes that a loop may go through: see `Product`."""
 
     marks: int
@@ -30,7 +30,9 @@ class Around(Protocol):
         ...
 
 
-def short_loop(product: Around, fair: Heeded, start: int, part: frozenset[int]) -> list[int]:
+def short_accepting_cycle(
+    product: CycleGraph, fair: FairnessMasks, start: int, part: frozenset[int]
+) -> list[int]:
     """Give the nodes of a loop, from `start` to the last before it returns there.
 
     It goes to what is farthest first, and takes what lies on the way: it is short, but there may be
@@ -40,14 +42,14 @@ def short_loop(product: Around, fair: Heeded, start: int, part: frozenset[int]) 
     """
     wanted = fair.weak
     while True:
-        loop = _loop(product, fair, wanted, start, part)
-        unfair = _unfair(product, fair, loop)
+        loop = _covering_cycle(product, fair, wanted, start, part)
+        unfair = _violated_strong_fairness(product, fair, loop)
         if not unfair:
             return loop
         wanted |= unfair  # steps of a strong set are not wanted where none is possible
 
 
-def _unfair(product: Around, fair: Heeded, loop: list[int]) -> int:
+def _violated_strong_fairness(product: CycleGraph, fair: FairnessMasks, loop: list[int]) -> int:
     """Give the strong sets that are possible in a loop and never taken."""
     states = [product.state(node) for node in loop]
     possible, taken = 0, 0
@@ -57,8 +59,8 @@ def _unfair(product: Around, fair: Heeded, loop: list[int]) -> int:
     return fair.strong & possible & ~taken
 
 
-def _loop(
-    product: Around, fair: Heeded, wanted: int, start: int, part: frozenset[int]
+def _covering_cycle(
+    product: CycleGraph, fair: FairnessMasks, wanted: int, start: int, part: frozenset[int]
 ) -> list[int]:
     """Give a loop that bears all marks, and has what these fair sets ask for."""
     shift = product.marks.bit_length()
@@ -77,15 +79,15 @@ def _loop(
     missing = product.marks | wanted << shift
     loop = [start]
     while missing:
-        leg, given = _farthest(loop[-1], steps, missing)
+        leg, given = _bfs_to_farthest_goal(loop[-1], steps, missing)
         loop += leg
         missing &= ~given
     if len(loop) == 1 or loop[-1] != start:
-        loop += _farthest(loop[-1], steps, home)[0]
+        loop += _bfs_to_farthest_goal(loop[-1], steps, home)[0]
     return loop[:-1]
 
 
-def _farthest(
+def _bfs_to_farthest_goal(
     start: int, steps: Callable[[int], Iterator[tuple[int, int]]], missing: int
 ) -> tuple[list[int], int]:
     """Give the nodes after `start` on the way to what is missing and farthest, and all it gives."""

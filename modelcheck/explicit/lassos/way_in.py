@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 
-class Ways(Protocol):
+class ProductGraph(Protocol):
     """Nodes, of a state and what is owed there, and the steps between them."""
 
     def state(self, node: int, /) -> int:
@@ -23,7 +23,7 @@ class Ways(Protocol):
 
 
 @dataclass(frozen=True)
-class WayIn:
+class StemDag:
     """The ways to some nodes that are as short as any.
 
     `begins` has the first node of each level, by the distance from a start, and of the one after
@@ -31,7 +31,7 @@ class WayIn:
     is not on such a way.
     """
 
-    nodes: Ways
+    nodes: ProductGraph
     begins: Sequence[int]
     faults: Callable[[int], int]
 
@@ -51,7 +51,7 @@ class WayIn:
         return [each for each in nodes if self.left(number, each) is not None]
 
 
-def levels(parent: Callable[[int], int], nodes: int, last: int) -> list[int]:
+def bfs_level_starts(parent: Callable[[int], int], nodes: int, last: int) -> list[int]:
     """Give the first node of each level up to that of `last`, and of the one after it.
 
     Requires: the `nodes` are numbered breadth first; the `parent` of one in which runs begin is
@@ -63,9 +63,12 @@ def levels(parent: Callable[[int], int], nodes: int, last: int) -> list[int]:
     return begins
 
 
-def way_in(
-    nodes: Ways, begins: Sequence[int], ends: Sequence[int], is_fault: Callable[[int, int], bool]
-) -> WayIn:
+def shortest_stems(
+    nodes: ProductGraph,
+    begins: Sequence[int],
+    ends: Sequence[int],
+    is_fault: Callable[[int, int], bool],
+) -> StemDag:
     """Look back from `ends`, which are in the last level.
 
     `is_fault` tells of two states whether only faults lead from the one to the other.
@@ -78,4 +81,4 @@ def way_in(
             on = [each for each in nodes.ways(node) if each in later and faults[each]]
             found = (faults[each] + is_fault(state, nodes.state(each)) for each in on)
             faults[node] = min(found, default=0)
-    return WayIn(nodes, begins, faults.__getitem__)
+    return StemDag(nodes, begins, faults.__getitem__)

@@ -11,62 +11,62 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NoReturn, TypeAlias
 
-from modelcheck.explicit.judged import joined
+from modelcheck.explicit.judged import merge_results
 from modelcheck.explicit.native.breadth_first import search
 from modelcheck.explicit.native.code import Source, code_from
-from modelcheck.explicit.native.left import Left, left_by
-from modelcheck.explicit.native.meaning import as_asked, is_shared
-from modelcheck.explicit.native.memory import most_bytes
-from modelcheck.explicit.native.searched import Effort
-from modelcheck.explicit.native.telling import Telling, Where
-from modelcheck.explicit.native.unsupported import Unforeseen
-from modelcheck.explicit.reference.watch import Watch
+from modelcheck.explicit.native.left import CoverageGaps, coverage_gaps
+from modelcheck.explicit.native.meaning import is_shared, spec_to_compile
+from modelcheck.explicit.native.memory import max_budget_bytes
+from modelcheck.explicit.native.searched import SearchConfig
+from modelcheck.explicit.native.telling import HitLocation, ResultBuilder
+from modelcheck.explicit.native.unsupported import NeedsReferenceEngine
+from modelcheck.explicit.reference.watch import LimitMonitor
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.judged import Judged
-    from modelcheck.explicit.native.code import Code
-    from modelcheck.explicit.native.means import Native
-    from modelcheck.explicit.native.searched import Found
-    from modelcheck.explicit.native.symmetry.permutations import Group
+    from modelcheck.explicit.judged import LivenessResult
+    from modelcheck.explicit.native.code import CompiledSpec
+    from modelcheck.explicit.native.means import NativeOptions
+    from modelcheck.explicit.native.searched import SearchResult
+    from modelcheck.explicit.native.symmetry.permutations import SymmetryGroup
     from modelcheck.explicit.options import Options
-    from modelcheck.explicit.reference.findings import Finding, Hit
+    from modelcheck.explicit.reference.findings import Hit, LocatedHit
     from modelcheck.explicit.reference.watch import Observer
     from modelcheck.ir.claims import ClaimKind
     from modelcheck.ir.module import Module, Typed
     from modelcheck.semantics.trace import Trace
     from modelcheck.semantics.untested import Untested
     from modelcheck.semantics.verdict import (
+        AbstractActionCoverage,
         AssumptionResult,
-        Figures,
-        Matched,
         PropertyResult,
         Reason,
         Result,
+        Statistics,
     )
 
-Known: TypeAlias = "Mapping[tuple[ClaimKind, str, Where], tuple[Trace, Hit]]"
+Known: TypeAlias = "Mapping[tuple[ClaimKind, str, HitLocation], tuple[Trace, Hit]]"
 """The runs to what was found: to each claim and cover, at this place."""
 
 
 @dataclass(frozen=True)
-class Endless:
+class CachedLiveness:
     """What was known of whole runs, which depends on nothing but the states and the steps.
 
     It counts for a search that has the same `figures`, and ended for the same reason.
     """
 
-    judged: Judged
-    figures: Figures
+    judged: LivenessResult
+    figures: Statistics
     stopped: Reason | None
 
 
 @dataclass(frozen=True)
-class Past:
+class SearchRecord:
     """What a search has taken from the class of a spec: all that one like it will ask for."""
 
     digest: str
     """Of the module that the code is made from."""
-    group: Group
+    group: SymmetryGroup
     initial: tuple[bytes, ...]
     """The initial states, as enumerated: see `starts`."""
     assumptions: tuple[AssumptionResult, ...]
@@ -75,52 +75,54 @@ class Past:
     """The actions that may hide a deadlock, as bits."""
     marks: int
     """How many clauses have a mark."""
-    left: Left | None
+    left: CoverageGaps | None
     """What the search left open; `None` where it did not see every state."""
     untested: tuple[Untested, ...]
-    endless: Endless | None
+    endless: CachedLiveness | None
     """What was known of whole runs, if that was asked for."""
     unread: tuple[str, ...] = ()
     """The ghosts that make states, and that no claim reads."""
 
 
 def explore_again(
-    past: Past,
+    past: SearchRecord,
     source: Source,
     outline: Typed,
     options: Options,
-    native: Native,
+    native: NativeOptions,
     observer: Observer | None = None,
 ) -> Result:
     """Visit the reachable states of a spec, as `explore` did when it gave `past`.
 
     The `outline` is the spec's module, or that without bodies.
-    Raises: `Unforeseen` where the class must be asked after all.
+    Raises: `NeedsReferenceEngine` where the class must be asked after all.
     """
-    outline = as_asked(outline, options.properties)
-    watch = Watch(options.limits, observer)
-    most = most_bytes(options.limits.memory_bytes)
+    outline = spec_to_compile(outline, options.properties)
+    watch = LimitMonitor(options.limits, observer)
+    most = max_budget_bytes(options.limits.memory_bytes)
     code = code_from(source, outline, past.group, native.cache, most, native.care)
     meaning, effort = (
         code.bits.meaning(options.properties),
-        effort_of(outline, options, native, code, past.hiding),
+        search_config(outline, options, native, code, past.hiding),
     )
     found = search(code.kernel, meaning, past.initial, _Nobody(), effort, watch, code.better)
     if found.raising is not None or found.unclear is not None or is_shared(found, code.bits):
-        raise Unforeseen
+        raise NeedsReferenceEngine
     witness = _Remembered(past, found, code, options.properties)
-    telling = Telling(outline, options.properties, code.bits, past.group, found, witness)
+    telling = ResultBuilder(outline, options.properties, code.bits, past.group, found, witness)
     result, endless = replace(telling.result(watch), unread=past.unread), past.endless
     if endless is None:
         return result
     if (result.figures, result.stopped) != (endless.figures, endless.stopped):
-        raise Unforeseen
-    return joined(result, endless.judged)
+        raise NeedsReferenceEngine
+    return merge_results(result, endless.judged)
 
 
-def effort_of(module: Module, options: Options, native: Native, code: Code, hiding: int) -> Effort:
-    """Say how far a search of the spec goes, and with what; `hiding` as in `Effort`."""
-    return Effort(
+def search_config(
+    module: Module, options: Options, native: NativeOptions, code: CompiledSpec, hiding: int
+) -> SearchConfig:
+    """Say how far a search of the spec goes, and with what; `hiding` as in `SearchConfig`."""
+    return SearchConfig(
         actions=len(module.actions),
         hiding=hiding,
         limits=options.limits,
@@ -134,7 +136,7 @@ class _Nobody:
     """Answers nothing: see `Fallback`."""
 
     def _refuse(self, *_: object, **__: object) -> NoReturn:
-        raise Unforeseen
+        raise NeedsReferenceEngine
 
     expand = judge = keep = judge_step = judge_mapped = stuck = _refuse
 
@@ -142,27 +144,33 @@ class _Nobody:
 class _Remembered:
     """Knows the runs of the past: see `Witness`."""
 
-    def __init__(self, past: Past, found: Found, code: Code, names: frozenset[str] | None) -> None:
+    def __init__(
+        self,
+        past: SearchRecord,
+        found: SearchResult,
+        code: CompiledSpec,
+        names: frozenset[str] | None,
+    ) -> None:
         self._past, self._found, self._code, self._names = past, found, code, names
         self.raisers = set[str]()
         self.assumptions = past.assumptions
         self._runs = past.runs
 
-    def others(self) -> Iterator[tuple[Hit, Where]]:
+    def others(self) -> Iterator[tuple[Hit, HitLocation]]:
         return iter(())
 
-    def shown(self, finding: Finding[Where]) -> tuple[Trace, Hit]:
+    def shown(self, finding: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
         hit = finding.hit
         run = self._runs.get((hit.kind, hit.name, finding.where))
         if run is None:
-            raise Unforeseen
+            raise NeedsReferenceEngine
         return run
 
-    def matched(self) -> tuple[Matched, ...]:
+    def matched(self) -> tuple[AbstractActionCoverage, ...]:
         return ()
 
     def untested(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
         past = self._past
-        if left_by(self._found, self._code, past.marks, properties, self._names) != past.left:
-            raise Unforeseen
+        if coverage_gaps(self._found, self._code, past.marks, properties, self._names) != past.left:
+            raise NeedsReferenceEngine
         return past.untested

@@ -8,27 +8,27 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.explicit.native.cache import Cache
-    from modelcheck.explicit.native.kernel.indexes import Indexes
-    from modelcheck.explicit.native.lassos.code import RunsCode
+    from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+    from modelcheck.explicit.native.lassos.code import LivenessCode
     from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Module
 
 
-class Ahead:
+class LivenessPrecompiler:
     """Has the code that looks for runs, once it is written; without such claims there is none."""
 
     def __init__(self, module: Module, options: Options, cache: Cache) -> None:
         """Remember what is asked."""
         self._module, self._options, self._cache = module, options, cache
-        self.code: RunsCode | None = None
+        self.code: LivenessCode | None = None
 
-    def write(self, words: int, indexes: Indexes) -> Iterator[None]:
+    def write(self, words: int, indexes: StateIdFormat) -> Iterator[None]:
         """Write it in two steps, for states of so many words: what all specs share comes first."""
         names = self._options.properties
-        if self._module.speaks_of_runs(names):
-            from modelcheck.explicit.native.lassos.code import RunsCode  # slow to load
+        if self._module.has_temporal_claims(names):
+            from modelcheck.explicit.native.lassos.code import LivenessCode  # slow to load
 
-            self.code = RunsCode(self._cache, words, indexes)
+            self.code = LivenessCode(self._cache, words, indexes)
             yield
             self.code.write(self._module, self._options)
 

@@ -4,57 +4,59 @@ from __future__ import annotations
 
 from typing import Final
 
-from modelcheck.explicit.native.emitter import I1, I64, Emitter, Value
-from modelcheck.explicit.native.layout import WORD
-from modelcheck.explicit.native.values import Val
+from modelcheck.explicit.native.emitter import I1, I64, FunctionEmitter, Value
+from modelcheck.explicit.native.layout import WORD_BITS
+from modelcheck.explicit.native.values import TypedValue
 from modelcheck.ir.expr import ArithOp
 from modelcheck.ir.types import INT, IntType, Type
 
-_SAFE: Final = 1 << 61
+_NO_OVERFLOW_BOUND: Final = 1 << 61
 """Integers below this cannot overflow when two of them are added."""
 
 
-def arith(emitter: Emitter, op: ArithOp, left: Val, right: Val) -> Value:
+def arith(emitter: FunctionEmitter, op: ArithOp, left: TypedValue, right: TypedValue) -> Value:
     """Give `left op right`; slow where 64 bits do not hold it, or nothing is defined."""
     match op:
         case ArithOp.ADD:
-            return checked(emitter, "sadd", left.only, right.only, left.type, right.type)
+            return checked_arith(emitter, "sadd", left.only, right.only, left.type, right.type)
         case ArithOp.SUB:
-            return checked(emitter, "ssub", left.only, right.only, left.type, right.type)
+            return checked_arith(emitter, "ssub", left.only, right.only, left.type, right.type)
         case ArithOp.MUL:
-            return checked(emitter, "smul", left.only, right.only, INT, INT)
+            return checked_arith(emitter, "smul", left.only, right.only, INT, INT)
         case ArithOp.FLOORDIV:
-            return _divided(emitter, left, right)[0]
+            return _floor_divmod(emitter, left, right)[0]
         case ArithOp.MOD:
-            return _divided(emitter, left, right)[1]
+            return _floor_divmod(emitter, left, right)[1]
 
 
-def negated(emitter: Emitter, value: Value) -> Value:
+def negated(emitter: FunctionEmitter, value: Value) -> Value:
     """Give `-value`; slow where 64 bits do not hold it."""
-    return checked(emitter, "ssub", emitter.number(0), value, INT, INT)
+    return checked_arith(emitter, "ssub", emitter.number(0), value, INT, INT)
 
 
-def checked(
-    emitter: Emitter, name: str, left: Value, right: Value, first: Type, second: Type
+def checked_arith(
+    emitter: FunctionEmitter, name: str, left: Value, right: Value, first: Type, second: Type
 ) -> Value:
     """Give a sum, difference or product; slow where 64 bits do not hold it."""
     builder = emitter.builder
     plain = {"sadd": builder.add, "ssub": builder.sub, "smul": builder.mul}
-    if is_safe(first) and is_safe(second) and name != "smul":
+    if cannot_overflow(first) and cannot_overflow(second) and name != "smul":
         return plain[name](left, right)
     pair = builder.overflowing(name, left, right)
     emitter.slow_unless(builder.not_(builder.part(pair, 1, I1)))
     return builder.part(pair, 0, I64)
 
 
-def _divided(emitter: Emitter, first: Val, second: Val) -> tuple[Value, Value]:
+def _floor_divmod(
+    emitter: FunctionEmitter, first: TypedValue, second: TypedValue
+) -> tuple[Value, Value]:
     """Give the quotient and the remainder, rounded down as Python does."""
     builder = emitter.builder
     left, right = first.only, second.only
     zero = emitter.number(0)
     emitter.slow_unless(builder.icmp_signed("!=", right, zero))
-    if not (is_safe(first.type) or _is_positive(second.type)):
-        _leave_overflow(emitter, left, right)
+    if not (cannot_overflow(first.type) or _is_positive(second.type)):
+        _bail_on_div_overflow(emitter, left, right)
     quotient, rest = builder.sdiv(left, right), builder.srem(left, right)
     signs = builder.icmp_signed("<", builder.xor(rest, right), zero)
     some = builder.icmp_signed("!=", rest, zero)
@@ -66,20 +68,20 @@ def _divided(emitter: Emitter, first: Val, second: Val) -> tuple[Value, Value]:
     )
 
 
-def _leave_overflow(emitter: Emitter, left: Value, right: Value) -> None:
+def _bail_on_div_overflow(emitter: FunctionEmitter, left: Value, right: Value) -> None:
     """Leave the step where the least number is divided by -1: that would end the process."""
     builder = emitter.builder
-    least = emitter.number(-1 << WORD - 1)
+    least = emitter.number(-1 << WORD_BITS - 1)
     has_one = builder.icmp_signed("!=", left, least)
     is_other = builder.icmp_signed("!=", right, emitter.number(-1))
     emitter.slow_unless(builder.or_(has_one, is_other))
 
 
-def is_safe(type_: Type) -> bool:
+def cannot_overflow(type_: Type) -> bool:
     """Tell whether sums of values of the type stay far within 64 bits."""
     match type_:
         case IntType(low=int() as low, high=int() as high):
-            return low > -_SAFE and high < _SAFE
+            return low > -_NO_OVERFLOW_BOUND and high < _NO_OVERFLOW_BOUND
         case _:
             return False
 

@@ -9,14 +9,14 @@ from typing import Any, Final
 from modelcheck.explicit.native.kernel.fields import (
     ACTION,
     BITS,
-    DESK,
-    PLACES,
     POSITION,
-    Desk,
-    Place,
+    SEARCH_CONTEXT_WORDS,
+    WORKER_CONTEXT_WORDS,
+    SearchField,
+    WorkerField,
 )
-from modelcheck.explicit.native.kernel.indexes import BUCKET, Indexes
-from modelcheck.explicit.native.memory import Budget, Region, whole_pages
+from modelcheck.explicit.native.kernel.indexes import BUCKET_BYTES, StateIdFormat
+from modelcheck.explicit.native.memory import Budget, Region, round_up_to_pages
 
 _WORD = 8
 _UNSIGNED: Final = {16: ctypes.c_uint16, 32: ctypes.c_uint32, 64: ctypes.c_uint64}
@@ -24,14 +24,14 @@ _UNSIGNED: Final = {16: ctypes.c_uint16, 32: ctypes.c_uint32, 64: ctypes.c_uint6
 _SLACK = 64 << 20
 """The bytes of address space that are left to everything else in the process."""
 
-_LOOKED_AT = 1 << 20
+_SCAN_CHUNK_BYTES = 1 << 20
 """The bytes that are copied at once to be looked at."""
 
 _LEAST = 1 << 16
 """A budget that is not worth halving."""
 
 
-class Numbers:
+class U64Array:
     """Numbers of 64 bits in memory."""
 
     def __init__(self, count: int) -> None:
@@ -49,43 +49,43 @@ class Numbers:
         self._numbers[place] = value
 
 
-class Workplace:
-    """The buffers of a worker, for `room` successors; `numbers` are the places of `Desk`."""
+class WorkerBuffers:
+    """The buffers of a worker, for `room` successors; `numbers` are the places of `WorkerField`."""
 
-    def __init__(self, number: int, words: int, indexes: Indexes, room: int) -> None:
+    def __init__(self, number: int, words: int, indexes: StateIdFormat, room: int) -> None:
         """Take the memory, which is used as far as it is written."""
         self.words, self.room = words, room
-        self.numbers = Numbers(DESK)
-        sizes = _each_on_desk(words, indexes).items()
+        self.numbers = U64Array(WORKER_CONTEXT_WORDS)
+        sizes = _bytes_per_successor(words, indexes).items()
         self._regions = {place: Region(size * room) for place, size in sizes}
         for place, region in self._regions.items():
             self.numbers[place] = region.address
-        self.numbers[Desk.NUMBER], self.numbers[Desk.ROOM] = number, room
-        self.actions = self._column(Desk.ACTIONS, ACTION)
-        self.parents = self._column(Desk.PARENTS, indexes.bits)
-        self.bits = self._column(Desk.BITS)
-        self.step_bits = self._column(Desk.STEP_BITS)
+        self.numbers[WorkerField.NUMBER], self.numbers[WorkerField.ROOM] = number, room
+        self.actions = self._column(WorkerField.ACTIONS, ACTION)
+        self.parents = self._column(WorkerField.PARENTS, indexes.bits)
+        self.bits = self._column(WorkerField.BITS)
+        self.step_bits = self._column(WorkerField.STEP_BITS)
 
     def _column(
-        self, place: Desk, width: int = 64
+        self, place: WorkerField, width: int = 64
     ) -> ctypes.Array[Any]:  # `_SimpleCData` has no public name
         return (_UNSIGNED[width] * self.room).from_address(self.numbers[place])
 
     def put(self, position: int, action: int, parent: int, packed: int) -> None:
         """Write a successor to a position."""
-        _write(self.numbers[Desk.OUT], position, self.words, packed)
+        _write(self.numbers[WorkerField.OUT], position, self.words, packed)
         self.actions[position], self.parents[position] = action, parent
 
     def put_all(self, action: int, parent: int, states: bytes) -> int:
         """Write packed states from the first position on; give how many they are."""
         count = len(states) // (self.words * _WORD)
-        ctypes.memmove(self.numbers[Desk.OUT], states, len(states))
+        ctypes.memmove(self.numbers[WorkerField.OUT], states, len(states))
         self.actions[:count], self.parents[:count] = [action] * count, [parent] * count
         return count
 
     def state(self, position: int) -> int:
         """Give the successor at a position, packed."""
-        return _read(self.numbers[Desk.OUT], position, self.words)
+        return _read(self.numbers[WorkerField.OUT], position, self.words)
 
     def ordinal(self, position: int) -> int:
         """Give how many steps of the same state stand before a position."""
@@ -95,29 +95,29 @@ class Workplace:
         return position - first
 
 
-def _each_on_desk(words: int, indexes: Indexes) -> dict[Desk, int]:
+def _bytes_per_successor(words: int, indexes: StateIdFormat) -> dict[WorkerField, int]:
     """Give how many bytes each buffer of a worker has for a successor."""
     return {
-        Desk.OUT: words * _WORD,
-        Desk.ACTIONS: ACTION // 8,
-        Desk.PARENTS: indexes.bytes,
-        Desk.HASHES: _WORD,
-        Desk.BITS: _WORD,
-        Desk.STEP_BITS: _WORD,
-        Desk.KEPT: POSITION // 8,
+        WorkerField.OUT: words * _WORD,
+        WorkerField.ACTIONS: ACTION // 8,
+        WorkerField.PARENTS: indexes.bytes,
+        WorkerField.HASHES: _WORD,
+        WorkerField.BITS: _WORD,
+        WorkerField.STEP_BITS: _WORD,
+        WorkerField.KEPT: POSITION // 8,
     }
 
 
-def most_room(words: int, indexes: Indexes, size: int) -> int:
+def max_buffer_capacity(words: int, indexes: StateIdFormat, size: int) -> int:
     """Give for how many successors a worker can have buffers of `size` bytes."""
-    return min(size // sum(_each_on_desk(words, indexes).values()), 1 << POSITION)
+    return min(size // sum(_bytes_per_successor(words, indexes).values()), 1 << POSITION)
 
 
-class Arrays:
+class StateStore:
     """States by their number, in the order in which they were found; `numbers` are `Place`s."""
 
     def __init__(
-        self, words: int, indexes: Indexes, actions: int, buckets: int, budget: Budget
+        self, words: int, indexes: StateIdFormat, actions: int, buckets: int, budget: Budget
     ) -> None:
         """Take address space for as many states as the budget has memory for.
 
@@ -126,20 +126,20 @@ class Arrays:
         self.words, self.indexes = words, indexes
         self._each = words * _WORD + indexes.bytes
         self._claim(budget)
-        self._first = Numbers(BITS)
-        self._step_before = Numbers(BITS)
-        self._step_after = Numbers(BITS * words)
-        self._taken = Numbers(actions + 1)
+        self._first = U64Array(BITS)
+        self._step_before = U64Array(BITS)
+        self._step_after = U64Array(BITS * words)
+        self._taken = U64Array(actions + 1)
         self._actions = actions
-        self.numbers = Numbers(PLACES)
+        self.numbers = U64Array(SEARCH_CONTEXT_WORDS)
         for place, address in (
-            (Place.STORE, self._store.address),
-            (Place.PARENTS, self._parents.address),
-            (Place.RESTING, self._resting.address),
-            (Place.FIRST, self._first.address),
-            (Place.STEP_BEFORE, self._step_before.address),
-            (Place.STEP_AFTER, self._step_after.address),
-            (Place.TAKEN, self._taken.address),
+            (SearchField.STORE, self._store.address),
+            (SearchField.PARENTS, self._parents.address),
+            (SearchField.RESTING, self._resting.address),
+            (SearchField.FIRST, self._first.address),
+            (SearchField.STEP_BEFORE, self._step_before.address),
+            (SearchField.STEP_AFTER, self._step_after.address),
+            (SearchField.TAKEN, self._taken.address),
         ):
             self.numbers[place] = address
         self._set_table(min(buckets, self._most_buckets()))
@@ -152,7 +152,9 @@ class Arrays:
             self._store = Region(most * self.words * _WORD)
             self._parents = Region(most * self.indexes.bytes)
             self._resting = Region(most)
-            Region(self._most_buckets() * BUCKET + _SLACK)  # given back: the table comes later
+            Region(
+                self._most_buckets() * BUCKET_BYTES + _SLACK
+            )  # given back: the table comes later
         except MemoryError:
             if budget.bytes <= _LEAST:
                 raise
@@ -165,12 +167,12 @@ class Arrays:
     @property
     def stored(self) -> int:
         """How many states there are, those outside of a constraint among them."""
-        return self.numbers[Place.STORED]
+        return self.numbers[SearchField.STORED]
 
     @property
     def distinct(self) -> int:
         """How many states there are that count."""
-        return self.stored - self.numbers[Place.OUTSIDE]
+        return self.stored - self.numbers[SearchField.OUTSIDE]
 
     @property
     def used(self) -> int:
@@ -192,7 +194,7 @@ class Arrays:
 
         Gives whether the budget allows it; if not, nothing is changed.
         """
-        buckets = self.numbers[Place.BUCKETS]
+        buckets = self.numbers[SearchField.BUCKETS]
         larger = max(2 * buckets, -(-wanted // self.indexes.filled))
         larger = min(larger, self._most_buckets())
         if self._capacity(larger) < wanted:
@@ -203,14 +205,14 @@ class Arrays:
     def _set_table(self, buckets: int) -> None:
         # The old table goes before the new one comes: states are put into it from the store.
         self._table = Region(0)
-        self._table = Region(buckets * BUCKET)
-        self.numbers[Place.TABLE] = self._table.address
-        self.numbers[Place.BUCKETS] = buckets
-        self.numbers[Place.CAPACITY] = self._capacity(buckets)
+        self._table = Region(buckets * BUCKET_BYTES)
+        self.numbers[SearchField.TABLE] = self._table.address
+        self.numbers[SearchField.BUCKETS] = buckets
+        self.numbers[SearchField.CAPACITY] = self._capacity(buckets)
 
     def _capacity(self, buckets: int) -> int:
         """Give how many states there may be beside a table of that many buckets."""
-        left = self._budget.bytes - whole_pages(buckets * BUCKET)
+        left = self._budget.bytes - round_up_to_pages(buckets * BUCKET_BYTES)
         return max(0, min(buckets * self.indexes.filled, left // self._each, self._most))
 
     # Contents
@@ -261,8 +263,8 @@ class Arrays:
 
     def resting(self) -> Iterator[int]:
         """Give the numbers of the states that were noted as such, in order."""
-        for begin in range(0, self.stored, _LOOKED_AT):
-            size = min(_LOOKED_AT, self.stored - begin)
+        for begin in range(0, self.stored, _SCAN_CHUNK_BYTES):
+            size = min(_SCAN_CHUNK_BYTES, self.stored - begin)
             noted = ctypes.string_at(self._resting.address + begin, size)
             at = noted.find(1)
             while at >= 0:
@@ -276,19 +278,19 @@ class Arrays:
 
     def note(self, bits: int, index: int) -> None:
         """Write down the state for each bit that is seen for the first time."""
-        for bit in _ones(bits & ~self.numbers[Place.SEEN]):
+        for bit in _ones(bits & ~self.numbers[SearchField.SEEN]):
             self._first[bit] = index
-        self.numbers[Place.SEEN] |= bits
+        self.numbers[SearchField.SEEN] |= bits
 
     def first(self) -> dict[int, int]:
         """Give for each bit that was seen the state in which it was seen first."""
-        return {bit: self._first[bit] for bit in _ones(self.numbers[Place.SEEN])}
+        return {bit: self._first[bit] for bit in _ones(self.numbers[SearchField.SEEN])}
 
     def first_steps(self) -> dict[int, tuple[int, int]]:
         """Give for each bit of claims over steps the state before, and the one after, packed."""
         return {
             bit: (self._step_before[bit], _read(self._step_after.address, bit, self.words))
-            for bit in _ones(self.numbers[Place.STEPS_SEEN])
+            for bit in _ones(self.numbers[SearchField.STEPS_SEEN])
         }
 
 

@@ -5,29 +5,34 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.actions import SLOW, Actions, is_taken
-from modelcheck.explicit.native.choices import BEGUN, GIVEN, MADE, OVER
-from modelcheck.explicit.native.emitter import I64, Emitter, Value
-from modelcheck.explicit.native.tries import array_of, next_choices
-from modelcheck.explicit.native.unit import finish
+from modelcheck.explicit.native.actions import SLOW, ActionEmitter, is_taken
+from modelcheck.explicit.native.choices import (
+    CHOICE_COUNT,
+    EXHAUSTED,
+    PREFIX_LENGTH,
+    PROGRESS_OFFSET,
+)
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.native.tries import advance_choices, alloca_words
+from modelcheck.explicit.native.unit import finalise_function
 from modelcheck.ir.module import Action
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.unit import Unit
+    from modelcheck.explicit.native.unit import CompilationUnit
 
 _WORDS: Final = I64.as_pointer()
 
 
-def write_begin(unit: Unit) -> None:
+def emit_init_enumerator(unit: CompilationUnit) -> None:
     """Write the function `begin`: see `steps.compile_starts`."""
-    init = Actions(unit).function(Action(unit.spec.init, None, None))
-    signature = llvm.Signature(I64, (_WORDS, _WORDS, I64, I64))
+    init = ActionEmitter(unit).function(Action(unit.spec.init, None, None))
+    signature = llvm.FunctionType(I64, (_WORDS, _WORDS, I64, I64))
     function = llvm.Function(unit.module, signature, "begin", apart=True)
     choices, out, room, tries = function.arguments
     writer, start = unit.begin(function, SLOW, SLOW)
     emitter = writer.emitter
     builder, words = emitter.builder, unit.layout.words
-    before = _no_state(emitter, words)
+    before = _dummy_state(emitter, words)
     count, tried = emitter.variable(I64), emitter.variable(I64)
     for variable in (count, tried):
         builder.store(emitter.number(0), variable)
@@ -38,19 +43,19 @@ def write_begin(unit: Unit) -> None:
     names = ("again", "first", "following", "run", "over", "done")
     again, first, following, run, over, done = map(emitter.block, names)
     emitter.go_on_in(again)
-    is_first = builder.icmp_unsigned("==", builder.load(at(BEGUN)), emitter.number(0))
+    is_first = builder.icmp_unsigned("==", builder.load(at(PROGRESS_OFFSET)), emitter.number(0))
     builder.cbranch(is_first, first, following)
     builder.go_to(first)
-    builder.store(emitter.number(0), at(GIVEN))
-    builder.store(emitter.number(1), at(BEGUN))
+    builder.store(emitter.number(0), at(PREFIX_LENGTH))
+    builder.store(emitter.number(1), at(PROGRESS_OFFSET))
     builder.branch(run)
     builder.go_to(following)
-    next_choices(emitter, choices, run, over)
+    advance_choices(emitter, choices, run, over)
     builder.go_to(over)
-    builder.store(emitter.number(OVER), at(BEGUN))
+    builder.store(emitter.number(EXHAUSTED), at(PROGRESS_OFFSET))
     builder.branch(done)
     builder.go_to(run)
-    builder.store(emitter.number(0), at(MADE))
+    builder.store(emitter.number(0), at(CHOICE_COUNT))
     found = builder.load(count)
     target = builder.gep(out, [builder.mul(found, emitter.number(words))])
     taken = is_taken(emitter, init, [before, target, choices])
@@ -61,12 +66,12 @@ def write_begin(unit: Unit) -> None:
     builder.cbranch(builder.and_(has_room, has_time), again, done)
     builder.go_to(done)
     builder.ret(builder.load(count))
-    finish(emitter, start)
+    finalise_function(emitter, start)
 
 
-def _no_state(emitter: Emitter, words: int) -> Value:
+def _dummy_state(emitter: FunctionEmitter, words: int) -> Value:
     """Give the address of a state that nobody looks at: `@init` sets each field before."""
-    state = array_of(emitter, words)
+    state = alloca_words(emitter, words)
     builder = emitter.builder
     emitter.count_up(
         emitter.number(words),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from importlib import import_module
 from typing import Any, Final, TypeAlias
 
-Native: TypeAlias = Any
+LLVMObject: TypeAlias = Any
 """A function, module or builder of LLVM."""
 
 binding: Final[Any] = import_module("llvmlite.binding")

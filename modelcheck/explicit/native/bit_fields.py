@@ -5,20 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import I1, I64, Emitter, Value, wide
+from modelcheck.explicit.native.emitter import I1, I64, FunctionEmitter, Value, storage_int_type
 
 
-def shifted_left(emitter: Emitter, value: Value, amount: Value) -> Value:
+def shifted_left(emitter: FunctionEmitter, value: Value, amount: Value) -> Value:
     """Give `value << amount`; 0 once all bits are out."""
     return _shift(emitter, emitter.builder.shl, value, amount)
 
 
-def shifted_right(emitter: Emitter, value: Value, amount: Value) -> Value:
+def shifted_right(emitter: FunctionEmitter, value: Value, amount: Value) -> Value:
     """Give `value >> amount`; 0 once all bits are out."""
     return _shift(emitter, emitter.builder.lshr, value, amount)
 
 
-def _shift(emitter: Emitter, shift: Callable[..., Value], value: Value, amount: Value) -> Value:
+def _shift(
+    emitter: FunctionEmitter, shift: Callable[..., Value], value: Value, amount: Value
+) -> Value:
     builder = emitter.builder
     width = value.type.width
     by = emitter.resized(amount, width) if width < I64.width else amount
@@ -31,12 +33,12 @@ def _shift(emitter: Emitter, shift: Callable[..., Value], value: Value, amount: 
     return builder.select(within, moved, llvm.Constant(value.type, 0))
 
 
-def one_bit(emitter: Emitter, index: Value, width: int) -> Value:
+def single_bit_mask(emitter: FunctionEmitter, index: Value, width: int) -> Value:
     """Give the number of `width` bits that has the bit `index` alone."""
-    return shifted_left(emitter, llvm.Constant(wide(width), 1), index)
+    return shifted_left(emitter, llvm.Constant(storage_int_type(width), 1), index)
 
 
-def has_bit(emitter: Emitter, mask: Value, index: Value) -> Value:
+def has_bit(emitter: FunctionEmitter, mask: Value, index: Value) -> Value:
     """Tell whether a bit is set; false outside of the mask."""
     builder = emitter.builder
     if mask.type.width > 1:
@@ -44,20 +46,22 @@ def has_bit(emitter: Emitter, mask: Value, index: Value) -> Value:
     return builder.and_(mask, builder.icmp_unsigned("==", index, emitter.number(0)))
 
 
-def count_ones(emitter: Emitter, mask: Value) -> Value:
+def popcount(emitter: FunctionEmitter, mask: Value) -> Value:
     """Give how many bits are set."""
     if mask.type.width == 1:
         return emitter.builder.zext(mask, I64)
     return emitter.resized(emitter.builder.ctpop(mask), I64.width)
 
 
-def field_at(emitter: Emitter, data: Value, at: Value, width: int) -> Value:
+def extract_field(emitter: FunctionEmitter, data: Value, at: Value, width: int) -> Value:
     """Give the `width` bits from the number `at` of such fields."""
     offset = emitter.builder.mul(at, emitter.number(width))
     return emitter.resized(shifted_right(emitter, data, offset), width)
 
 
-def with_field(emitter: Emitter, data: Value, at: Value, bits_: Value, width: int) -> Value:
+def insert_field(
+    emitter: FunctionEmitter, data: Value, at: Value, bits_: Value, width: int
+) -> Value:
     """Give `data` with other bits in the number `at` of fields of `width` bits."""
     builder = emitter.builder
     if width == 0:

@@ -12,34 +12,34 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar, assert_never
 
-from modelcheck.explicit.machine import is_short
-from modelcheck.explicit.native.arrays import Arrays, Workplace, most_room
-from modelcheck.explicit.native.crew import Crew, crew_of
+from modelcheck.explicit.machine import is_memory_low
+from modelcheck.explicit.native.arrays import StateStore, WorkerBuffers, max_buffer_capacity
+from modelcheck.explicit.native.crew import ThreadPool, thread_pool
 from modelcheck.explicit.native.jit import Kernel
 from modelcheck.explicit.native.kernel.fields import (
     DEADLOCK,
     RAISED,
     UNMATCHED,
-    Desk,
-    Place,
+    SearchField,
     Status,
+    WorkerField,
 )
 from modelcheck.explicit.native.memory import Budget
-from modelcheck.explicit.native.searched import Effort, Fallback, Found, Meaning
-from modelcheck.explicit.reference.resting import TOLD
-from modelcheck.explicit.reference.watch import ENDS, Progress, Watch, reason_of
+from modelcheck.explicit.native.searched import ClaimMasks, Fallback, SearchConfig, SearchResult
+from modelcheck.explicit.reference.resting import MAX_TRACKED_ACTIONS
+from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS, LimitMonitor, Progress, reason_of
 from modelcheck.semantics.verdict import Reason
 
-_CALL_S: Final = 0.1
+_KERNEL_TIME_SLICE_S: Final = 0.1
 """How long a call of the kernel should take: between calls, limits are looked at."""
 
-_MOST_WORK: Final = 1 << 40
+_MAX_WORK_PER_CALL: Final = 1 << 40
 
-_REFILL: Final = 1 << 21
+_REHASH_BATCH: Final = 1 << 21
 _CHUNK_STEPS: Final = 1024
 """How many steps a chunk of states should have."""
 
-_BETWEEN_LOOKS: Final = 16 << 20
+_MEMORY_CHECK_INTERVAL_BYTES: Final = 16 << 20
 """The bytes taken between two looks at whether the machine has some left."""
 
 _MAPPED_ONLY: Final = 1 << RAISED - UNMATCHED | 1
@@ -59,14 +59,14 @@ class _Stop(Exception):  # ends the search, and is not an error
 
 def search(
     kernel: Kernel,
-    meaning: Meaning,
+    meaning: ClaimMasks,
     initial: Iterable[bytes],
     fallback: Fallback,
-    effort: Effort,
-    watch: Watch | None = None,
+    effort: SearchConfig,
+    watch: LimitMonitor | None = None,
     better: Callable[[], Kernel] | None = None,
     is_broken: Callable[[], bool] = lambda: False,
-) -> Found:
+) -> SearchResult:
     """Visit the states that can be reached from the initial ones: packed, any number at a time.
 
     The `watch` has the time since the start of the run; without one, it begins here.
@@ -77,8 +77,8 @@ def search(
     Raises: `MemoryError` if the memory is not enough to begin.
     Cost: time in generated states, memory in distinct states.
     """
-    looking = watch or Watch(effort.limits, None)
-    with crew_of(effort.workers) as crew:
+    looking = watch or LimitMonitor(effort.limits, None)
+    with thread_pool(effort.workers) as crew:
         staffed = replace(effort, workers=max(1, crew.threads))
         running = _Search(kernel, better, meaning, fallback, staffed, looking, crew, is_broken)
         return running.result(running.run(initial))
@@ -89,11 +89,11 @@ class _Search:
         self,
         kernel: Kernel,
         better: Callable[[], Kernel] | None,
-        meaning: Meaning,
+        meaning: ClaimMasks,
         fallback: Fallback,
-        effort: Effort,
-        watch: Watch,
-        crew: Crew,
+        effort: SearchConfig,
+        watch: LimitMonitor,
+        crew: ThreadPool,
         is_broken: Callable[[], bool],
     ) -> None:
         self._kernel, self._better = kernel, better
@@ -107,17 +107,17 @@ class _Search:
         self._watch = watch
         words, indexes = kernel.words, kernel.indexes
         self._desks = self._desks_of(effort.room)
-        self._side = Workplace(effort.workers, words, indexes, 1)
-        self.arrays = Arrays(
+        self._side = WorkerBuffers(effort.workers, words, indexes, 1)
+        self.arrays = StateStore(
             words, indexes, effort.actions, effort.buckets, Budget.of(effort.limits.memory_bytes)
         )
         self._numbers = self.arrays.numbers
         states = effort.limits.states
-        self._numbers[Place.LIMIT] = _NO_LIMIT if states is None else min(states, _NO_LIMIT)
-        self._numbers[Place.OUTSIDE_MASK] = meaning.outside
-        self._numbers[Place.FINAL_MASK] = meaning.final
-        self._numbers[Place.ALWAYS] = effort.hiding
-        self._numbers[Place.EVERY] = effort.every_state
+        self._numbers[SearchField.LIMIT] = _NO_LIMIT if states is None else min(states, _NO_LIMIT)
+        self._numbers[SearchField.OUTSIDE_MASK] = meaning.outside
+        self._numbers[SearchField.FINAL_MASK] = meaning.final
+        self._numbers[SearchField.ALWAYS] = effort.hiding
+        self._numbers[SearchField.EVERY] = effort.every_state
         self._work = effort.work
         self._depth = 0
         """Of the states that are being found."""
@@ -134,7 +134,7 @@ class _Search:
             return self._watch.bounded(lambda: self._levels(initial))
         except _Stop as stop:
             return stop.reason
-        except ENDS as end:
+        except STOP_EXCEPTIONS as end:
             return reason_of(end)
 
     def _levels(self, initial: Iterable[bytes]) -> Reason | None:
@@ -152,11 +152,11 @@ class _Search:
             self._depth += 1
             self._expand_level(self.arrays.stored, distinct)
         self._levels_begin.append(self._expanded)
-        return Reason.CONSTRAINT if self._numbers[Place.OUTSIDE] else None
+        return Reason.CONSTRAINT if self._numbers[SearchField.OUTSIDE] else None
 
     @property
     def _any_violation(self) -> bool:
-        seen, steps = self._numbers[Place.SEEN], self._numbers[Place.STEPS_SEEN]
+        seen, steps = self._numbers[SearchField.SEEN], self._numbers[SearchField.STEPS_SEEN]
         meaning = self._meaning
         said = seen & meaning.violations or steps & meaning.steps
         return (
@@ -185,7 +185,7 @@ class _Search:
 
         Gives the state to go on from, and how many of its steps are done.
         """
-        at = self._numbers[Place.AT]
+        at = self._numbers[SearchField.AT]
         match status:
             case Status.DONE:
                 return until, 0
@@ -204,28 +204,28 @@ class _Search:
                 self._judge_stuck(at)
                 return at + 1, 0
             case Status.HARD:
-                desk = self._desks[self._numbers[Place.WORKER]]
-                position = self._numbers[Place.POSITION]
+                desk = self._desks[self._numbers[SearchField.WORKER]]
+                position = self._numbers[SearchField.POSITION]
                 self._judge_hard(desk, position)
                 return desk.parents[position], desk.ordinal(position) + 1
             case Status.LIMIT:
-                raise self._at_limit(self._desks[self._numbers[Place.WORKER]])
+                raise self._at_limit(self._desks[self._numbers[SearchField.WORKER]])
             case _:
                 assert_never(status)
 
     def _explore(self, base: int, skip: int, until: int) -> Status:
         """Call the kernel for the states from `base` on, for about a tenth of a second."""
         numbers = self._numbers
-        generated = numbers[Place.GENERATED]
+        generated = numbers[SearchField.GENERATED]
         for place, value in (
-            (Place.BASE, base),
-            (Place.SKIP, skip),
-            (Place.UNTIL, until),
-            (Place.CHUNK, self._chunk()),
-            (Place.PAUSE_AT, generated + self._work),
-            (Place.STATUS, Status.DONE),
-            (Place.TICKET, 0),
-            (Place.TURN, 0),
+            (SearchField.BASE, base),
+            (SearchField.SKIP, skip),
+            (SearchField.UNTIL, until),
+            (SearchField.CHUNK, self._chunk()),
+            (SearchField.PAUSE_AT, generated + self._work),
+            (SearchField.STATUS, Status.DONE),
+            (SearchField.TICKET, 0),
+            (SearchField.TURN, 0),
         ):
             numbers[place] = value
         start = time.perf_counter()
@@ -235,61 +235,63 @@ class _Search:
         if self._better is not None and self._spent > self._effort.patience:
             (self._kernel,), self._better = self._call(self._better), None
             self._kernels.append(self._kernel)
-        status = Status(numbers[Place.STATUS])
+        status = Status(numbers[SearchField.STATUS])
         if status is Status.PAUSE:
-            done = (numbers[Place.GENERATED] - generated) * _CALL_S / spent
-            self._work = max(1, min(int(done), 4 * self._work, _MOST_WORK))
+            done = (numbers[SearchField.GENERATED] - generated) * _KERNEL_TIME_SLICE_S / spent
+            self._work = max(1, min(int(done), 4 * self._work, _MAX_WORK_PER_CALL))
         return status
 
     def _chunk(self) -> int:
         """Give how many states have about the steps of a chunk."""
-        steps = self._numbers[Place.GENERATED] // max(1, self._expanded) + 1
+        steps = self._numbers[SearchField.GENERATED] // max(1, self._expanded) + 1
         return max(1, min(_CHUNK_STEPS // steps, _CHUNK_STEPS // 4))
 
     # Each call has the search, so that its memory is there as long as the call runs.
 
-    def _expand(self, desk: Workplace) -> float:
+    def _expand(self, desk: WorkerBuffers) -> float:
         """Work at a desk; give the processor time that it takes."""
         began = time.thread_time()
         self._kernel.explore(self._numbers.address, desk.numbers.address)
         return time.thread_time() - began
 
-    def _add(self, desk: Workplace) -> int:
+    def _add(self, desk: WorkerBuffers) -> int:
         """Add what is on a desk."""
         return self._kernel.follow(self._numbers.address, desk.numbers.address)
 
     def _call(self, *calls: Callable[[], _T]) -> list[_T]:
         """Give what calls of compiled code give, which write into our memory."""
-        self._numbers[Place.HALT] = 0
+        self._numbers[SearchField.HALT] = 0
         return self._crew.call(self._halt, *calls)
 
     def _halt(self) -> None:
-        self._numbers[Place.HALT] = 1
+        self._numbers[SearchField.HALT] = 1
 
     # What the kernel leaves to be done
 
     def _grow_table(self) -> None:
-        if not self.arrays.grow_table(self._numbers[Place.WANTED]):
+        if not self.arrays.grow_table(self._numbers[SearchField.WANTED]):
             raise _Stop(Reason.MEMORY)
         stored = self.arrays.stored
-        for start in range(0, stored, _REFILL):
-            self._kernel.refill(self._numbers.address, start, min(start + _REFILL, stored))
+        for start in range(0, stored, _REHASH_BATCH):
+            self._kernel.refill(self._numbers.address, start, min(start + _REHASH_BATCH, stored))
             self._look_up()
 
     def _grow_room(self) -> None:
         room, size = 2 * self._desks[0].room, self.arrays.left // self._effort.workers
-        if room > most_room(self._kernel.words, self._kernel.indexes, size):
+        if room > max_buffer_capacity(self._kernel.words, self._kernel.indexes, size):
             raise _Stop(Reason.MEMORY)
         self._desks = self._desks_of(room)
 
-    def _desks_of(self, room: int) -> list[Workplace]:
+    def _desks_of(self, room: int) -> list[WorkerBuffers]:
         words, indexes = self._kernel.words, self._kernel.indexes
-        return [Workplace(n, words, indexes, room) for n in range(self._effort.workers)]
+        return [WorkerBuffers(n, words, indexes, room) for n in range(self._effort.workers)]
 
     def _expand_slowly(self, at: int) -> None:
         expansion = self._fallback.expand(self.arrays.state(at))
         steps, raised = expansion.steps, expansion.raised
-        self._numbers[Place.ALWAYS] &= sum({1 << action for action, _ in steps if action < TOLD})
+        self._numbers[SearchField.ALWAYS] &= sum(
+            {1 << action for action, _ in steps if action < MAX_TRACKED_ACTIONS}
+        )
         if raised is None:
             self._follow(steps, at)
             if not steps:
@@ -326,19 +328,19 @@ class _Search:
                 desk.put(position, action, parent, packed)
             self._add_all(desk, len(part))
 
-    def _add_all(self, desk: Workplace, count: int) -> None:
+    def _add_all(self, desk: WorkerBuffers, count: int) -> None:
         """Add the first so many that are on a desk."""
-        desk.numbers[Desk.COUNT] = count
+        desk.numbers[WorkerField.COUNT] = count
         start = 0
         while start < count:
-            desk.numbers[Desk.START] = start
+            desk.numbers[WorkerField.START] = start
             (status,) = self._call(partial(self._add, desk))
             start = self._after(Status(status), desk, count)
             self._look_up()
 
-    def _after(self, status: Status, desk: Workplace, count: int) -> int:
+    def _after(self, status: Status, desk: WorkerBuffers, count: int) -> int:
         """Do what the kernel leaves to be done; give the position to go on from."""
-        position = self._numbers[Place.POSITION]
+        position = self._numbers[SearchField.POSITION]
         match status:
             case Status.FULL:
                 self._grow_table()
@@ -351,14 +353,14 @@ class _Search:
             case _:
                 return count
 
-    def _at_limit(self, desk: Workplace) -> _Stop:
+    def _at_limit(self, desk: WorkerBuffers) -> _Stop:
         """End in the middle of a state's steps: one more led to one state too many."""
-        parent = desk.parents[self._numbers[Place.POSITION]]
+        parent = desk.parents[self._numbers[SearchField.POSITION]]
         if parent != self.arrays.indexes.no_parent:
             self._expanded = parent
         return _Stop(Reason.STATES)
 
-    def _judge_hard(self, desk: Workplace, position: int) -> None:
+    def _judge_hard(self, desk: WorkerBuffers, position: int) -> None:
         """Add the state at a position, judged by the fallback."""
         parent, after = desk.parents[position], desk.state(position)
         said = desk.step_bits[position]
@@ -366,15 +368,15 @@ class _Search:
             said &= (1 << UNMATCHED) - 1
             said |= self._fallback.judge_mapped(self.arrays.state(parent), after)
         elif said >> RAISED:
-            seen = self._numbers[Place.STEPS_SEEN]
+            seen = self._numbers[SearchField.STEPS_SEEN]
             said = self._fallback.judge_step(self.arrays.state(parent), after, seen)
         side = self._side
         side.put(0, desk.actions[position], parent, after)
         bits = desk.bits[position]
         if bits >> RAISED:
-            bits = self._fallback.judge(after, self._numbers[Place.SEEN])
+            bits = self._fallback.judge(after, self._numbers[SearchField.SEEN])
         side.bits[0], side.step_bits[0] = bits, said
-        side.numbers[Desk.START], side.numbers[Desk.COUNT] = 0, 1
+        side.numbers[WorkerField.START], side.numbers[WorkerField.COUNT] = 0, 1
         done = 0
         while not done:
             status = self._kernel.admit(self._numbers.address, side.numbers.address)
@@ -387,9 +389,9 @@ class _Search:
     def _look_up(self) -> None:
         """End the search if its time or memory is used up; tell the observer how far it is."""
         reason = self._watch.reached(self._progress)
-        if self.arrays.used - self._bytes_looked_at > _BETWEEN_LOOKS:
+        if self.arrays.used - self._bytes_looked_at > _MEMORY_CHECK_INTERVAL_BYTES:
             self._bytes_looked_at = self.arrays.used
-            if is_short():
+            if is_memory_low():
                 reason = Reason.MEMORY
         if reason is not None:
             raise _Stop(reason)
@@ -397,15 +399,15 @@ class _Search:
     def _progress(self, seconds: float) -> Progress:
         arrays = self.arrays
         waiting = arrays.stored - self._expanded
-        generated = self._numbers[Place.GENERATED]
+        generated = self._numbers[SearchField.GENERATED]
         return Progress(arrays.distinct, generated, waiting, self._depth, seconds)
 
-    def result(self, stopped: Reason | None) -> Found:
+    def result(self, stopped: Reason | None) -> SearchResult:
         """Give what was found."""
         arrays = self.arrays
-        return Found(
+        return SearchResult(
             distinct=arrays.distinct,
-            generated=self._numbers[Place.GENERATED],
+            generated=self._numbers[SearchField.GENERATED],
             depth=self._farthest,
             taken=arrays.taken,
             stopped=stopped,

@@ -21,11 +21,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from modelcheck.explicit.native.pruning import note_use, prune
+from modelcheck.explicit.native.pruning import evict_stale, touch
 
 _DIGEST: Final = hashlib.sha256().digest_size
 _ONLY_OWN: Final = 0o700
-FOLDER: Final = "MODELCHECK_CACHE"
+CACHE_DIR_ENV: Final = "MODELCHECK_CACHE"
 """The environment variable that names another folder; empty or `off`, nothing is kept."""
 _OFF: Final = ("", "off")
 
@@ -41,9 +41,9 @@ class Cache:
         if self.folder is None:
             return None
         try:
-            with open(self.folder / key, "rb", opener=_opened) as file:
+            with open(self.folder / key, "rb", opener=_open_nonblocking) as file:
                 about = os.fstat(file.fileno())
-                if not _is_own(about):
+                if not _is_trusted_file(about):
                     return None
                 entry = file.read()
         except OSError:
@@ -51,7 +51,7 @@ class Cache:
         digest, code = entry[:_DIGEST], entry[_DIGEST:]
         if _digest(key, code) != digest:
             return None
-        note_use(self.folder / key, about.st_mtime)
+        touch(self.folder / key, about.st_mtime)
         return code
 
     def store(self, key: str, code: bytes) -> None:
@@ -61,7 +61,7 @@ class Cache:
         with suppress(OSError):
             self.folder.mkdir(mode=_ONLY_OWN, parents=True, exist_ok=True)
             self._put(self.folder, key, _digest(key, code) + code)
-            prune(self.folder)
+            evict_stale(self.folder)
 
     @staticmethod
     def _put(folder: Path, key: str, entry: bytes) -> None:
@@ -77,12 +77,12 @@ class Cache:
             raise
 
 
-def _opened(path: str, flags: int) -> int:
+def _open_nonblocking(path: str, flags: int) -> int:
     """Open a file; what is none, such as a pipe that somebody put there, is not waited for."""
     return os.open(path, flags | getattr(os, "O_NONBLOCK", 0))
 
 
-def _is_own(file: os.stat_result) -> bool:
+def _is_trusted_file(file: os.stat_result) -> bool:
     """Tell whether it is a file, and only who runs this can have written it."""
     if not stat.S_ISREG(file.st_mode):
         return False
@@ -97,16 +97,16 @@ def _digest(key: str, code: bytes) -> bytes:
 
 def default_cache() -> Cache:
     """Give the cache of the person who runs this, or that of `MODELCHECK_CACHE`."""
-    named = os.environ.get(FOLDER)
+    named = os.environ.get(CACHE_DIR_ENV)
     if named is not None:
         return Cache(None if named in _OFF else Path(named))
     try:
-        return Cache(_personal())
+        return Cache(_user_cache_dir())
     except RuntimeError:  # nobody knows where this person's files are
         return Cache(None)
 
 
-def _personal() -> Path:
+def _user_cache_dir() -> Path:
     """Give the folder for what can be made again, as `platformdirs` does, which is slow to load.
 
     Raises: `RuntimeError` where nobody knows it.
@@ -120,7 +120,7 @@ def _personal() -> Path:
     return user_cache_path("modelcheck")
 
 
-def key_of(parts: Iterable[str]) -> str:
+def cache_key(parts: Iterable[str]) -> str:
     """Give the name of what depends on exactly these parts, in this order."""
     digest = hashlib.sha256()
     for part in parts:

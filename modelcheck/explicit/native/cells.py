@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import TypeAlias
 
-from modelcheck.explicit.native.indexing import options_in_order
+from modelcheck.explicit.native.indexing import union_members_in_order
 from modelcheck.explicit.native.layout import Layout
-from modelcheck.ir.size import bits, cardinality
+from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -20,56 +20,58 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.semantics.population import Cell
+from modelcheck.semantics.population import BitField
 
-_Options: TypeAlias = tuple[tuple[Cell, tuple[int, ...]], ...]
+_PresenceConditions: TypeAlias = tuple[tuple[BitField, tuple[int, ...]], ...]
 
 
-def cells_of(layout: Layout) -> tuple[Cell, ...]:
+def scalar_fields(layout: Layout) -> tuple[BitField, ...]:
     """Give the cells of a state, field by field.
 
     A record has those of its parts; a union that of its kind, and then those of every option; a
     set one for each element that it may have; a map for each key one that says whether it is
     there, and those of its value; a list that of its length, and those of each element.
     """
-    return tuple(cell for slot in layout.slots for cell in _cells(slot.field.type, slot.offset, ()))
+    return tuple(
+        cell for slot in layout.slots for cell in _flatten(slot.field.type, slot.offset, ())
+    )
 
 
-def _cells(type_: Type, offset: int, options: _Options) -> Iterator[Cell]:
+def _flatten(type_: Type, offset: int, options: _PresenceConditions) -> Iterator[BitField]:
     match type_:
         case NoneType():
             return
         case RecordType(fields=fields):
             for _, of in fields:
-                yield from _cells(of, offset, options)
-                offset += bits(of)
+                yield from _flatten(of, offset, options)
+                offset += bit_width(of)
         case UnionType(kinds):
-            inorder = options_in_order(type_)
-            kind = Cell(offset, (len(kinds) - 1).bit_length())
+            inorder = union_members_in_order(type_)
+            kind = BitField(offset, (len(kinds) - 1).bit_length())
             numbers = tuple(map(kinds.index, inorder))
             yield replace(kind, options=options, numbers=numbers)
             for each in kinds:
                 taken = (kind, (inorder.index(each),))
-                yield from _cells(each, offset + kind.width, (*options, taken))
+                yield from _flatten(each, offset + kind.width, (*options, taken))
         case SetType(element):
-            yield from (Cell(offset + at, 1, 0, options) for at in range(cardinality(element)))
+            yield from (BitField(offset + at, 1, 0, options) for at in range(cardinality(element)))
         case MapType(key, value):
-            count, width = cardinality(key), bits(value)
+            count, width = cardinality(key), bit_width(value)
             for at in range(count):
-                there = Cell(offset + at, 1)
+                there = BitField(offset + at, 1)
                 yield replace(there, options=options)
-                yield from _cells(value, offset + count + at * width, (*options, (there, (1,))))
+                yield from _flatten(value, offset + count + at * width, (*options, (there, (1,))))
         case ListType(element, int(most)):
-            length, width = Cell(offset, most.bit_length()), bits(element)
+            length, width = BitField(offset, most.bit_length()), bit_width(element)
             yield replace(length, options=options)
             for at in range(most):
                 longer = (length, tuple(range(at + 1, most + 1)))
-                yield from _cells(element, offset + length.width + at * width, (*options, longer))
+                yield from _flatten(element, offset + length.width + at * width, (*options, longer))
         case BagType(element, int(most)):
             width = most.bit_length()
             for at in range(cardinality(element)):
-                yield Cell(offset + at * width, width, 0, options)
+                yield BitField(offset + at * width, width, 0, options)
         case IntType(int(low)):
-            yield Cell(offset, bits(type_), low, options)
+            yield BitField(offset, bit_width(type_), low, options)
         case _:
-            yield Cell(offset, bits(type_), 0, options)
+            yield BitField(offset, bit_width(type_), 0, options)

@@ -10,18 +10,18 @@ from __future__ import annotations
 
 from typing import Final
 
-GIVEN: Final = 0
-MADE: Final = 1
-OPTIONS: Final = 2
+PREFIX_LENGTH: Final = 0
+CHOICE_COUNT: Final = 1
+SELECTED_OFFSET: Final = 2
 """Where the options that are taken begin."""
-MOST: Final = 62
+MAX_CHOICES: Final = 62
 """How many choices one run may make: more are for the reference engine."""
-COUNTS: Final = OPTIONS + MOST
+COUNTS: Final = SELECTED_OFFSET + MAX_CHOICES
 """Where the numbers of options begin."""
-LENGTH: Final = COUNTS + MOST
+LENGTH: Final = COUNTS + MAX_CHOICES
 """How many words there are."""
 
-BEGUN: Final = LENGTH
+PROGRESS_OFFSET: Final = LENGTH
 """Where, behind them, a place that outlives a call says how far its runs are."""
-OVER: Final = 2
+EXHAUSTED: Final = 2
 """It says 0 before the first run, 1 after one, and this after the last."""

@@ -8,45 +8,45 @@ from functools import partial
 from typing import Final
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.actions import Actions, each_try, is_taken
-from modelcheck.explicit.native.bodies import locals_of, write_body
-from modelcheck.explicit.native.conversions import fit
-from modelcheck.explicit.native.emitter import I1, I64, Emitter, Value
-from modelcheck.explicit.native.encoding import from_number, number_of
-from modelcheck.explicit.native.frames import Frame
+from modelcheck.explicit.native.actions import ActionEmitter, for_each_action_instance, is_taken
+from modelcheck.explicit.native.bodies import allocate_locals, emit_body
+from modelcheck.explicit.native.conversions import try_convert
+from modelcheck.explicit.native.emitter import I1, I64, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import rank, unrank
+from modelcheck.explicit.native.frames import Scope
 from modelcheck.explicit.native.kernel.fields import RAISED, UNMATCHED
-from modelcheck.explicit.native.listing import Listed, value_of_words
-from modelcheck.explicit.native.marks import clear_marks
-from modelcheck.explicit.native.meaning import SHARED, Promise
-from modelcheck.explicit.native.states import are_same, fields_of, is_marked
-from modelcheck.explicit.native.tries import array_of, choices_in, each_binding
+from modelcheck.explicit.native.listing import TableLocation, emit_decode_argument
+from modelcheck.explicit.native.marks import flush_probes
+from modelcheck.explicit.native.meaning import SHARED_BIT, CheckedItem
+from modelcheck.explicit.native.states import is_excluded, load_state, states_equal
+from modelcheck.explicit.native.tries import alloca_choice_vector, alloca_words, for_each_binding
 from modelcheck.explicit.native.unasked import abstract_actions
-from modelcheck.explicit.native.unit import finish
+from modelcheck.explicit.native.unit import finalise_function
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val, load, variable_of
-from modelcheck.explicit.native.writer import Writer
+from modelcheck.explicit.native.values import TypedValue, alloca_value, load
+from modelcheck.explicit.native.writer import LoweringContext
 from modelcheck.ir.expr import Happened, Possible
 from modelcheck.ir.module import Claim, Refinement
-from modelcheck.passes.marked import Marks
+from modelcheck.passes.marked import InstrumentedClaims
 
-SLOW_BIT: Final = 63
+BAILOUT_BIT: Final = 63
 """The bit that leaves a state to the reference engine."""
 
 _WORDS: Final = I64.as_pointer()
 
 
 @dataclass(frozen=True, eq=False)
-class Claims:
+class ClaimEmitter:
     """Writes functions that judge states and steps, with the actions that claims ask about."""
 
-    actions: Actions
-    marks: Marks
+    actions: ActionEmitter
+    marks: InstrumentedClaims
 
     def write_judge(
         self,
         name: str,
-        claims: Sequence[Promise],
-        more: Sequence[Promise] = (),
+        claims: Sequence[CheckedItem],
+        more: Sequence[CheckedItem] = (),
         *,
         over_steps: bool,
         first: int = 0,
@@ -56,38 +56,43 @@ class Claims:
         Those that are `more` share one.
         """
         unit = self.actions.unit
-        signature = llvm.Signature(I64, (_WORDS, _WORDS) if over_steps else (_WORDS,))
+        signature = llvm.FunctionType(I64, (_WORDS, _WORDS) if over_steps else (_WORDS,))
         function = llvm.Function(unit.module, signature, name)
-        writer, start = unit.begin(function, -1 << SLOW_BIT, -1 << SLOW_BIT)
+        writer, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
         emitter = writer.emitter
         builder = emitter.builder
         mask = emitter.variable(I64)
         builder.store(emitter.number(0), mask)
         states = function.arguments
-        before = fields_of(emitter, unit.layout, states[0]) if over_steps else None
-        frame = Frame(fields_of(emitter, unit.layout, states[-1]), before)
-        writer = replace(writer, ask=partial(_asked, self.actions, states))
-        for number, claim in (*enumerate(claims, first), *((SHARED, each) for each in more)):
+        before = load_state(emitter, unit.layout, states[0]) if over_steps else None
+        frame = Scope(load_state(emitter, unit.layout, states[-1]), before)
+        writer = replace(writer, ask=partial(_emit_action_predicate, self.actions, states))
+        for number, claim in (*enumerate(claims, first), *((SHARED_BIT, each) for each in more)):
             if isinstance(claim, Refinement):
                 self._write_mapped(emitter, claim, number, mask, states)
                 continue
             if claim.over_steps and not over_steps:
-                left_out = is_marked(emitter, unit.layout, states[0])
+                left_out = is_excluded(emitter, unit.layout, states[0])
                 bit = builder.shl(builder.zext(left_out, I64), emitter.number(number))
                 builder.store(builder.or_(builder.load(mask), bit), mask)
                 continue
             has_marks = bool(self.marks.of(claim.name))
             written = self.marks.claim(claim) if has_marks else claim
             _write_bit(writer, written, number, mask, frame)
-            clear_marks(emitter, unit.module)
+            flush_probes(emitter, unit.module)
         builder.ret(builder.load(mask))
-        finish(emitter, start)
+        finalise_function(emitter, start)
 
     def _write_mapped(
-        self, emitter: Emitter, refinement: Refinement, number: int, mask: Value, step: list[Value]
+        self,
+        emitter: FunctionEmitter,
+        refinement: Refinement,
+        number: int,
+        mask: Value,
+        step: list[Value],
     ) -> None:
         """Write what sets the bit of a refinement in the mask, where a step breaks it."""
-        from modelcheck.explicit.native.mapped import NO, mapped  # few specs refine others
+        from modelcheck.explicit.native.mapped import NO, emit_refinement  # few specs refine others
 
         unit, builder = self.actions.unit, emitter.builder
         marks = {
@@ -102,25 +107,25 @@ class Claims:
             bits = 1 << number if answer == NO else 1 << RAISED | 1 << UNMATCHED
             builder.store(builder.or_(builder.load(mask), emitter.number(bits)), mask)
 
-        mapped(unit, refinement, marks).write(emitter, step, note)
+        emit_refinement(unit, refinement, marks).write(emitter, step, note)
 
     def write_listed(
-        self, name: str, claims: Sequence[Claim], listed: Listed, *, over_steps: bool
+        self, name: str, claims: Sequence[Claim], listed: TableLocation, *, over_steps: bool
     ) -> None:
         """Write the function `name`, which gives a bit for each claim of a list that it is given.
 
         Its parameters are the numbers that have the list, and one or two states.
         """
         unit = self.actions.unit
-        signature = llvm.Signature(I64, (_WORDS,) * (3 if over_steps else 2))
+        signature = llvm.FunctionType(I64, (_WORDS,) * (3 if over_steps else 2))
         function = llvm.Function(unit.module, signature, name)
-        writer, start = unit.begin(function, -1 << SLOW_BIT, -1 << SLOW_BIT)
+        writer, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
         emitter, (numbers, *states) = writer.emitter, function.arguments
         builder, mask = emitter.builder, emitter.variable(I64)
         builder.store(emitter.number(0), mask)
-        fields = [fields_of(emitter, unit.layout, each) for each in states]
-        frame = Frame(fields[-1], fields[0] if over_steps else None)
-        writer = replace(writer, ask=partial(_asked, self.actions, states))
+        fields = [load_state(emitter, unit.layout, each) for each in states]
+        frame = Scope(fields[-1], fields[0] if over_steps else None)
+        writer = replace(writer, ask=partial(_emit_action_predicate, self.actions, states))
 
         def at(address: Value, place: Value) -> Value:
             return builder.load(builder.gep(address, [place]))
@@ -135,18 +140,20 @@ class Claims:
                     words = map(emitter.number, range(1, listed.size))
                     given = (at(entries, builder.add(begin, each)) for each in words)
                     types = (each.type for each in claim.function.parameters)
-                    arguments = [value_of_words(emitter, given, each) for each in types]
-                    held = _truth(writer, claim, arguments, frame)
+                    arguments = [emit_decode_argument(emitter, given, each) for each in types]
+                    held = _emit_claim(writer, claim, arguments, frame)
                     with emitter.where(held):
                         bit = builder.shl(emitter.number(1), number)
                         builder.store(builder.or_(builder.load(mask), bit), mask)
 
         emitter.count_up(at(numbers, emitter.number(listed.count)), look)
         builder.ret(builder.load(mask))
-        finish(emitter, start)
+        finalise_function(emitter, start)
 
 
-def _write_bit(writer: Writer, claim: Claim, number: int, mask: Value, frame: Frame) -> None:
+def _write_bit(
+    writer: LoweringContext, claim: Claim, number: int, mask: Value, frame: Scope
+) -> None:
     """Write what sets the bit of a claim in the mask, for whichever binding that is so."""
     emitter = writer.emitter
     builder = emitter.builder
@@ -154,46 +161,48 @@ def _write_bit(writer: Writer, claim: Claim, number: int, mask: Value, frame: Fr
 
     def look(given: list[Value]) -> None:
         pairs = zip(given, claim.function.parameters, strict=True)
-        arguments = [from_number(emitter, number, each.type) for number, each in pairs]
-        held = _truth(writer, claim, arguments, frame)
-        speaks = held if claim.kind.speaks_when_true else builder.not_(held)
+        arguments = [unrank(emitter, number, each.type) for number, each in pairs]
+        held = _emit_claim(writer, claim, arguments, frame)
+        speaks = held if claim.kind.is_reachability_goal else builder.not_(held)
         with emitter.where(speaks):
             bit = emitter.number(1 << number)
             builder.store(builder.or_(builder.load(mask), bit), mask)
             if not writer.is_thorough:
                 emitter.leave(done)
 
-    each_binding(writer, frame, claim.function.parameters, look)
+    for_each_binding(writer, frame, claim.function.parameters, look)
     emitter.go_on_in(done)
 
 
-def _truth(writer: Writer, claim: Claim, given: list[Val], frame: Frame) -> Value:
+def _emit_claim(
+    writer: LoweringContext, claim: Claim, given: list[TypedValue], frame: Scope
+) -> Value:
     """Write a claim for these arguments, and give whether it is true."""
     emitter, function = writer.emitter, claim.function
     names = (each.name for each in function.parameters)
     arguments = dict(zip(names, given, strict=True))
     done = emitter.block("claimed")
-    returned = variable_of(emitter, function.result) if function.result is not None else None
-    inner = Frame(
+    returned = alloca_value(emitter, function.result) if function.result is not None else None
+    inner = Scope(
         frame.fields,
         frame.before,
-        locals=locals_of(emitter, function, arguments),
+        locals=allocate_locals(emitter, function, arguments),
         returned=returned,
         leave=done,
     )
-    write_body(writer, function.body, inner)
+    emit_body(writer, function.body, inner)
     emitter.go_on_in(done)
     if returned is None:
         raise Unsupported(claim)
     return load(emitter, returned).only
 
 
-def _asked(
-    actions: Actions,
+def _emit_action_predicate(
+    actions: ActionEmitter,
     states: list[Value],
-    writer: Writer,
+    writer: LoweringContext,
     asked: Happened | Possible,
-    frame: Frame,
+    frame: Scope,
 ) -> Value:
     """Write whether an action leads from the state before to this one, or from here on.
 
@@ -212,31 +221,31 @@ def _asked(
     if fields is None:
         raise Unsupported(asked)
     function = actions.function(action)
-    out = array_of(emitter, unit.layout.words)
-    choices = choices_in(emitter)
+    out = alloca_words(emitter, unit.layout.words)
+    choices = alloca_choice_vector(emitter)
     found, done = emitter.variable(I1), emitter.block("asked")
     builder.store(emitter.false(), found)
 
     def take(arguments: list[Value]) -> None:
         with emitter.where(is_taken(emitter, function, [begin, out, choices, *arguments])):
-            same = are_same(emitter, unit.layout, out, end)
+            same = states_equal(emitter, unit.layout, out, end)
             with emitter.where(builder.not_(same) if goes_on else same):
                 builder.store(emitter.true(), found)
                 if not unit.is_thorough:
                     emitter.leave(done)
 
-    def bind(inner: Frame, numbers: tuple[Value, ...]) -> None:
+    def bind(inner: Scope, numbers: tuple[Value, ...]) -> None:
         """Write what is done for the values that are given, and all others of the rest."""
         at = len(numbers)
         if at == len(asked.arguments):
-            each_try(writer, inner, action, choices, take, numbers)
+            for_each_action_instance(writer, inner, action, choices, take, numbers)
             return
         parameter, given = action.function.parameters[at], writer.value(asked.arguments[at], frame)
-        fits, value = fit(emitter, given, parameter.type)
+        fits, value = try_convert(emitter, given, parameter.type)
         with emitter.where(fits):
             named = inner.binding({parameter.name: value})
-            bind(named, (*numbers, number_of(emitter, value)))
+            bind(named, (*numbers, rank(emitter, value)))
 
-    bind(Frame(fields), ())
+    bind(Scope(fields), ())
     emitter.go_on_in(done)
     return builder.load(found)

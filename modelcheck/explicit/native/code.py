@@ -10,24 +10,24 @@ from functools import partial
 from typing import Final
 
 from modelcheck.explicit.native.binding import binding, compiler_version
-from modelcheck.explicit.native.cache import Cache, key_of
-from modelcheck.explicit.native.errand import Errand
-from modelcheck.explicit.native.jit import Care, Kernel, compile_module, load_kernel
-from modelcheck.explicit.native.kernel.indexes import Indexes, indexes_for
-from modelcheck.explicit.native.kernel.shape import Shape
-from modelcheck.explicit.native.layout import WORD, Layout, layout_of
-from modelcheck.explicit.native.meaning import Bits, bits_of
-from modelcheck.explicit.native.symmetry.permutations import Group
-from modelcheck.host.build import build
+from modelcheck.explicit.native.cache import Cache, cache_key
+from modelcheck.explicit.native.errand import Future
+from modelcheck.explicit.native.jit import Kernel, OptLevel, compile_module, load_kernel
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat, state_id_format
+from modelcheck.explicit.native.kernel.shape import KernelConfig
+from modelcheck.explicit.native.layout import WORD_BITS, Layout, layout_of
+from modelcheck.explicit.native.meaning import ClaimBits, assign_claim_bits
+from modelcheck.explicit.native.symmetry.permutations import SymmetryGroup
+from modelcheck.host.build import build_id
 from modelcheck.ir.module import Module
 
-_WORTH_S: Final = 3.5e-6
+_TIER_UP_S_PER_BYTE: Final = 3.5e-6
 """The seconds of search per byte of code compiled quickly after which better code is worth
 compiling: two thirds of what that takes."""
 
 
 @dataclass(frozen=True)
-class Code:
+class CompiledSpec:
     """A spec ready to be searched.
 
     A search begins with `kernel`; where some of that was compiled quickly, a search that goes
@@ -39,7 +39,7 @@ class Code:
     better: Callable[[], Kernel] | None
     patience: float
     layout: Layout
-    bits: Bits
+    bits: ClaimBits
 
     def canonical(self, state: int) -> int:
         """Give the state that is stored for a packed state: the least of its orbit."""
@@ -48,16 +48,16 @@ class Code:
         words = self.layout.words
         array = (ctypes.c_uint64 * words)(*_words(state, words))
         self.kernel.canonical(ctypes.addressof(array))
-        return sum(word << WORD * at for at, word in enumerate(array))
+        return sum(word << WORD_BITS * at for at, word in enumerate(array))
 
 
-def code_of(
+def compile_spec(
     module: Module,
-    group: Group,
+    group: SymmetryGroup,
     cache: Cache,
     most_bytes: int,
-    care: Care | None = None,
-) -> Code:
+    care: OptLevel | None = None,
+) -> CompiledSpec:
     """Give the code of a spec that visits one state per orbit of `group`.
 
     What is kept of a spec is found by all that its code is made from.  `most_bytes` is what a
@@ -81,46 +81,46 @@ class Source:
 def code_from(
     source: Source,
     outline: Module,
-    group: Group,
+    group: SymmetryGroup,
     cache: Cache,
     most_bytes: int,
-    care: Care | None = None,
-    beside: Callable[[int, Indexes], Iterator[None]] = lambda _, __: iter(()),
-) -> Code:
-    """Give the code of a spec as `code_of` does; the `outline` may lack bodies.
+    care: OptLevel | None = None,
+    beside: Callable[[int, StateIdFormat], Iterator[None]] = lambda _, __: iter(()),
+) -> CompiledSpec:
+    """Give the code of a spec as `compile_spec` does; the `outline` may lack bodies.
 
     The kernel, which many specs share, is compiled while the code of the spec is being written,
     and kept apart from it.  What goes on `beside` is told how many words
     states have, and their indexes; it goes on by a step whenever a part is being compiled.
     """
-    layout, bits = layout_of(outline), bits_of(outline)
-    workshop = _Workshop(cache, surroundings(cache), care)
-    indexes = indexes_for(layout.words, layout.used, most_bytes)
-    shape = Shape(layout.words, indexes, group.order > 1, bool(bits.steps))
+    layout, bits = layout_of(outline), assign_claim_bits(outline)
+    workshop = _CachingCompiler(cache, toolchain_key(cache), care)
+    indexes = state_id_format(layout.words, layout.used, most_bytes)
+    shape = KernelConfig(layout.words, indexes, group.order > 1, bool(bits.steps))
 
     @once
     def kernel_text() -> str:
         from modelcheck.explicit.native import writing  # slow to load
 
-        return writing.kernel_text(shape)
+        return writing.kernel_ir(shape)
 
     @once
     def actions_text() -> str:
         from modelcheck.explicit.native import writing  # slow to load
 
-        return writing.actions_text(source.module(), group)
+        return writing.actions_ir(source.module(), group)
 
     @once
     def claims_text() -> str:
         from modelcheck.explicit.native import writing  # slow to load
 
-        return writing.claims_text(source.module(), group)
+        return writing.claims_ir(source.module(), group)
 
     # The kernel comes first: it is soon written, and compiled while the rest is being written.
     parts = (
-        _Part((repr(shape),), kernel_text, Care.PLAIN),
-        _Part((source.digest, repr(group), "actions"), actions_text, Care.FULL),
-        _Part((source.digest, repr(group), "claims"), claims_text, Care.FULL),
+        _IRModule((repr(shape),), kernel_text, OptLevel.PLAIN),
+        _IRModule((source.digest, repr(group), "actions"), actions_text, OptLevel.FULL),
+        _IRModule((source.digest, repr(group), "claims"), claims_text, OptLevel.FULL),
     )
     soonest = workshop.soonest(parts, beside(layout.words, indexes))
 
@@ -132,13 +132,13 @@ def code_from(
     # An interrupt of a thread while it takes llvmlite's lock could leave that locked for others:
     # it is this thread that is interrupted, so it does not call LLVM.
     objects = [code for code, _ in soonest]
-    first = Errand(lambda: load_kernel(objects, layout.words, indexes)).result()
-    quick = sum(len(code) for code, made in soonest if made is Care.QUICK)
-    return Code(first, better if quick else None, quick * _WORTH_S, layout, bits)
+    first = Future(lambda: load_kernel(objects, layout.words, indexes)).result()
+    quick = sum(len(code) for code, made in soonest if made is OptLevel.QUICK)
+    return CompiledSpec(first, better if quick else None, quick * _TIER_UP_S_PER_BYTE, layout, bits)
 
 
 @dataclass(frozen=True)
-class _Part:
+class _IRModule:
     """A module of LLVM IR: what tells it from others, and its text.
 
     Its fastest code is compiled with the `best` care.
@@ -146,17 +146,17 @@ class _Part:
 
     name: tuple[str, ...]
     text: Callable[[], str]
-    best: Care
+    best: OptLevel
 
-    def cares(self, asked: Care | None) -> tuple[Care, ...]:
+    def cares(self, asked: OptLevel | None) -> tuple[OptLevel, ...]:
         """Give how it may be compiled, the best first."""
         if asked is None:
-            return (self.best, Care.QUICK)
-        return (Care.QUICK if asked is Care.QUICK else self.best,)
+            return (self.best, OptLevel.QUICK)
+        return (OptLevel.QUICK if asked is OptLevel.QUICK else self.best,)
 
 
 @dataclass(frozen=True)
-class _Workshop:
+class _CachingCompiler:
     """Gives object code: what an earlier run has kept, or what it compiles now, and keeps.
 
     Code is kept by its text, which several specs may share; of a part is kept which that is.
@@ -165,20 +165,22 @@ class _Workshop:
 
     cache: Cache
     surroundings: tuple[str, ...]
-    care: Care | None
+    care: OptLevel | None
 
-    def soonest(self, parts: tuple[_Part, ...], beside: Iterator[None]) -> list[tuple[bytes, Care]]:
+    def soonest(
+        self, parts: tuple[_IRModule, ...], beside: Iterator[None]
+    ) -> list[tuple[bytes, OptLevel]]:
         """Give the code of each part that is there soonest, and how well it is compiled.
 
         LLVM's part is done while what goes on `beside` takes a step, and the next text is written.
         """
-        found: list[tuple[bytes | Callable[[], bytes], Care]] = []
+        found: list[tuple[bytes | Callable[[], bytes], OptLevel]] = []
         for part in parts:
             found.append(self._known(part) or self._begun(part))
             next(beside, None)
         return [(code() if callable(code) else code, care) for code, care in found]
 
-    def _known(self, part: _Part) -> tuple[bytes, Care] | None:
+    def _known(self, part: _IRModule) -> tuple[bytes, OptLevel] | None:
         """Give the best code that an earlier run has kept."""
         for care in part.cares(self.care):
             kept = self._kept(part, care)
@@ -186,21 +188,21 @@ class _Workshop:
                 return kept, care
         return None
 
-    def _begun(self, part: _Part) -> tuple[Callable[[], bytes], Care]:
+    def _begun(self, part: _IRModule) -> tuple[Callable[[], bytes], OptLevel]:
         """Write the text of a part, and give what waits for its code."""
         care = part.cares(self.care)[-1]
-        return Errand(partial(self._compiled, part, part.text(), care)).result, care
+        return Future(partial(self._compiled, part, part.text(), care)).result, care
 
-    def best(self, part: _Part) -> bytes:
+    def best(self, part: _IRModule) -> bytes:
         """Give the fastest code."""
         return self._kept(part, part.best) or self._compiled(part, part.text(), part.best)
 
-    def _kept(self, part: _Part, care: Care) -> bytes | None:
+    def _kept(self, part: _IRModule, care: OptLevel) -> bytes | None:
         name = self.cache.load(self._key(part, care))
         return None if name is None else self.cache.load(name.decode())
 
-    def _compiled(self, part: _Part, text: str, care: Care) -> bytes:
-        name = key_of((care.value, text, *self.surroundings))
+    def _compiled(self, part: _IRModule, text: str, care: OptLevel) -> bytes:
+        name = cache_key((care.value, text, *self.surroundings))
         code = self.cache.load(name)
         if code is None:
             code = compile_module(text, care)
@@ -208,22 +210,22 @@ class _Workshop:
         self.cache.store(self._key(part, care), name.encode())
         return code
 
-    def _key(self, part: _Part, care: Care) -> str:
-        return key_of((care.value, *part.name, *self.surroundings))
+    def _key(self, part: _IRModule, care: OptLevel) -> str:
+        return cache_key((care.value, *part.name, *self.surroundings))
 
 
-def object_code(text: str, care: Care, cache: Cache) -> bytes:
+def object_code(text: str, care: OptLevel, cache: Cache) -> bytes:
     """Give a module of LLVM IR as object code: what an earlier run has kept, or compiled now."""
-    key = key_of((care.value, text, *surroundings(cache)))
+    key = cache_key((care.value, text, *toolchain_key(cache)))
     known = cache.load(key)
     if known is not None:
         return known
-    made = Errand(lambda: compile_module(text, care)).result()
+    made = Future(lambda: compile_module(text, care)).result()
     cache.store(key, made)
     return made
 
 
-def surroundings(cache: Cache) -> tuple[str, ...]:
+def toolchain_key(cache: Cache) -> tuple[str, ...]:
     """Give what the code of one spec depends on besides: the compiler, LLVM, the processor.
 
     It names what is kept; where nothing is, nothing is asked for.
@@ -231,7 +233,7 @@ def surroundings(cache: Cache) -> tuple[str, ...]:
     if cache.folder is None:
         return ()
     return (
-        build(),
+        build_id(),
         compiler_version,
         str(binding.llvm_version_info),
         binding.get_default_triple(),
@@ -241,4 +243,4 @@ def surroundings(cache: Cache) -> tuple[str, ...]:
 
 
 def _words(state: int, count: int) -> Iterator[int]:
-    return (state >> WORD * at & ((1 << WORD) - 1) for at in range(count))
+    return (state >> WORD_BITS * at & ((1 << WORD_BITS) - 1) for at in range(count))

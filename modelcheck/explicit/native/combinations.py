@@ -14,35 +14,35 @@ from typing import Final, TypeAlias
 
 from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.containers import with_bit
-from modelcheck.explicit.native.emitter import I1, I64, Emitter, Value
+from modelcheck.explicit.native.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.native.values import (
-    Val,
+    TypedValue,
     load,
     store,
     zeroed_variable,
 )
 from modelcheck.ir.types import SetType
 
-MOST: Final = 39
+MAX_ELEMENTS: Final = 39
 """Of how many elements the subsets are counted: those of more have too many to be visited."""
 
-_Size: TypeAlias = Callable[[Value, Value, Value], None]
+_SizeCallback: TypeAlias = Callable[[Value, Value, Value], None]
 """Writes what is done for a size, given how many subsets have it, and whether it is asked for."""
 
 
-class Combinations:
+class SubsetUnranker:
     """Writes the subsets of elements that are added, one by one, in their order."""
 
-    def __init__(self, emitter: Emitter, type_: SetType) -> None:
+    def __init__(self, emitter: FunctionEmitter, type_: SetType) -> None:
         """Begin without elements; `type_` is that of the subsets."""
         self._emitter, self._builder = emitter, emitter.builder
         self._type = type_
         zero = llvm.Constant(llvm.integer(32), 0)
-        array = self._emitter.variable(llvm.array(I64, MOST))
+        array = self._emitter.variable(llvm.array(I64, MAX_ELEMENTS))
         self._numbers = self._builder.gep(array, [zero, zero])
         self._count = self._variable(0)
         self._least: Value = self._emitter.number(0)
-        self._most: Value = self._emitter.number(MOST)
+        self._most: Value = self._emitter.number(MAX_ELEMENTS)
 
     def _variable(self, value: int) -> Value:
         variable = self._emitter.variable(I64)
@@ -53,7 +53,7 @@ class Combinations:
         """Add the element with this number, which is not there yet; slow where there are `MOST`."""
         count = self._builder.load(self._count)
         self._emitter.slow_unless(
-            self._builder.icmp_unsigned("<", count, self._emitter.number(MOST))
+            self._builder.icmp_unsigned("<", count, self._emitter.number(MAX_ELEMENTS))
         )
         self._builder.store(number, self._builder.gep(self._numbers, [count]))
         self._builder.store(self._builder.add(count, self._emitter.number(1)), self._count)
@@ -74,7 +74,7 @@ class Combinations:
         self._each_size(add)
         return self._builder.load(total)
 
-    def at(self, place: Value) -> Val:
+    def at(self, place: Value) -> TypedValue:
         """Give the subset at a place, which is below the total."""
         builder, number = self._builder, self._emitter.number
         rest, left, ways = self._variable(0), self._variable(0), self._variable(1)
@@ -115,7 +115,7 @@ class Combinations:
         self._emitter.count_up(count, ask)
         return load(self._emitter, chosen)
 
-    def _each_size(self, body: _Size) -> None:
+    def _each_size(self, body: _SizeCallback) -> None:
         """Write a loop over sizes, `body` given how many subsets have one, and if it is asked."""
         builder, number = self._builder, self._emitter.number
         ways, count = self._variable(1), builder.load(self._count)

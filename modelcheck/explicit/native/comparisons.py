@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from modelcheck.explicit.native.containers import element_at
 from modelcheck.explicit.native.conversions import convert
-from modelcheck.explicit.native.emitter import I1, Emitter, Value
+from modelcheck.explicit.native.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.native.encoding import pack
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val
+from modelcheck.explicit.native.values import TypedValue
 from modelcheck.ir.expr import Relation
-from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
     BoolType,
     EnumType,
@@ -24,7 +24,9 @@ from modelcheck.ir.types import (
 )
 
 
-def compare(emitter: Emitter, relation: Relation, left: Val, right: Val) -> Value:
+def compare(
+    emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
+) -> Value:
     """Give `left relation right`."""
     match relation:
         case Relation.EQ:
@@ -37,13 +39,13 @@ def compare(emitter: Emitter, relation: Relation, left: Val, right: Val) -> Valu
             mirrored = Relation.LT if relation is Relation.GT else Relation.LE
             return compare(emitter, mirrored, right, left)
         case _:
-            less, same = _order(emitter, left, right)
+            less, same = _less_and_equal(emitter, left, right)
             if relation is Relation.LT:
                 return less
             return emitter.builder.or_(less, same)
 
 
-def equal(emitter: Emitter, left: Val, right: Val) -> Value:
+def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Value:
     """Tell whether two values are equal, whatever their bounds."""
     builder = emitter.builder
     match left.type, right.type:
@@ -70,14 +72,14 @@ def equal(emitter: Emitter, left: Val, right: Val) -> Value:
         case _, UnionType():
             return _equal_union(emitter, right, left)
         case _ if type(left.type) is type(right.type):
-            both = hull(left.type, right.type)
+            both = interval_join(left.type, right.type)
             a, b = convert(emitter, left, both), convert(emitter, right, both)
             return builder.icmp_unsigned("==", pack(emitter, a), pack(emitter, b))
         case _:
             return emitter.false()
 
 
-def _equal_union(emitter: Emitter, union: Val, other: Val) -> Value:
+def _equal_union(emitter: FunctionEmitter, union: TypedValue, other: TypedValue) -> Value:
     builder = emitter.builder
     tag, *options = union.parts
     result = emitter.variable(I1)
@@ -89,9 +91,11 @@ def _equal_union(emitter: Emitter, union: Val, other: Val) -> Value:
     return builder.load(result)
 
 
-def _inclusion(emitter: Emitter, relation: Relation, left: Val, right: Val) -> Value:
+def _inclusion(
+    emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
+) -> Value:
     builder = emitter.builder
-    both = hull(left.type, right.type)
+    both = interval_join(left.type, right.type)
     a, b = convert(emitter, left, both).only, convert(emitter, right, both).only
     if relation in {Relation.GT, Relation.GE}:
         a, b = b, a
@@ -101,7 +105,9 @@ def _inclusion(emitter: Emitter, relation: Relation, left: Val, right: Val) -> V
     return builder.and_(inside, builder.icmp_unsigned("!=", a, b))
 
 
-def _order(emitter: Emitter, left: Val, right: Val) -> tuple[Value, Value]:
+def _less_and_equal(
+    emitter: FunctionEmitter, left: TypedValue, right: TypedValue
+) -> tuple[Value, Value]:
     """Tell whether `left` is less than `right`, and whether they are the same."""
     builder = emitter.builder
     match left.type, right.type:
@@ -114,19 +120,21 @@ def _order(emitter: Emitter, left: Val, right: Val) -> tuple[Value, Value]:
         case RecordType(), RecordType():
             less, same = emitter.false(), emitter.true()
             for a, b in zip(left.parts, right.parts, strict=True):
-                less_here, same_here = _order(emitter, a, b)
+                less_here, same_here = _less_and_equal(emitter, a, b)
                 less = builder.or_(less, builder.and_(same, less_here))
                 same = builder.and_(same, same_here)
             return less, same
         case ListType(), ListType():
-            return _list_order(emitter, left, right)
+            return _compare_lexicographic(emitter, left, right)
         case (NeverType(), _) | (_, NeverType()):
             return emitter.false(), emitter.true()  # of an empty list: never run
         case _:
             raise Unsupported((left.type, right.type))
 
 
-def _list_order(emitter: Emitter, left: Val, right: Val) -> tuple[Value, Value]:
+def _compare_lexicographic(
+    emitter: FunctionEmitter, left: TypedValue, right: TypedValue
+) -> tuple[Value, Value]:
     builder = emitter.builder
     less, decided = emitter.variable(I1), emitter.variable(I1)
     builder.store(emitter.false(), decided)
@@ -137,7 +145,7 @@ def _list_order(emitter: Emitter, left: Val, right: Val) -> tuple[Value, Value]:
     end = emitter.block("decided")
 
     def look(at: Value) -> None:
-        less_here, same_here = _order(
+        less_here, same_here = _less_and_equal(
             emitter, element_at(emitter, left, at), element_at(emitter, right, at)
         )
         with emitter.where(builder.not_(same_here)):

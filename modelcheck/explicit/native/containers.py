@@ -5,18 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from modelcheck.explicit.native.bit_fields import field_at, one_bit, shifted_right, with_field
-from modelcheck.explicit.native.emitter import I64, Emitter, Value
-from modelcheck.explicit.native.encoding import number_of, pack, unpack
+from modelcheck.explicit.native.bit_fields import (
+    extract_field,
+    insert_field,
+    shifted_right,
+    single_bit_mask,
+)
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import pack, rank, unpack
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val, checked_width, count_of
+from modelcheck.explicit.native.values import TypedValue, checked_cardinality, checked_width
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
-Round: TypeAlias = Callable[[Value], None]
+LoopBody: TypeAlias = Callable[[Value], None]
 """Writes a round of a loop, given a number."""
 
 
-def each_bit(emitter: Emitter, mask: Value, body: Round) -> None:
+def for_each_set_bit(emitter: FunctionEmitter, mask: Value, body: LoopBody) -> None:
     """Write a loop over the bits of `mask` that are set, the lowest first."""
     builder = emitter.builder
     width = mask.type.width
@@ -42,77 +47,87 @@ def each_bit(emitter: Emitter, mask: Value, body: Round) -> None:
 # Sets
 
 
-def with_member(emitter: Emitter, value: Val, member: Val) -> Val:
+def set_insert(emitter: FunctionEmitter, value: TypedValue, member: TypedValue) -> TypedValue:
     """Give the set with another member, of its element's type."""
-    bit = one_bit(emitter, number_of(emitter, member), value.only.type.width)
-    return Val(value.type, (emitter.builder.or_(value.only, bit),))
+    bit = single_bit_mask(emitter, rank(emitter, member), value.only.type.width)
+    return TypedValue(value.type, (emitter.builder.or_(value.only, bit),))
 
 
-def with_bit(emitter: Emitter, value: Val, number: Value) -> Val:
+def with_bit(emitter: FunctionEmitter, value: TypedValue, number: Value) -> TypedValue:
     """Give the set with the member of this number."""
-    bit = one_bit(emitter, number, value.only.type.width)
-    return Val(value.type, (emitter.builder.or_(value.only, bit),))
+    bit = single_bit_mask(emitter, number, value.only.type.width)
+    return TypedValue(value.type, (emitter.builder.or_(value.only, bit),))
 
 
-def without_bit(emitter: Emitter, value: Val, number: Value) -> Val:
+def without_bit(emitter: FunctionEmitter, value: TypedValue, number: Value) -> TypedValue:
     """Give the set without the member of this number."""
-    bit = emitter.builder.not_(one_bit(emitter, number, value.only.type.width))
-    return Val(value.type, (emitter.builder.and_(value.only, bit),))
+    bit = emitter.builder.not_(single_bit_mask(emitter, number, value.only.type.width))
+    return TypedValue(value.type, (emitter.builder.and_(value.only, bit),))
 
 
 # Maps
 
 
-def item_at(emitter: Emitter, value: Val, key: Value) -> Val:
+def item_at(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
     """Give the value under the key of this number, which must be there."""
     type_ = _map(value.type)
-    taken = field_at(emitter, value.parts[1], key, checked_width(type_.value))
+    taken = extract_field(emitter, value.parts[1], key, checked_width(type_.value))
     return unpack(emitter, taken, type_.value)
 
 
-def with_item(emitter: Emitter, value: Val, key: Val, item: Val) -> Val:
+def map_insert(
+    emitter: FunctionEmitter, value: TypedValue, key: TypedValue, item: TypedValue
+) -> TypedValue:
     """Give the map with `item` under `key`, both of its types."""
-    return with_item_at(emitter, value, number_of(emitter, key), item)
+    return with_item_at(emitter, value, rank(emitter, key), item)
 
 
-def with_item_at(emitter: Emitter, value: Val, key: Value, item: Val) -> Val:
+def with_item_at(
+    emitter: FunctionEmitter, value: TypedValue, key: Value, item: TypedValue
+) -> TypedValue:
     """Give the map with `item` under the key of this number."""
     present, data = value.parts
     width = checked_width(_map(value.type).value)
-    there = emitter.builder.or_(present, one_bit(emitter, key, present.type.width))
-    return Val(value.type, (there, with_field(emitter, data, key, pack(emitter, item), width)))
+    there = emitter.builder.or_(present, single_bit_mask(emitter, key, present.type.width))
+    return TypedValue(
+        value.type, (there, insert_field(emitter, data, key, pack(emitter, item), width))
+    )
 
 
-def without_item(emitter: Emitter, value: Val, key: Value) -> Val:
+def without_item(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
     """Give the map without the key of this number."""
     present, data = value.parts
     width = checked_width(_map(value.type).value)
-    bit = emitter.builder.not_(one_bit(emitter, key, present.type.width))
+    bit = emitter.builder.not_(single_bit_mask(emitter, key, present.type.width))
     zero = emitter.number(0, width)
-    return Val(
+    return TypedValue(
         value.type,
-        (emitter.builder.and_(present, bit), with_field(emitter, data, key, zero, width)),
+        (emitter.builder.and_(present, bit), insert_field(emitter, data, key, zero, width)),
     )
 
 
 # Lists
 
 
-def element_at(emitter: Emitter, value: Val, at: Value) -> Val:
+def element_at(emitter: FunctionEmitter, value: TypedValue, at: Value) -> TypedValue:
     """Give the element at a position within the list."""
     type_ = _list(value.type)
-    taken = field_at(emitter, value.parts[1], at, checked_width(type_.element))
+    taken = extract_field(emitter, value.parts[1], at, checked_width(type_.element))
     return unpack(emitter, taken, type_.element)
 
 
-def with_element(emitter: Emitter, value: Val, at: Value, element: Val) -> Val:
+def with_element(
+    emitter: FunctionEmitter, value: TypedValue, at: Value, element: TypedValue
+) -> TypedValue:
     """Give the list with another element at a position within it."""
     length, data = value.parts
     width = checked_width(_list(value.type).element)
-    return Val(value.type, (length, with_field(emitter, data, at, pack(emitter, element), width)))
+    return TypedValue(
+        value.type, (length, insert_field(emitter, data, at, pack(emitter, element), width))
+    )
 
 
-def appended(emitter: Emitter, value: Val, element: Val) -> Val:
+def appended(emitter: FunctionEmitter, value: TypedValue, element: TypedValue) -> TypedValue:
     """Give the list with one more element; slow where it would be too long."""
     type_ = _list(value.type)
     length, data = value.parts
@@ -120,79 +135,83 @@ def appended(emitter: Emitter, value: Val, element: Val) -> Val:
     emitter.slow_unless(emitter.builder.icmp_unsigned("<", length, most))
     width = checked_width(type_.element)
     longer = emitter.builder.add(length, emitter.number(1))
-    return Val(
-        value.type, (longer, with_field(emitter, data, length, pack(emitter, element), width))
+    return TypedValue(
+        value.type, (longer, insert_field(emitter, data, length, pack(emitter, element), width))
     )
 
 
-def without_element(emitter: Emitter, value: Val, at: Value) -> Val:
+def without_element(emitter: FunctionEmitter, value: TypedValue, at: Value) -> TypedValue:
     """Give the list without the element at a position within it."""
     builder = emitter.builder
     length, data = value.parts
     width = checked_width(_list(value.type).element)
     shorter = builder.sub(length, emitter.number(1))
     if width == 0:
-        return Val(value.type, (shorter, data))
+        return TypedValue(value.type, (shorter, data))
     offset = builder.mul(at, emitter.number(width))
     below = builder.sub(
-        one_bit(emitter, offset, data.type.width), emitter.number(1, data.type.width)
+        single_bit_mask(emitter, offset, data.type.width), emitter.number(1, data.type.width)
     )
     kept = builder.and_(data, below)
     moved = builder.and_(shifted_right(emitter, data, emitter.number(width)), builder.not_(below))
-    return Val(value.type, (shorter, builder.or_(kept, moved)))
+    return TypedValue(value.type, (shorter, builder.or_(kept, moved)))
 
 
-def sliced(emitter: Emitter, value: Val, start: Value, stop: Value) -> Val:
+def sliced(emitter: FunctionEmitter, value: TypedValue, start: Value, stop: Value) -> TypedValue:
     """Give the elements from `start` up to `stop`, both within the list, in that order."""
     builder = emitter.builder
     width = checked_width(_list(value.type).element)
     length = builder.sub(stop, start)
     data = value.parts[1]
     if width == 0:
-        return Val(value.type, (length, data))
+        return TypedValue(value.type, (length, data))
     moved = shifted_right(emitter, data, builder.mul(start, emitter.number(width)))
     end = builder.mul(length, emitter.number(width))
     inside = builder.icmp_unsigned("<", end, emitter.number(data.type.width))
-    mask = builder.sub(one_bit(emitter, end, data.type.width), emitter.number(1, data.type.width))
+    mask = builder.sub(
+        single_bit_mask(emitter, end, data.type.width), emitter.number(1, data.type.width)
+    )
     kept = builder.and_(moved, mask)
-    return Val(value.type, (length, builder.select(inside, kept, moved)))
+    return TypedValue(value.type, (length, builder.select(inside, kept, moved)))
 
 
 # Bags
 
 
-def count_in(emitter: Emitter, value: Val, number: Value) -> Value:
+def bag_count(emitter: FunctionEmitter, value: TypedValue, number: Value) -> Value:
     """Give how often the element of this number is in a bag."""
     width = (_bag(value.type).max_count or 0).bit_length()
-    return emitter.resized(field_at(emitter, value.only, number, width), I64.width)
+    return emitter.resized(extract_field(emitter, value.only, number, width), I64.width)
 
 
-def with_count(emitter: Emitter, value: Val, number: Value, count: Value) -> Val:
+def with_count(
+    emitter: FunctionEmitter, value: TypedValue, number: Value, count: Value
+) -> TypedValue:
     """Give the bag with another count of an element; slow where it does not fit."""
     most = _bag(value.type).max_count or 0
     fits = emitter.builder.icmp_unsigned("<=", count, emitter.number(most))
     emitter.slow_unless(fits)
     width = most.bit_length()
     bits = emitter.resized(count, width)
-    return Val(value.type, (with_field(emitter, value.only, number, bits, width),))
+    return TypedValue(value.type, (insert_field(emitter, value.only, number, bits, width),))
 
 
-def members_of(emitter: Emitter, value: Val) -> Value:
+def membership_mask(emitter: FunctionEmitter, value: TypedValue) -> Value:
     """Give the bits of the elements of a set, of the keys of a map, or of those in a bag."""
     builder = emitter.builder
     match value.type:
         case SetType() | MapType():
             return value.parts[0]
         case BagType(element=element):
-            count = count_of(element)
-            mask = emitter.variable(one_bit(emitter, emitter.number(0), count).type)
+            count = checked_cardinality(element)
+            mask = emitter.variable(single_bit_mask(emitter, emitter.number(0), count).type)
             builder.store(emitter.number(0, count), mask)
 
             def look(number: Value) -> None:
                 some = builder.icmp_unsigned(
-                    "!=", count_in(emitter, value, number), emitter.number(0)
+                    "!=", bag_count(emitter, value, number), emitter.number(0)
                 )
-                bit = one_bit(emitter, number, count)
+                bit = single_bit_mask(emitter, number, count)
                 now = builder.load(mask)
                 builder.store(builder.select(some, builder.or_(now, bit), now), mask)
 

@@ -3,32 +3,32 @@
 from __future__ import annotations
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.bit_fields import field_at
+from modelcheck.explicit.native.bit_fields import extract_field
 from modelcheck.explicit.native.containers import (
     appended,
-    count_in,
-    each_bit,
+    bag_count,
     element_at,
+    for_each_set_bit,
+    map_insert,
+    set_insert,
     with_count,
-    with_item,
-    with_member,
 )
-from modelcheck.explicit.native.emitter import I1, Emitter, Value
-from modelcheck.explicit.native.encoding import from_number, number_of, unpack
-from modelcheck.explicit.native.indexing import options_in_order
+from modelcheck.explicit.native.emitter import I1, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import rank, unpack, unrank
+from modelcheck.explicit.native.indexing import union_members_in_order
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.native.values import (
-    Val,
+    TypedValue,
+    alloca_value,
+    checked_cardinality,
     checked_width,
-    count_of,
     is_word,
     load,
     store,
-    variable_of,
     zero_of,
     zeroed_variable,
 )
-from modelcheck.ir.type_relations.bounds import same_kind
+from modelcheck.ir.type_relations.bounds import same_erased_type
 from modelcheck.ir.types import (
     BagType,
     EnumType,
@@ -46,15 +46,17 @@ from modelcheck.ir.types import (
 )
 
 
-def convert(emitter: Emitter, value: Val, type_: Type) -> Val:
+def convert(emitter: FunctionEmitter, value: TypedValue, type_: Type) -> TypedValue:
     """Give the value as one of another type; where it does not fit, the step is slow."""
-    fits, converted = fit(emitter, value, type_)
-    if not _is_true(fits):
+    fits, converted = try_convert(emitter, value, type_)
+    if not _is_constant_true(fits):
         emitter.slow_unless(fits)
     return converted
 
 
-def fit(emitter: Emitter, value: Val, type_: Type) -> tuple[Value, Val]:
+def try_convert(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type
+) -> tuple[Value, TypedValue]:
     """Tell whether a value is one of another type, and give it as such, if it is.
 
     A collection with something in it that does not fit makes the step slow.
@@ -63,15 +65,15 @@ def fit(emitter: Emitter, value: Val, type_: Type) -> tuple[Value, Val]:
         return emitter.true(), value
     match [value.type, type_]:
         case IntType() as have, IntType() as into:
-            return _within(emitter, value, have, into), Val(type_, value.parts)
+            return _in_range(emitter, value, have, into), TypedValue(type_, value.parts)
         case UnionType(), _:
             return _from_union(emitter, value, type_)
         case _, UnionType() as into:
             return _to_union(emitter, value, into)
         case RecordType(), RecordType(fields=fields):
-            return _parts(emitter, value, type_, tuple(part for _, part in fields))
+            return _convert_parts(emitter, value, type_, tuple(part for _, part in fields))
         case TupleType(), TupleType(items=items):
-            return _parts(emitter, value, type_, items)
+            return _convert_parts(emitter, value, type_, items)
         case NeverType(), _:
             return emitter.false(), zero_of(type_)
         case _, NeverType():
@@ -90,29 +92,31 @@ def fit(emitter: Emitter, value: Val, type_: Type) -> tuple[Value, Val]:
             raise Unsupported((value.type, type_))
 
 
-def _parts(emitter: Emitter, value: Val, type_: Type, types: tuple[Type, ...]) -> tuple[Value, Val]:
+def _convert_parts(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type, types: tuple[Type, ...]
+) -> tuple[Value, TypedValue]:
     if len(value.parts) != len(types):
         return emitter.false(), zero_of(type_)
     fits = emitter.true()
-    parts: list[Val] = []
+    parts: list[TypedValue] = []
     for part, into in zip(value.parts, types, strict=True):
-        fits_here, converted = fit(emitter, part, into)
+        fits_here, converted = try_convert(emitter, part, into)
         fits = emitter.builder.and_(fits, fits_here)
         parts.append(converted)
-    return fits, Val(type_, tuple(parts))
+    return fits, TypedValue(type_, tuple(parts))
 
 
-def _within(emitter: Emitter, value: Val, have: IntType, type_: IntType) -> Value:
+def _in_range(emitter: FunctionEmitter, value: TypedValue, have: IntType, type_: IntType) -> Value:
     within = emitter.true()
     if type_.low is not None and (have.low is None or have.low < type_.low):
         within = _compared(emitter, ">=", value, type_.low)
     if type_.high is not None and (have.high is None or have.high > type_.high):
         below = _compared(emitter, "<=", value, type_.high)
-        within = below if _is_true(within) else emitter.builder.and_(within, below)
+        within = below if _is_constant_true(within) else emitter.builder.and_(within, below)
     return within
 
 
-def _compared(emitter: Emitter, relation: str, value: Val, bound: int) -> Value:
+def _compared(emitter: FunctionEmitter, relation: str, value: TypedValue, bound: int) -> Value:
     """Compare a number with one that may be beyond those that a word holds."""
     if is_word(bound):
         return emitter.builder.icmp_signed(relation, value.only, emitter.number(bound))
@@ -120,67 +124,77 @@ def _compared(emitter: Emitter, relation: str, value: Val, bound: int) -> Value:
     return emitter.true() if holds else emitter.false()
 
 
-def _from_union(emitter: Emitter, value: Val, type_: Type) -> tuple[Value, Val]:
+def _from_union(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type
+) -> tuple[Value, TypedValue]:
     builder = emitter.builder
     tag, *options = value.parts
-    result = variable_of(emitter, type_)
+    result = alloca_value(emitter, type_)
     fits = emitter.variable(I1)
     store(emitter, zero_of(type_), result)
     builder.store(emitter.false(), fits)
     for number, option in enumerate(options):
-        if not _may_fit(option.type, type_):
+        if not _may_convert(option.type, type_):
             continue
         is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
         with emitter.where(is_it):
-            fits_here, converted = fit(emitter, option, type_)
+            fits_here, converted = try_convert(emitter, option, type_)
             builder.store(fits_here, fits)
             store(emitter, converted, result)
     return builder.load(fits), load(emitter, result)
 
 
-def _to_union(emitter: Emitter, value: Val, type_: UnionType) -> tuple[Value, Val]:
-    options = options_in_order(type_)
-    chosen = next((i for i, o in enumerate(options) if same_kind(value.type, o)), None)
+def _to_union(
+    emitter: FunctionEmitter, value: TypedValue, type_: UnionType
+) -> tuple[Value, TypedValue]:
+    options = union_members_in_order(type_)
+    chosen = next((i for i, o in enumerate(options) if same_erased_type(value.type, o)), None)
     if chosen is None:
         return emitter.false(), zero_of(type_)
     parts = [zero_of(option) for option in options]
-    fits, parts[chosen] = fit(emitter, value, options[chosen])
-    return fits, Val(type_, (emitter.number(chosen), *parts))
+    fits, parts[chosen] = try_convert(emitter, value, options[chosen])
+    return fits, TypedValue(type_, (emitter.number(chosen), *parts))
 
 
-def _set_as(emitter: Emitter, value: Val, element: Type, type_: SetType, other: Type) -> Val:
+def _set_as(
+    emitter: FunctionEmitter, value: TypedValue, element: Type, type_: SetType, other: Type
+) -> TypedValue:
     if element == other:
-        return Val(type_, value.parts)
+        return TypedValue(type_, value.parts)
     result = zeroed_variable(emitter, type_)
 
     def add(number: Value) -> None:
-        member = convert(emitter, from_number(emitter, number, element), other)
-        store(emitter, with_member(emitter, load(emitter, result), member), result)
+        member = convert(emitter, unrank(emitter, number, element), other)
+        store(emitter, set_insert(emitter, load(emitter, result), member), result)
 
-    each_bit(emitter, value.only, add)
+    for_each_set_bit(emitter, value.only, add)
     return load(emitter, result)
 
 
-def _map_as(emitter: Emitter, value: Val, have: MapType, type_: MapType) -> Val:
+def _map_as(
+    emitter: FunctionEmitter, value: TypedValue, have: MapType, type_: MapType
+) -> TypedValue:
     if have.key == type_.key and have.value == type_.value:
-        return Val(type_, value.parts)
+        return TypedValue(type_, value.parts)
     result = zeroed_variable(emitter, type_)
 
     def add(number: Value) -> None:
-        key = convert(emitter, from_number(emitter, number, have.key), type_.key)
+        key = convert(emitter, unrank(emitter, number, have.key), type_.key)
         inner = unpack(
             emitter,
-            field_at(emitter, value.parts[1], number, checked_width(have.value)),
+            extract_field(emitter, value.parts[1], number, checked_width(have.value)),
             have.value,
         )
         converted = convert(emitter, inner, type_.value)
-        store(emitter, with_item(emitter, load(emitter, result), key, converted), result)
+        store(emitter, map_insert(emitter, load(emitter, result), key, converted), result)
 
-    each_bit(emitter, value.parts[0], add)
+    for_each_set_bit(emitter, value.parts[0], add)
     return load(emitter, result)
 
 
-def _list_as(emitter: Emitter, value: Val, have: ListType, type_: ListType) -> Val:
+def _list_as(
+    emitter: FunctionEmitter, value: TypedValue, have: ListType, type_: ListType
+) -> TypedValue:
     length, data = value.parts
     most = type_.max_length
     if most is None or have.max_length is None:
@@ -190,7 +204,7 @@ def _list_as(emitter: Emitter, value: Val, have: ListType, type_: ListType) -> V
         emitter.slow_unless(fits)
     if have.element == type_.element:
         width = most * checked_width(type_.element)
-        return Val(type_, (length, emitter.resized(data, width)))
+        return TypedValue(type_, (length, emitter.resized(data, width)))
     result = zeroed_variable(emitter, type_)
 
     def add(at: Value) -> None:
@@ -201,7 +215,9 @@ def _list_as(emitter: Emitter, value: Val, have: ListType, type_: ListType) -> V
     return load(emitter, result)
 
 
-def _bag_as(emitter: Emitter, value: Val, have: BagType, type_: BagType) -> Val:
+def _bag_as(
+    emitter: FunctionEmitter, value: TypedValue, have: BagType, type_: BagType
+) -> TypedValue:
     if have == type_:
         return value
     if have.max_count is None or type_.max_count is None:
@@ -209,25 +225,25 @@ def _bag_as(emitter: Emitter, value: Val, have: BagType, type_: BagType) -> Val:
     result = zeroed_variable(emitter, type_)
 
     def add(number: Value) -> None:
-        count = count_in(emitter, value, number)
+        count = bag_count(emitter, value, number)
         with emitter.where(emitter.builder.icmp_unsigned("!=", count, emitter.number(0))):
-            member = convert(emitter, from_number(emitter, number, have.element), type_.element)
+            member = convert(emitter, unrank(emitter, number, have.element), type_.element)
             store(
                 emitter,
-                with_count(emitter, load(emitter, result), number_of(emitter, member), count),
+                with_count(emitter, load(emitter, result), rank(emitter, member), count),
                 result,
             )
 
-    emitter.count_up(emitter.number(count_of(have.element)), add)
+    emitter.count_up(emitter.number(checked_cardinality(have.element)), add)
     return load(emitter, result)
 
 
-def _may_fit(option: Type, type_: Type) -> bool:
+def _may_convert(option: Type, type_: Type) -> bool:
     """Tell whether some value of an option can be one of the type."""
     targets = type_.options if isinstance(type_, UnionType) else (type_,)
-    return any(same_kind(option, target) for target in targets)
+    return any(same_erased_type(option, target) for target in targets)
 
 
-def _is_true(condition: Value) -> bool:
+def _is_constant_true(condition: Value) -> bool:
     """Tell whether a condition is the constant true."""
     return isinstance(condition, llvm.Constant) and bool(condition.constant)

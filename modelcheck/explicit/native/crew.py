@@ -11,25 +11,25 @@ from contextlib import contextmanager, suppress
 from threading import Lock
 from typing import Any, Final, TypeVar
 
-from modelcheck.explicit.reference.watch import ENDS
-from modelcheck.host.alarm import LOOK_S
-from modelcheck.host.aside import aside
+from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS
+from modelcheck.host.alarm import POLL_INTERVAL_S
+from modelcheck.host.aside import start_daemon_thread
 
 _T = TypeVar("_T")
 
-_LAST_LOOKS: Final = 5
+_JOIN_POLLS: Final = 5
 """How often is looked whether interrupted calls have ended."""
 
 
-class Crew:
+class ThreadPool:
     """As many threads as were asked for, or as could be begun."""
 
     def __init__(self, threads: int) -> None:
         """Begin the threads."""
-        self._hands: list[_Hand] = []
+        self._hands: list[_Worker] = []
         with suppress(RuntimeError):  # there can be no more
             for _ in range(threads):
-                self._hands.append(_Hand())
+                self._hands.append(_Worker())
 
     @property
     def threads(self) -> int:
@@ -49,12 +49,12 @@ class Crew:
             for hand, call in zip(at_work, calls, strict=True):
                 hand.begin(call)
             for hand in at_work:
-                while not hand.is_done(LOOK_S):
+                while not hand.is_done(POLL_INTERVAL_S):
                     pass
-        except ENDS:
+        except STOP_EXCEPTIONS:
             halt()
             for hand in at_work:
-                _leave(hand)
+                _join_with_timeout(hand)
             raise
         return [hand.result() for hand in at_work]
 
@@ -65,16 +65,16 @@ class Crew:
 
 
 @contextmanager
-def crew_of(threads: int) -> Generator[Crew]:
+def thread_pool(threads: int) -> Generator[ThreadPool]:
     """Give a crew, which is there meanwhile."""
-    crew = Crew(threads)
+    crew = ThreadPool(threads)
     try:
         yield crew
     finally:
         crew.end()
 
 
-class _Hand:
+class _Worker:
     """A thread that makes one call after the other."""
 
     def __init__(self) -> None:
@@ -87,7 +87,7 @@ class _Hand:
         """Each is released to tell the other thread."""
         self._begun.acquire()
         self._done.acquire()
-        aside(self._work())
+        start_daemon_thread(self._work())
 
     def _work(self) -> Generator[None]:
         while True:
@@ -129,9 +129,9 @@ class _Hand:
             self._begun.release()
 
 
-def _leave(hand: _Hand) -> None:
+def _join_with_timeout(hand: _Worker) -> None:
     """Wait for a call that is to end, however often that is interrupted, but not for ever."""
-    for _ in range(_LAST_LOOKS):
-        with suppress(*ENDS):
-            if hand.is_done(LOOK_S):
+    for _ in range(_JOIN_POLLS):
+        with suppress(*STOP_EXCEPTIONS):
+            if hand.is_done(POLL_INTERVAL_S):
                 return

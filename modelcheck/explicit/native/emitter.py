@@ -8,12 +8,12 @@ from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.binding import Native
+from modelcheck.explicit.native.binding import LLVMObject
 
 Value: TypeAlias = Any
 """A value, as `llvm.Operand`; here and below, what writes code does not say more of its types."""
 
-Kind: TypeAlias = Any
+LLVMType: TypeAlias = Any
 """A type of LLVM."""
 
 Block: TypeAlias = Any
@@ -27,13 +27,13 @@ I64: Final = llvm.integer(64)
 # the lowest n - c, to a comparison of x with itself rotated by c; that is wrong unless c divides
 # n, and so on integers of 3 bits, say.  Every width that it gets to see is a power of two; the
 # bits of a value that its type has no use for are 0.
-def wide(bits: int) -> Kind:
+def storage_int_type(bits: int) -> LLVMType:
     """Give the integer type for `bits` bits: of one bit, or of as many bytes as a power of two."""
     return llvm.integer(1 if bits <= 1 else max(8, 1 << (bits - 1).bit_length()))
 
 
 @dataclass
-class Emitter:
+class FunctionEmitter:
     """Writes one function.
 
     `slow` is where control goes when the step, or claim, must be left to the reference
@@ -41,7 +41,7 @@ class Emitter:
     goes when a guard is false.  `marks` has a variable for every 64 marks that may be come by.
     """
 
-    builder: Native
+    builder: LLVMObject
     entry: Block
     slow: Block
     disabled: Block
@@ -49,7 +49,7 @@ class Emitter:
 
     def number(self, value: int, bits: int = 64) -> Value:
         """Give a constant."""
-        return llvm.Constant(wide(bits), value)
+        return llvm.Constant(storage_int_type(bits), value)
 
     def true(self) -> Value:
         """Give the constant true."""
@@ -61,7 +61,7 @@ class Emitter:
 
     def resized(self, value: Value, bits: int) -> Value:
         """Give the value with another number of bits: cut off, or filled up with zeros."""
-        target = wide(bits)
+        target = storage_int_type(bits)
         if value.type.width > target.width:
             value = self.builder.trunc(value, target)
         elif value.type.width < target.width:
@@ -70,7 +70,7 @@ class Emitter:
             return value
         return self.builder.and_(value, llvm.Constant(target, (1 << bits) - 1))
 
-    def variable(self, kind: Kind, name: str = "") -> Value:
+    def variable(self, kind: LLVMType, name: str = "") -> Value:
         """Give the address of a new variable, which lives as long as the call does."""
         return self.builder.alloca(kind, name=name)
 
@@ -92,7 +92,7 @@ class Emitter:
         word, bit = divmod(number, I64.width)
         if word not in self.marks:
             self.marks[word] = self.variable(I64)
-            llvm.Builder(self.entry).store(self.number(0), self.marks[word])
+            llvm.IRBuilder(self.entry).store(self.number(0), self.marks[word])
         passed = self.builder.load(self.marks[word])
         self.builder.store(self.builder.or_(passed, self.number(1 << bit)), self.marks[word])
 

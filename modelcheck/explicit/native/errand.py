@@ -6,13 +6,13 @@ from collections.abc import Callable, Generator
 from threading import Lock
 from typing import Generic, TypeVar, cast
 
-from modelcheck.host.alarm import LOOK_S
-from modelcheck.host.aside import aside
+from modelcheck.host.alarm import POLL_INTERVAL_S
+from modelcheck.host.aside import start_daemon_thread
 
 _T = TypeVar("_T")
 
 
-class Errand(Generic[_T]):
+class Future(Generic[_T]):
     """A call that is made while others are.
 
     Whoever asks for its result can be interrupted, the call cannot: it goes on to its end.  Where
@@ -27,7 +27,7 @@ class Errand(Generic[_T]):
         self._running = Lock()
         self._running.acquire()
         try:
-            aside(self._work())
+            start_daemon_thread(self._work())
         except RuntimeError:  # there can be no more
             self._running.release()
 
@@ -46,7 +46,7 @@ class Errand(Generic[_T]):
 
     def result(self) -> _T:
         """Give what the call gave.  Raises: what it raised."""
-        while not self._running.acquire(timeout=LOOK_S):
+        while not self._running.acquire(timeout=POLL_INTERVAL_S):
             pass
         self._running.release()
         self._make()

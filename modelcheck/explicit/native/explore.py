@@ -12,31 +12,31 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from modelcheck.explicit.judged import Judged, joined
-from modelcheck.explicit.native.again import Endless, Past, effort_of
-from modelcheck.explicit.native.ahead import Ahead
+from modelcheck.explicit.judged import LivenessResult, merge_results
+from modelcheck.explicit.native.again import CachedLiveness, SearchRecord, search_config
+from modelcheck.explicit.native.ahead import LivenessPrecompiler
 from modelcheck.explicit.native.breadth_first import search
-from modelcheck.explicit.native.code import Code, Source, code_from
-from modelcheck.explicit.native.fallback import Asymmetric, Reference
+from modelcheck.explicit.native.code import CompiledSpec, Source, code_from
+from modelcheck.explicit.native.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.native.layout import Layout
-from modelcheck.explicit.native.meaning import as_asked, is_shared, with_claims
-from modelcheck.explicit.native.means import Native
-from modelcheck.explicit.native.memory import most_bytes
-from modelcheck.explicit.native.packing import Outgrown
-from modelcheck.explicit.native.refining import Refining
-from modelcheck.explicit.native.searched import BY_CHANCE, Found
-from modelcheck.explicit.native.starts import Starts, starts_of
+from modelcheck.explicit.native.meaning import is_shared, spec_to_compile, with_claims
+from modelcheck.explicit.native.means import NativeOptions
+from modelcheck.explicit.native.memory import max_budget_bytes
+from modelcheck.explicit.native.packing import SparseSetOverflow
+from modelcheck.explicit.native.refining import InitialRefinementCheck
+from modelcheck.explicit.native.searched import NONDETERMINISTIC_STOPS, SearchResult
+from modelcheck.explicit.native.starts import InitialStates, enumerate_initial_states
 from modelcheck.explicit.native.symmetry.group import symmetry_group
-from modelcheck.explicit.native.symmetry.permutations import NO_GROUP, Group
-from modelcheck.explicit.native.telling import Telling
+from modelcheck.explicit.native.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
+from modelcheck.explicit.native.telling import ResultBuilder
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.witnessing import Runs
+from modelcheck.explicit.native.witnessing import TraceBuilder
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.hiding import may_hide
+from modelcheck.explicit.reference.hiding import masking_actions
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import Machine
-from modelcheck.explicit.reference.watch import ENDS, Observer, Watch
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import TransitionSystem
+from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS, LimitMonitor, Observer
 from modelcheck.ir.digest import digest_of
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.verdict import Inconclusive, Reason, Result, Violated
@@ -54,7 +54,7 @@ LARGE_SETS: Final = (
 
 
 def explore(
-    program: Program, options: Options, native: Native, observer: Observer | None = None
+    program: Program, options: Options, native: NativeOptions, observer: Observer | None = None
 ) -> Result:
     """Visit the reachable states of `program`, as `reference.explore.explore` does.
 
@@ -62,32 +62,32 @@ def explore(
     `InternalError` if a run, replayed, does not show what it should.
     Cost: time in generated states, memory in distinct states.
     """
-    return explored(program, options, native, observer)[0]
+    return explore_and_record(program, options, native, observer)[0]
 
 
-def explored(
+def explore_and_record(
     program: Program,
     options: Options,
-    native: Native,
+    native: NativeOptions,
     observer: Observer | None = None,
-    every_state: Past | None = None,
-) -> tuple[Result, Past | None]:
+    every_state: SearchRecord | None = None,
+) -> tuple[Result, SearchRecord | None]:
     """Explore as `explore` does; give also what a search that is asked the same can begin with.
 
     That is `None` where the class has to be asked while states are visited.  Where `every_state`
     was visited by a search that was asked the same, whole runs are not looked for again.
     """
-    program = replace(program, module=as_asked(program.module, options.properties))
-    watch, group = Watch(options.limits, observer), NO_GROUP
+    program = replace(program, module=spec_to_compile(program.module, options.properties))
+    watch, group = LimitMonitor(options.limits, observer), TRIVIAL_GROUP
     if native.is_symmetric:
         group = watch.bounded(lambda: symmetry_group(program.module))
     try:
         return _explore(program, options, native, group, watch, every_state=every_state)
-    except Asymmetric:
-        found, _ = _explore(program, options, native, NO_GROUP, watch)
+    except SymmetryUnsound:
+        found, _ = _explore(program, options, native, TRIVIAL_GROUP, watch)
         return replace(found, note=f"{program.module.name}: {EVERY_STATE}"), None
     except Unsupported:
-        found = explored_sparsely(program, options, native, watch)
+        found = explore_with_sparse_sets(program, options, native, watch)
         if found is None:
             raise
         if group.order > 1:
@@ -95,19 +95,19 @@ def explored(
         return found, None
 
 
-def explored_sparsely(
-    program: Program, options: Options, native: Native, watch: Watch
+def explore_with_sparse_sets(
+    program: Program, options: Options, native: NativeOptions, watch: LimitMonitor
 ) -> Result | None:
     """Explore a spec of large sets as if they had few members, then more; `None` if that fails."""
-    from modelcheck.explicit.native.sparse import SIZES, with_few_members  # few specs have some
+    from modelcheck.explicit.native.sparse import CAPACITIES, sparsify_sets  # few specs have some
 
-    for most in SIZES:
-        with suppress(Outgrown):
+    for most in CAPACITIES:
+        with suppress(SparseSetOverflow):
             try:
-                module = with_few_members(program.module, most)
+                module = sparsify_sets(program.module, most)
                 if module is program.module:
                     return None
-                return _explore(program, options, native, NO_GROUP, watch, module)[0]
+                return _explore(program, options, native, TRIVIAL_GROUP, watch, module)[0]
             except Unsupported:
                 return None
     return None
@@ -116,28 +116,28 @@ def explored_sparsely(
 def _explore(
     program: Program,
     options: Options,
-    native: Native,
-    group: Group,
-    watch: Watch,
+    native: NativeOptions,
+    group: SymmetryGroup,
+    watch: LimitMonitor,
     compiled: Typed | None = None,
-    every_state: Past | None = None,
-) -> tuple[Result, Past | None]:
+    every_state: SearchRecord | None = None,
+) -> tuple[Result, SearchRecord | None]:
     """Explore a spec, which may be `compiled` in another form."""
     module, names, is_symmetric = compiled or program.module, options.properties, group.order > 1
-    most = most_bytes(options.limits.memory_bytes)
+    most = max_budget_bytes(options.limits.memory_bytes)
     source = Source(digest_of(module), lambda: module)
-    ahead = Ahead(module, options, native.cache)
-    judged = _judged_before(every_state, source)
+    ahead = LivenessPrecompiler(module, options, native.cache)
+    judged = _cached_liveness(every_state, source)
     beside = () if judged else (ahead.write,)
     code = watch.bounded(
         lambda: code_from(source, module, group, native.cache, most, native.care, *beside)
     )
     ahead.begin()
-    machine = watch.bounded(lambda: Machine(program))
-    hiding = sum(1 << at for at in may_hide(module))
-    with running(machine.run):
+    machine = watch.bounded(lambda: TransitionSystem(program))
+    hiding = sum(1 << at for at in masking_actions(module))
+    with use_context(machine.run):
         reference = watch.bounded(
-            lambda: Reference(
+            lambda: ReferenceFallback(
                 machine,
                 code.layout,
                 code.bits,
@@ -147,57 +147,64 @@ def _explore(
                 compiled=module,
             )
         )
-        refining = Refining(reference, code) if reference.judge_of.refined else None
+        refining = InitialRefinementCheck(reference, code) if reference.judge_of.refined else None
         initial: list[bytes] = []
-        starts = watch.bounded(lambda: starts_of(reference, native.cache))
+        starts = watch.bounded(lambda: enumerate_initial_states(reference, native.cache))
         found = search(
             code.kernel,
             code.bits.meaning(names),
-            _noted(starts, reference, refining, initial),
+            _record_initial_states(starts, reference, refining, initial),
             reference,
-            effort_of(module, options, native, code, hiding),
+            search_config(module, options, native, code, hiding),
             watch,
             code.better,
             lambda: refining is not None and refining.has_violation,
         )
-        runs = Runs(program, code, reference, starts, found, refining, names)
-        telling = Telling(module, names, code.bits, group, found, runs)
+        runs = TraceBuilder(program, code, reference, starts, found, refining, names)
+        telling = ResultBuilder(module, names, code.bits, group, found, runs)
         if options.is_read:
-            with suppress(*ENDS):  # the runs that were found first are as short
+            with suppress(*STOP_EXCEPTIONS):  # the runs that were found first are as short
                 watch.bounded(lambda: runs.choose(telling.findings(), options, native.cache))
         result = telling.result(watch)
         if ahead.code is not None:
             from modelcheck.explicit.native.lassos.runs import (  # slow to load
-                Orbits,
-                Visited,
-                runs_judged,
+                CompleteSearch,
+                ReducedSearch,
+                check_liveness_natively,
             )
 
             steps = found.generated * group.order
-            seen = Visited(found, reference) if group.order == 1 else Orbits(code, steps)
-            judged = runs_judged(
+            seen = (
+                CompleteSearch(found, reference) if group.order == 1 else ReducedSearch(code, steps)
+            )
+            judged = check_liveness_natively(
                 machine, options, native, watch, result.stopped, initial, seen, ahead.code
             )
     unread: tuple[str, ...] = ()
     if any(each.ghost for each in module.fields):
-        from modelcheck.explicit.reference.unread import ghosts_in_vain  # few specs have some
+        from modelcheck.explicit.reference.unread import wasteful_ghosts  # few specs have some
 
-        unread = ghosts_in_vain(module, lambda: _fields(found, code.layout))
+        unread = wasteful_ghosts(module, lambda: _fields(found, code.layout))
         result = replace(result, unread=unread)
-    whole = result if judged is None else joined(result, judged)
+    whole = result if judged is None else merge_results(result, judged)
     if starts.left is not None:
         note = f"{module.name}: the class makes the initial states, which takes long"
         whole = replace(whole, note=whole.note or f"{note}: {starts.left.advised}")
-    if is_shared(found, code.bits) and whole.stopped not in BY_CHANCE:
-        return _told_apart(program, options, native, group, watch, code, whole), None
-    is_by_chance = whole.liveness_cutoff in BY_CHANCE or any(
-        isinstance(each.verdict, Inconclusive) and each.verdict.reason in BY_CHANCE
+    if is_shared(found, code.bits) and whole.stopped not in NONDETERMINISTIC_STOPS:
+        return _resolve_shared_bit(program, options, native, group, watch, code, whole), None
+    is_by_chance = whole.liveness_cutoff in NONDETERMINISTIC_STOPS or any(
+        isinstance(each.verdict, Inconclusive) and each.verdict.reason in NONDETERMINISTIC_STOPS
         for each in whole.properties
     )
-    if reference.was_asked or refining is not None or result.stopped in BY_CHANCE or is_by_chance:
+    if (
+        reference.was_asked
+        or refining is not None
+        or result.stopped in NONDETERMINISTIC_STOPS
+        or is_by_chance
+    ):
         return whole, None
     marks = len(reference.asking.marks.clauses)
-    past = Past(
+    past = SearchRecord(
         source.digest,
         group,
         tuple(initial),
@@ -207,13 +214,13 @@ def _explore(
         marks,
         runs.left,
         result.untested,
-        None if judged is None else Endless(judged, result.figures, result.stopped),
+        None if judged is None else CachedLiveness(judged, result.figures, result.stopped),
         unread,
     )
     return whole, past
 
 
-def _judged_before(past: Past | None, source: Source) -> Judged | None:
+def _cached_liveness(past: SearchRecord | None, source: Source) -> LivenessResult | None:
     """Give what is known of whole runs, if a search has seen every state of the same spec."""
     if past is None or past.endless is None or past.digest != source.digest:
         return None
@@ -223,20 +230,20 @@ def _judged_before(past: Past | None, source: Source) -> Judged | None:
     return replace(endless.judged, states=endless.figures.distinct)
 
 
-def _fields(found: Found, layout: Layout) -> Iterator[list[int]]:
+def _fields(found: SearchResult, layout: Layout) -> Iterator[list[int]]:
     """Give the bits of each field of the states that were found."""
     places = [(each.offset, (1 << each.width) - 1) for each in layout.slots]
     for state in found.states():
         yield [state >> offset & mask for offset, mask in places]
 
 
-def _told_apart(
+def _resolve_shared_bit(
     program: Program,
     options: Options,
-    native: Native,
-    group: Group,
-    watch: Watch,
-    code: Code,
+    native: NativeOptions,
+    group: SymmetryGroup,
+    watch: LimitMonitor,
+    code: CompiledSpec,
     whole: Result,
 ) -> Result:
     """Give the result with what is so of each claim that shared a bit: some of them are violated.
@@ -260,15 +267,19 @@ def _told_apart(
     known = {
         each.name: each
         for each in found.properties
-        if each.name in names and (isinstance(each.verdict, Violated) or found.stopped in BY_CHANCE)
+        if each.name in names
+        and (isinstance(each.verdict, Violated) or found.stopped in NONDETERMINISTIC_STOPS)
     }
     properties = tuple(known.get(each.name, each) for each in whole.properties)
     holding = tuple(each for each in whole.untested if each.name not in known)
     return replace(whole, properties=properties, untested=holding)
 
 
-def _noted(
-    starts: Starts, reference: Reference, refining: Refining | None, initial: list[bytes]
+def _record_initial_states(
+    starts: InitialStates,
+    reference: ReferenceFallback,
+    refining: InitialRefinementCheck | None,
+    initial: list[bytes],
 ) -> Iterator[bytes]:
     """Give the initial states in pieces, have each looked at, and list them as `initial`."""
     number, size = 0, reference.layout.words * 8

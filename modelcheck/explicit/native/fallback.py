@@ -7,50 +7,50 @@ from typing import TypeVar
 
 from modelcheck.explicit.native.kernel.fields import DEADLOCK, RAISED
 from modelcheck.explicit.native.layout import Layout
-from modelcheck.explicit.native.meaning import SHARED, Bits, Promise
-from modelcheck.explicit.native.packing import index_of, pack, unpack_state
-from modelcheck.explicit.native.searched import Expansion
-from modelcheck.explicit.reference.asking import Asking
-from modelcheck.explicit.reference.claims import Asked
+from modelcheck.explicit.native.meaning import SHARED_BIT, CheckedItem, ClaimBits
+from modelcheck.explicit.native.packing import pack, rank, unpack_state
+from modelcheck.explicit.native.searched import Successors
+from modelcheck.explicit.reference.asking import ClauseCoverage
+from modelcheck.explicit.reference.claims import BoundClaim
 from modelcheck.explicit.reference.findings import Hit
-from modelcheck.explicit.reference.judge import Judge
-from modelcheck.explicit.reference.running import Packed
-from modelcheck.explicit.reference.steps import Machine, Raised
+from modelcheck.explicit.reference.judge import ClaimEvaluator
+from modelcheck.explicit.reference.running import InternedState
+from modelcheck.explicit.reference.steps import StepError, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Typed
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
-from modelcheck.passes.marked import marked
+from modelcheck.passes.marked import instrument_claims
 from modelcheck.semantics.trace import State
 
 
-class Asymmetric(Exception):  # a fact about a spec, no error of it
+class SymmetryUnsound(Exception):  # a fact about a spec, no error of it
     """A state is left to the class, where what raises first may depend on names."""
 
 
 _T = TypeVar("_T")
 
 
-def _as_it_is(state: _T) -> _T:
+def _identity(state: _T) -> _T:
     return state
 
 
-class Reference:
+class ReferenceFallback:
     """The reference engine, asked of packed states.
 
     Requires: the machine's run is the current one while it is asked.  One that `is_symmetric`
-    is not to be asked: it raises `Asymmetric`.
+    is not to be asked: it raises `SymmetryUnsound`.
     """
 
     def __init__(
         self,
-        machine: Machine,
+        machine: TransitionSystem,
         layout: Layout,
-        bits: Bits,
+        bits: ClaimBits,
         names: frozenset[str] | None,
         *,
         is_symmetric: bool = False,
-        canonical: Callable[[int], int] = _as_it_is,
+        canonical: Callable[[int], int] = _identity,
         compiled: Typed | None = None,
     ) -> None:
         """Prepare to answer for the claims in `names`, all if it is `None`.
@@ -68,9 +68,11 @@ class Reference:
         """The bits of each value that a field had, by its number: many states share them."""
         self._numbers: dict[tuple[int, Value], int] = {}
         """The numbers of members and keys, by the identities of their types: many values do."""
-        self.judge_of = Judge(machine, names)
+        self.judge_of = ClaimEvaluator(machine, names)
         module = machine.program.module
-        self.asking: Asking[State] = Asking(module, marked(module), names, _as_it_is)
+        self.asking: ClauseCoverage[State] = ClauseCoverage(
+            module, instrument_claims(module), names, _identity
+        )
         """The clauses that no state which was left to this engine has asked."""
         self.raisers: set[str] = set()
         """The claims that raised somewhere."""
@@ -82,24 +84,29 @@ class Reference:
         """What `judge` says of a state that a left out step leads to."""
         self._steps = self._all_asked(bits.steps, bits.more_steps, names)
         numbers = {each.name: number for number, each in enumerate(bits.steps)}
-        self._refined = [(numbers.get(each.name, SHARED), each) for each in self.judge_of.refined]
+        self._refined = [
+            (numbers.get(each.name, SHARED_BIT), each) for each in self.judge_of.refined
+        ]
 
     def _all_asked(
-        self, claims: Sequence[Promise], more: Sequence[Promise], names: frozenset[str] | None
-    ) -> list[tuple[int, Asked]]:
+        self,
+        claims: Sequence[CheckedItem],
+        more: Sequence[CheckedItem],
+        names: frozenset[str] | None,
+    ) -> list[tuple[int, BoundClaim]]:
         """Give those that are asked, with their bits."""
-        numbered = (*enumerate(claims), *((SHARED, each) for each in more))
+        numbered = (*enumerate(claims), *((SHARED_BIT, each) for each in more))
         return [
-            (number, Asked(each, self.machine.program))
+            (number, BoundClaim(each, self.machine.program))
             for number, each in numbered
             if isinstance(each, Claim) and _is_wanted(each, names)
         ]
 
-    def known(self, state: int) -> Packed:
+    def known(self, state: int) -> InternedState:
         """Give a state of the layout as one of the machine."""
         return self.machine.instances.packed(unpack_state(state, self.layout))
 
-    def packed(self, state: Packed) -> int:
+    def packed(self, state: InternedState) -> int:
         """Give a state of the machine as one of the layout."""
         whole = 0
         for at, number in enumerate(state):
@@ -115,26 +122,26 @@ class Reference:
         key = id(type_), value  # the layout keeps its types
         number = self._numbers.get(key)
         if number is None:
-            number = self._numbers[key] = index_of(value, type_)
+            number = self._numbers[key] = rank(value, type_)
         return number
 
-    def after(self, before: Packed, state: Packed) -> int:
+    def after(self, before: InternedState, state: InternedState) -> int:
         """Give the state that a step leads to, marked if the step is left out."""
         is_cut = self.layout.is_marked and self.judge_of.cuts(before, state)
         return self.packed(state) | (self.layout.mark if is_cut else 0)
 
-    def expand(self, state: int) -> Expansion:
+    def expand(self, state: int) -> Successors:
         """Give the steps from a state, in order."""
         self._refuse_symmetry()
         steps: list[tuple[int, int]] = []
         raised: int | None = None
         before = self.known(state)
         for action, _, _, after in self.machine.steps(before):
-            if isinstance(after, Raised):
+            if isinstance(after, StepError):
                 raised = len(steps) if raised is None else raised
             else:
                 steps.append((action, self.after(before, after)))
-        return Expansion(steps, raised)
+        return Successors(steps, raised)
 
     def judge(self, state: int, seen: int) -> int:
         """Give the bits of `judge`; a cover that was `seen` is not asked any more."""
@@ -166,11 +173,14 @@ class Reference:
         """Give the bits of the refinements that a step breaks; `after` is what is stored of it."""
         known, said = self.known(before), 0
         for _, _, _, state in self.machine.steps(known):
-            if not isinstance(state, Raised) and self._canonical(self.after(known, state)) == after:
+            if (
+                not isinstance(state, StepError)
+                and self._canonical(self.after(known, state)) == after
+            ):
                 said |= self._mapped(known, state)
         return said
 
-    def _mapped(self, before: Packed, after: Packed) -> int:
+    def _mapped(self, before: InternedState, after: InternedState) -> int:
         said = 0
         for number, each in self._refined:
             for hit in each.of_step(before, after):
@@ -183,10 +193,14 @@ class Reference:
     def _refuse_symmetry(self) -> None:
         self.was_asked = True
         if self.is_symmetric:
-            raise Asymmetric
+            raise SymmetryUnsound
 
     def _bits(
-        self, claims: list[tuple[int, Asked]], state: Packed, seen: int, raisers: set[str]
+        self,
+        claims: list[tuple[int, BoundClaim]],
+        state: InternedState,
+        seen: int,
+        raisers: set[str],
     ) -> int:
         """Give a bit for each claim that speaks, and add those that raise to `raisers`."""
         view = self.machine.instances.over(state)
@@ -194,7 +208,7 @@ class Reference:
         for number, asked in claims:
             if asked.claim.kind is ClaimKind.COVER and seen >> number & 1:
                 continue
-            truth = asked.claim.kind.speaks_when_true
+            truth = asked.claim.kind.is_reachability_goal
             for answer in asked.answers(view, truth=truth):
                 if answer.raised is None or asked.claim.kind is ClaimKind.CONSTRAINT:
                     said |= 1 << number  # a state in which a constraint raises is outside of it

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import I1, I64, Emitter, Value
+from modelcheck.explicit.native.emitter import I1, I64, FunctionEmitter, Value
 
 
-class Few:
+class SortedArray:
     """Writes an array of numbers, smaller ones first; more than `most` are for the class."""
 
-    def __init__(self, emitter: Emitter, most: int) -> None:
+    def __init__(self, emitter: FunctionEmitter, most: int) -> None:
         """Begin without numbers."""
         self._emitter, self._builder, self._most = emitter, emitter.builder, most
         zero = llvm.Constant(llvm.integer(32), 0)

@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from modelcheck.explicit.native.emitter import Block
-from modelcheck.explicit.native.values import Val
+from modelcheck.explicit.native.values import TypedValue
 from modelcheck.ir.types import Type
 
 
 @dataclass(frozen=True)
-class Frame:
+class Scope:
     """The names of a body.
 
     `fields` and `locals` are variables; `before` are the fields of the state before the step,
@@ -20,11 +20,11 @@ class Frame:
     `continue` and `break` go to.
     """
 
-    fields: Mapping[str, Val]
-    before: Mapping[str, Val] | None = None
-    locals: Mapping[str, Val] = field(default_factory=dict[str, Val])
-    bound: Mapping[str, Val] = field(default_factory=dict[str, Val])
-    returned: Val | None = None
+    fields: Mapping[str, TypedValue]
+    before: Mapping[str, TypedValue] | None = None
+    locals: Mapping[str, TypedValue] = field(default_factory=dict[str, TypedValue])
+    bound: Mapping[str, TypedValue] = field(default_factory=dict[str, TypedValue])
+    returned: TypedValue | None = None
     leave: Block = None
     loop: tuple[Block, Block] | None = None
 
@@ -35,6 +35,6 @@ class Frame:
             **{name: value.type for name, value in self.bound.items()},
         }
 
-    def binding(self, names: Mapping[str, Val]) -> Frame:
+    def binding(self, names: Mapping[str, TypedValue]) -> Scope:
         """Give the frame with more variables of comprehensions."""
         return replace(self, bound={**self.bound, **names})

@@ -38,12 +38,12 @@ _RANKS: dict[type, int] = {
 }
 
 
-def options_in_order(union: UnionType) -> tuple[Type, ...]:
+def union_members_in_order(union: UnionType) -> tuple[Type, ...]:
     """Give the options of a union in the canonical order of their values."""
-    return tuple(sorted(union.options, key=_rank))
+    return tuple(sorted(union.options, key=_kind_order))
 
 
-def _rank(option: Type) -> tuple[int, str]:
+def _kind_order(option: Type) -> tuple[int, str]:
     name = option.name if isinstance(option, SortType | EnumType | RecordType) else ""
     return _RANKS.get(type(option), 9), name
 
@@ -64,7 +64,7 @@ def strides(fields: tuple[tuple[str, Type], ...]) -> Iterator[int]:
 # `comb(k, n) * v**n` maps with n of k keys and v values.
 
 
-def number_of_items(items: Iterable[tuple[int, int]], keys: int, values: int) -> int:
+def rank_map(items: Iterable[tuple[int, int]], keys: int, values: int) -> int:
     """Give the number of a map, given the numbers of its keys, in order, and of their values.
 
     `keys` and `values` are how many of each its type has.  Cost: time in `keys`.
@@ -84,8 +84,8 @@ def number_of_items(items: Iterable[tuple[int, int]], keys: int, values: int) ->
     return number
 
 
-def items_at(number: int, keys: int, values: int) -> Iterator[tuple[int, int]]:
-    """Give the items of the map with this number; the inverse of `number_of_items`."""
+def unrank_map(number: int, keys: int, values: int) -> Iterator[tuple[int, int]]:
+    """Give the items of the map with this number; the inverse of `rank_map`."""
     left = 0
     while number >= comb(keys, left) * values**left:
         number -= comb(keys, left) * values**left

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, assert_never
 
-from modelcheck.explicit.native.binding import Native, binding
-from modelcheck.explicit.native.kernel.fields import LET_OTHERS_RUN
-from modelcheck.explicit.native.kernel.indexes import Indexes
+from modelcheck.explicit.native.binding import LLVMObject, binding
+from modelcheck.explicit.native.kernel.fields import YIELD_SYMBOL
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
 
 _EMPTY: Final = ""
 
@@ -26,17 +26,17 @@ class Kernel:
     """The kernel of one spec, ready to be called; see `kernel.build`."""
 
     words: int
-    indexes: Indexes
+    indexes: StateIdFormat
     explore: Call
     follow: Call
     admit: Call
     refill: Callable[[int, int, int], int]
-    engine: Native  # of llvmlite, which has no types: it owns the code
+    engine: LLVMObject  # of llvmlite, which has no types: it owns the code
     canonical: Callable[[int], None] | None
     """Replaces the state at an address by the one that is stored for it; `None` where all are."""
 
 
-class Care(Enum):
+class OptLevel(Enum):
     """How well to compile."""
 
     QUICK = "quick"
@@ -49,20 +49,20 @@ class Care(Enum):
     def level(self) -> int:
         """LLVM's optimisation level."""
         match self:
-            case Care.FULL | Care.PLAIN:
+            case OptLevel.FULL | OptLevel.PLAIN:
                 return 2
-            case Care.QUICK:
+            case OptLevel.QUICK:
                 return 0
             case _:
                 assert_never(self)
 
 
 _INLINING: Final = ("always_inliner",)
-_FEW: Final = (*_INLINING, "sroa", "simplify_cfg")
+_LIGHT_PASSES: Final = (*_INLINING, "sroa", "simplify_cfg")
 """The passes of `PLAIN`.  `QUICK` has none: code generation at level 0 makes nothing of them."""
 
 
-def compile_module(text: str, care: Care = Care.FULL) -> bytes:
+def compile_module(text: str, care: OptLevel = OptLevel.FULL) -> bytes:
     """Give a module of LLVM IR as object code for this processor.
 
     Raises: `RuntimeError` if the module is malformed.
@@ -70,16 +70,16 @@ def compile_module(text: str, care: Care = Care.FULL) -> bytes:
     _initialise()
     parsed = binding.parse_assembly(text)
     parsed.verify()
-    machine = _machine(care)
+    machine = _target_machine(care)
     tuning = binding.create_pipeline_tuning_options(speed_level=2)
     passes = binding.create_pass_builder(machine, tuning)
     match care:
-        case Care.QUICK:
+        case OptLevel.QUICK:
             pass
-        case Care.PLAIN:
-            _run(_FEW, parsed, passes)
-        case Care.FULL:
-            _run(_INLINING, parsed, passes)
+        case OptLevel.PLAIN:
+            _run_passes(_LIGHT_PASSES, parsed, passes)
+        case OptLevel.FULL:
+            _run_passes(_INLINING, parsed, passes)
             # Each function by itself, as LLVM would: what it does to a module besides takes as long
             # again, and saves nothing.
             simplifying = passes.getFunctionPassManager()
@@ -91,7 +91,7 @@ def compile_module(text: str, care: Care = Care.FULL) -> bytes:
     return bytes(machine.emit_object(parsed))
 
 
-def _run(names: Iterable[str], module: Native, passes: Native) -> None:
+def _run_passes(names: Iterable[str], module: LLVMObject, passes: LLVMObject) -> None:
     """Run passes of LLVM over a module."""
     manager = binding.create_new_module_pass_manager()
     for name in names:
@@ -99,12 +99,12 @@ def _run(names: Iterable[str], module: Native, passes: Native) -> None:
     manager.run(module, passes)
 
 
-def load_kernel(objects: Iterable[bytes], words: int, indexes: Indexes) -> Kernel:
+def load_kernel(objects: Iterable[bytes], words: int, indexes: StateIdFormat) -> Kernel:
     """Give the functions of object codes that `compile_module` gave on a machine like this one.
 
     Requires: `words` and `indexes` are those of the kernel; the codes define what they call.
     """
-    binding.add_symbol(LET_OTHERS_RUN, _yielding())
+    binding.add_symbol(YIELD_SYMBOL, _sched_yield_address())
     engine = load_objects(objects)
     two = ctypes.CFUNCTYPE(ctypes.c_int64, ctypes.c_void_p, ctypes.c_void_p)
     one = ctypes.CFUNCTYPE(None, ctypes.c_void_p)
@@ -122,21 +122,21 @@ def load_kernel(objects: Iterable[bytes], words: int, indexes: Indexes) -> Kerne
     )
 
 
-def load_objects(objects: Iterable[bytes]) -> Native:
+def load_objects(objects: Iterable[bytes]) -> LLVMObject:
     """Give an engine of llvmlite with the functions of object codes, which define what they call.
 
     What they do not define has been given to LLVM as a symbol.
     """
     _initialise()
-    machine = _machine(Care.QUICK)  # it has nothing to compile
-    engine: Native = binding.create_mcjit_compiler(binding.parse_assembly(_EMPTY), machine)
+    machine = _target_machine(OptLevel.QUICK)  # it has nothing to compile
+    engine: LLVMObject = binding.create_mcjit_compiler(binding.parse_assembly(_EMPTY), machine)
     for code in objects:
         engine.add_object_file(binding.ObjectFileRef.from_data(code))
     engine.finalize_object()
     return engine
 
 
-def _yielding() -> int:
+def _sched_yield_address() -> int:
     """Give the address of the system's function that offers the processor to other threads.
 
     Where none is known it is that of a function that does nothing.
@@ -150,7 +150,7 @@ def _yielding() -> int:
     return _address(ctypes.pythonapi.Py_IsInitialized)
 
 
-def _address(function: Native) -> int:
+def _address(function: LLVMObject) -> int:
     return ctypes.cast(function, ctypes.c_void_p).value or 0
 
 
@@ -159,7 +159,7 @@ def _initialise() -> None:
     binding.initialize_native_asmprinter()
 
 
-def _machine(care: Care) -> Native:
+def _target_machine(care: OptLevel) -> LLVMObject:
     return binding.Target.from_default_triple().create_target_machine(
         cpu=binding.get_host_cpu_name(),
         features=binding.get_host_cpu_features().flatten(),

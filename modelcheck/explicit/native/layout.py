@@ -24,14 +24,14 @@ from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Field, Module
-from modelcheck.ir.size import bits
+from modelcheck.ir.size import bit_width
 
-WORD: Final = 64
+WORD_BITS: Final = 64
 """The bits of a word."""
 
 
 @dataclass(frozen=True, slots=True)
-class Slot:
+class FieldSlot:
     """A field and its bits in the state: `width` bits from bit `offset`, counted from 0."""
 
     field: Field
@@ -41,14 +41,14 @@ class Slot:
     @property
     def word(self) -> int:
         """The word that it begins in."""
-        return self.offset // WORD
+        return self.offset // WORD_BITS
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
     """The slots of a state, and how many words it has: at least one."""
 
-    slots: tuple[Slot, ...]
+    slots: tuple[FieldSlot, ...]
     words: int
     is_marked: bool = False
     """Whether the last bit is a mark."""
@@ -56,14 +56,14 @@ class Layout:
     @property
     def mark(self) -> int:
         """The bit of a state that a left out step leads to, 0 where there is none."""
-        return self.is_marked << self.words * WORD - 1
+        return self.is_marked << self.words * WORD_BITS - 1
 
     @property
     def used(self) -> int:
         """The bits that some value uses; the others are always 0."""
         return sum(slot.width for slot in self.slots) + self.is_marked
 
-    def slot(self, name: str) -> Slot:
+    def slot(self, name: str) -> FieldSlot:
         """Give the slot of the field `name`, which must exist."""
         return next(slot for slot in self.slots if slot.field.name == name)
 
@@ -74,21 +74,21 @@ def layout_of(module: Module) -> Layout:
     Requires: the types of its fields are bounded.
     """
     bounds = module.of_kind(ClaimKind.CONSTRAINT)
-    return lay_out(module.fields, is_marked=any(each.over_steps for each in bounds))
+    return layout_fields(module.fields, is_marked=any(each.over_steps for each in bounds))
 
 
-def lay_out(fields: tuple[Field, ...], *, is_marked: bool = False) -> Layout:
+def layout_fields(fields: tuple[Field, ...], *, is_marked: bool = False) -> Layout:
     """Give the layout of a state with these fields, in their order.
 
     Requires: the fields' types are bounded.
     """
-    slots: list[Slot] = []
+    slots: list[FieldSlot] = []
     end = 0
     for field in fields:
-        width = bits(field.type)
-        crosses = end // WORD != (end + max(width, 1) - 1) // WORD
-        if width <= WORD and crosses:
-            end = (end // WORD + 1) * WORD
-        slots.append(Slot(field, end, width))
+        width = bit_width(field.type)
+        crosses = end // WORD_BITS != (end + max(width, 1) - 1) // WORD_BITS
+        if width <= WORD_BITS and crosses:
+            end = (end // WORD_BITS + 1) * WORD_BITS
+        slots.append(FieldSlot(field, end, width))
         end += width
-    return Layout(tuple(slots), max(1, -(-(end + is_marked) // WORD)), is_marked)
+    return Layout(tuple(slots), max(1, -(-(end + is_marked) // WORD_BITS)), is_marked)

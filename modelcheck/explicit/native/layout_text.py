@@ -4,24 +4,27 @@ from __future__ import annotations
 
 from tabulate import tabulate
 
-from modelcheck.explicit.native.layout import WORD, Layout
+from modelcheck.explicit.native.layout import WORD_BITS, Layout
 from modelcheck.ir.types import show_type
 
 
-def show_layout(layout: Layout) -> str:
+def format_layout(layout: Layout) -> str:
     """Give the table, and under it the size of a state."""
     rows = [
         (
             slot.field.name,
             show_type(slot.field.type),
             slot.width,
-            slot.offset // WORD,
-            slot.offset % WORD,
+            slot.offset // WORD_BITS,
+            slot.offset % WORD_BITS,
         )
         for slot in layout.slots
     ]
     table = tabulate(rows, headers=("field", "type", "bits", "word", "offset"), tablefmt="simple")
     words = "1 word" if layout.words == 1 else f"{layout.words} words"
-    unused = layout.words * WORD - layout.used
-    size = f"{layout.used} bits in {words} of {WORD}, {layout.words * WORD // 8} bytes a state"
+    unused = layout.words * WORD_BITS - layout.used
+    size = (
+        f"{layout.used} bits in {words} of {WORD_BITS}, "
+        f"{layout.words * WORD_BITS // 8} bytes a state"
+    )
     return f"{table}\n\n{size}; {unused} bits are not used"

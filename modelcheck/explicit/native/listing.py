@@ -12,11 +12,11 @@ from math import ceil
 from typing import Final
 
 from modelcheck.explicit.native.bit_fields import shifted_left
-from modelcheck.explicit.native.emitter import I64, Emitter, Value
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.native.encoding import unpack
 from modelcheck.explicit.native.packing import pack
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val, checked_width, is_word
+from modelcheck.explicit.native.values import TypedValue, checked_width, is_word
 from modelcheck.ir import values
 from modelcheck.ir.module import Claim
 from modelcheck.ir.types import IntType, Type
@@ -26,7 +26,7 @@ _MASK: Final = (1 << _WORD) - 1
 
 
 @dataclass(frozen=True)
-class Listed:
+class TableLocation:
     """Where a list is, among some numbers."""
 
     place: int
@@ -37,7 +37,7 @@ class Listed:
     """How many numbers an entry has."""
 
 
-def size_of(claims: Iterable[Claim]) -> int:
+def entry_words(claims: Iterable[Claim]) -> int:
     """Give how many numbers an entry has in a list of these claims.
 
     Raises: `Unsupported` when a parameter has no bits.
@@ -46,7 +46,7 @@ def size_of(claims: Iterable[Claim]) -> int:
     return 1 + max((sum(_words(one.type) for one in each) for each in parameters), default=0)
 
 
-def entry(number: int, claim: Claim, given: Sequence[values.Value], size: int) -> list[int]:
+def encode_entry(number: int, claim: Claim, given: Sequence[values.Value], size: int) -> list[int]:
     """Give the entry of a claim, by its number, for the values of its parameters.
 
     It is filled up to `size`.
@@ -57,11 +57,13 @@ def entry(number: int, claim: Claim, given: Sequence[values.Value], size: int) -
     return [number, *words, *[0] * (size - 1 - len(words))]
 
 
-def value_of_words(emitter: Emitter, words: Iterator[Value], type_: Type) -> Val:
+def emit_decode_argument(
+    emitter: FunctionEmitter, words: Iterator[Value], type_: Type
+) -> TypedValue:
     """Write how the next of these words become a value."""
     own = islice(words, _words(type_))
     if isinstance(type_, IntType):
-        return Val(type_, tuple(own))
+        return TypedValue(type_, tuple(own))
     width = max(1, checked_width(type_))
     packed = emitter.resized(next(own), width)
     for place, word in enumerate(own, 1):

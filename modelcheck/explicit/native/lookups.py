@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from modelcheck.explicit.native.bit_fields import has_bit
 from modelcheck.explicit.native.containers import item_at
-from modelcheck.explicit.native.conversions import convert, fit
-from modelcheck.explicit.native.emitter import Emitter, Value
-from modelcheck.explicit.native.encoding import number_of
-from modelcheck.explicit.native.indexing import options_in_order
-from modelcheck.explicit.native.room import bounds_of_all
+from modelcheck.explicit.native.conversions import convert, try_convert
+from modelcheck.explicit.native.emitter import FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import rank
+from modelcheck.explicit.native.indexing import union_members_in_order
+from modelcheck.explicit.native.room import join_types
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val, load, store, zeroed_variable
-from modelcheck.ir.type_relations.bounds import same_kind
+from modelcheck.explicit.native.values import TypedValue, load, store, zeroed_variable
+from modelcheck.ir.type_relations.bounds import same_erased_type
 from modelcheck.ir.types import MapType, RecordType, Type, UnionType
 
 
-def attribute(emitter: Emitter, operand: Val, name: str) -> Val:
+def attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> TypedValue:
     """Give the field of a record, also where that is one of several kinds."""
     if isinstance(operand.type, RecordType):
         names = [each for each, _ in operand.type.fields]
-        part: Val = operand.parts[names.index(name)]
+        part: TypedValue = operand.parts[names.index(name)]
         return part
     if not isinstance(operand.type, UnionType):
         raise Unsupported(operand.type)
@@ -30,7 +30,7 @@ def attribute(emitter: Emitter, operand: Val, name: str) -> Val:
     if len(having) == 1:
         return attribute(emitter, having[0], name)
     parts = [attribute(emitter, part, name) for part in having]
-    type_ = bounds_of_all([part.type for part in parts])
+    type_ = join_types([part.type for part in parts])
     result = zeroed_variable(emitter, type_)
     for number, option in enumerate(operand.parts[1:]):
         if option not in having:
@@ -41,16 +41,16 @@ def attribute(emitter: Emitter, operand: Val, name: str) -> Val:
     return load(emitter, result)
 
 
-def is_instance(emitter: Emitter, operand: Val, options: tuple[Type, ...]) -> Value:
+def is_instance(emitter: FunctionEmitter, operand: TypedValue, options: tuple[Type, ...]) -> Value:
     """Tell whether a value is of one of the types, whatever their bounds."""
 
     def wanted(type_: Type) -> bool:
-        return any(same_kind(type_, option) for option in options)
+        return any(same_erased_type(type_, option) for option in options)
 
     if not isinstance(operand.type, UnionType):
         return emitter.true() if wanted(operand.type) else emitter.false()
     held = emitter.false()
-    for number, option in enumerate(options_in_order(operand.type)):
+    for number, option in enumerate(union_members_in_order(operand.type)):
         if wanted(option):
             tag = emitter.number(number)
             is_it = emitter.builder.icmp_unsigned("==", operand.parts[0], tag)
@@ -58,23 +58,23 @@ def is_instance(emitter: Emitter, operand: Val, options: tuple[Type, ...]) -> Va
     return held
 
 
-def keyed(emitter: Emitter, table: Val, key: Val) -> tuple[Value, Value]:
+def find_key(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> tuple[Value, Value]:
     """Tell whether a map has a key, and give the key's number."""
     if not isinstance(table.type, MapType):
         raise Unsupported(table.type)
-    fits, converted = fit(emitter, key, table.type.key)
-    number = number_of(emitter, converted)
+    fits, converted = try_convert(emitter, key, table.type.key)
+    number = rank(emitter, converted)
     return emitter.builder.and_(fits, has_bit(emitter, table.parts[0], number)), number
 
 
-def lookup(emitter: Emitter, table: Val, key: Val) -> Val:
+def lookup(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> TypedValue:
     """Give what a map has under a key; slow where it has none."""
-    there, number = keyed(emitter, table, key)
+    there, number = find_key(emitter, table, key)
     emitter.slow_unless(there)
     return item_at(emitter, table, number)
 
 
-def index_from_start(emitter: Emitter, items: Val, index: Value) -> Value:
+def normalise_index(emitter: FunctionEmitter, items: TypedValue, index: Value) -> Value:
     """Give a list's index from its start; slow where it is outside of the list."""
     builder = emitter.builder
     length = items.parts[0]

@@ -11,8 +11,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import I64, Emitter, Native, Value
-from modelcheck.explicit.native.unasked import UNASKED, words_of
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, LLVMObject, Value
+from modelcheck.explicit.native.unasked import COVERAGE_SYMBOL, bitmap_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -20,15 +20,17 @@ if TYPE_CHECKING:
 _WORD: Final = 64
 
 
-def declare_marks(module: Native, count: int) -> None:
+def declare_coverage_bitmap(module: LLVMObject, count: int) -> None:
     """Add the bits of so many marks to a module, all of them set."""
-    words = words_of(count)
+    words = bitmap_words(count)
     kind = llvm.array(I64, words)
     left = (1 << count) - 1
-    module.share(UNASKED, kind, [left >> _WORD * n & (1 << _WORD) - 1 for n in range(words)])
+    module.share(
+        COVERAGE_SYMBOL, kind, [left >> _WORD * n & (1 << _WORD) - 1 for n in range(words)]
+    )
 
 
-def any_left(emitter: Emitter, module: Native, numbers: Iterable[int]) -> Value:
+def any_uncovered(emitter: FunctionEmitter, module: LLVMObject, numbers: Iterable[int]) -> Value:
     """Tell whether some of the marks were not come by."""
     builder, found = emitter.builder, emitter.number(0)
     for word, bits in _by_word(numbers).items():
@@ -37,7 +39,7 @@ def any_left(emitter: Emitter, module: Native, numbers: Iterable[int]) -> Value:
     return builder.icmp_unsigned("!=", found, emitter.number(0))
 
 
-def clear_marks(emitter: Emitter, module: Native) -> None:
+def flush_probes(emitter: FunctionEmitter, module: LLVMObject) -> None:
     """Clear the bits of the marks that were come by since this was last written."""
     builder, zero = emitter.builder, emitter.number(0)
     for word, gathered in emitter.marks.items():
@@ -49,16 +51,18 @@ def clear_marks(emitter: Emitter, module: Native) -> None:
     emitter.marks.clear()
 
 
-def clear_mark(emitter: Emitter, module: Native, number: int) -> None:
+def record_probe(emitter: FunctionEmitter, module: LLVMObject, number: int) -> None:
     """Clear the bit of one mark."""
     word, bit = divmod(number, _WORD)
-    with emitter.where(any_left(emitter, module, [number])):
+    with emitter.where(any_uncovered(emitter, module, [number])):
         left = emitter.number(~(1 << bit) & (1 << _WORD) - 1)
         emitter.builder.atomic_rmw("and", _address(emitter, module, word), left, "monotonic")
 
 
-def _address(emitter: Emitter, module: Native, word: int) -> Value:
-    return emitter.builder.gep(module.shared[UNASKED], [emitter.number(0), emitter.number(word)])
+def _address(emitter: FunctionEmitter, module: LLVMObject, word: int) -> Value:
+    return emitter.builder.gep(
+        module.shared[COVERAGE_SYMBOL], [emitter.number(0), emitter.number(word)]
+    )
 
 
 def _by_word(numbers: Iterable[int]) -> dict[int, int]:

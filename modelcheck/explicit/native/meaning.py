@@ -6,26 +6,26 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.explicit.native.kernel.fields import DEADLOCK, RAISED
-from modelcheck.explicit.native.searched import Found, Meaning
+from modelcheck.explicit.native.searched import ClaimMasks, SearchResult
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 
-Promise: TypeAlias = Claim | Refinement
+CheckedItem: TypeAlias = Claim | Refinement
 """What a bit stands for."""
 
-_VIOLATIONS = {each for each in ClaimKind if each.is_broken_by_runs}
+_VIOLATIONS = {each for each in ClaimKind if each.has_counterexamples}
 
-_P = TypeVar("_P", Claim, Promise)
+_P = TypeVar("_P", Claim, CheckedItem)
 
-MOST: Final = DEADLOCK
+MAX_CLAIM_BITS: Final = DEADLOCK
 """How many claims about states, or about steps, have bits."""
 
-SHARED: Final = MOST - 1
+SHARED_BIT: Final = MAX_CLAIM_BITS - 1
 """The bit of all those that have none of their own, where there are more: one of them is false."""
 
 
 @dataclass(frozen=True)
-class Bits:
+class ClaimBits:
     """The claim of each bit: of `judge` in `states`, of `judge_step` in `steps`.
 
     What is more than there are bits shares one: `more_states`, `more_steps`.  A constraint on
@@ -33,15 +33,15 @@ class Bits:
     """
 
     states: tuple[Claim, ...]
-    steps: tuple[Promise, ...]
+    steps: tuple[CheckedItem, ...]
     more_states: tuple[Claim, ...] = ()
-    more_steps: tuple[Promise, ...] = ()
+    more_steps: tuple[CheckedItem, ...] = ()
 
-    def meaning(self, names: frozenset[str] | None) -> Meaning:
+    def meaning(self, names: frozenset[str] | None) -> ClaimMasks:
         """Say what the bits mean to a search that looks for the claims in `names`, or for all."""
         raised = 1 << RAISED
         deadlock = 1 << DEADLOCK if names is None or "deadlock" in names else 0
-        return Meaning(
+        return ClaimMasks(
             violations=_mask(self.states, _VIOLATIONS, names)
             | _shared(self.more_states, names)
             | deadlock
@@ -52,7 +52,7 @@ class Bits:
         )
 
 
-def bits_of(module: Module) -> Bits:
+def assign_claim_bits(module: Module) -> ClaimBits:
     """Give a bit to all that an engine looks at: refinements, then claims as in the source."""
     looked_at = [claim for claim in module.claims if claim.kind is not ClaimKind.ASSUME]
     states, more_states = _given(
@@ -62,10 +62,10 @@ def bits_of(module: Module) -> Bits:
     )
     over_steps = tuple(each for each in looked_at if each.over_steps)
     steps, more_steps = _given((*module.refinements, *over_steps))
-    return Bits(states, steps, more_states, more_steps)
+    return ClaimBits(states, steps, more_states, more_steps)
 
 
-def as_asked(module: Typed, names: frozenset[str] | None) -> Typed:
+def spec_to_compile(module: Typed, names: frozenset[str] | None) -> Typed:
     """Give the spec as it is compiled where the claims in `names` are asked for, or all.
 
     Without refinements that nobody asks for, steps are judged sooner.  Other claims are left out
@@ -76,15 +76,17 @@ def as_asked(module: Typed, names: frozenset[str] | None) -> Typed:
     asked = tuple(each for each in module.refinements if each.name in names)
     if asked != module.refinements:
         module = Typed(replace(module, refinements=asked))
-    bits = bits_of(module)
+    bits = assign_claim_bits(module)
     return (
-        with_claims(module, names) if max(len(bits.states), len(bits.steps)) >= SHARED else module
+        with_claims(module, names)
+        if max(len(bits.states), len(bits.steps)) >= SHARED_BIT
+        else module
     )
 
 
 def with_claims(module: Typed, names: frozenset[str]) -> Typed:
     """Give the spec without those claims that are not in `names`."""
-    claims = (each for each in module.claims if each.name in names or not each.kind.is_asked_for)
+    claims = (each for each in module.claims if each.name in names or not each.kind.is_selectable)
     return Typed(replace(module, claims=tuple(claims)))
 
 
@@ -93,20 +95,22 @@ def _given(claims: tuple[_P, ...]) -> tuple[tuple[_P, ...], tuple[_P, ...]]:
 
     These can only be violated: the last of them come last.
     """
-    if len(claims) <= MOST:
+    if len(claims) <= MAX_CLAIM_BITS:
         return claims, ()
     at = [number for number, each in enumerate(claims) if each.kind in _VIOLATIONS]
-    shared = frozenset(at[-(len(claims) - SHARED) :])
+    shared = frozenset(at[-(len(claims) - SHARED_BIT) :])
     own = tuple(each for number, each in enumerate(claims) if number not in shared)
     return own, tuple(claims[number] for number in sorted(shared))
 
 
-def _shared(claims: tuple[Promise, ...], names: frozenset[str] | None) -> int:
+def _shared(claims: tuple[CheckedItem, ...], names: frozenset[str] | None) -> int:
     is_asked = any(names is None or each.name in names for each in claims)
-    return 1 << SHARED if is_asked else 0
+    return 1 << SHARED_BIT if is_asked else 0
 
 
-def _mask(claims: tuple[Promise, ...], kinds: set[ClaimKind], names: frozenset[str] | None) -> int:
+def _mask(
+    claims: tuple[CheckedItem, ...], kinds: set[ClaimKind], names: frozenset[str] | None
+) -> int:
     return sum(
         1 << number
         for number, claim in enumerate(claims)
@@ -114,7 +118,7 @@ def _mask(claims: tuple[Promise, ...], kinds: set[ClaimKind], names: frozenset[s
     )
 
 
-def is_shared(found: Found, bits: Bits) -> bool:
+def is_shared(found: SearchResult, bits: ClaimBits) -> bool:
     """Tell whether a search has found one false of the claims that share a bit."""
     of_states, of_steps = bits.more_states and found.first, bits.more_steps and found.steps
-    return SHARED in of_states or SHARED in of_steps
+    return SHARED_BIT in of_states or SHARED_BIT in of_steps

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.native.cache import Cache
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.jit import Care
+    from modelcheck.explicit.native.jit import OptLevel
 
 
 @dataclass(frozen=True)
-class Native:
+class NativeOptions:
     """How compiled code explores: by how many workers, one state per orbit or all of them.
 
     `care` is that of the spec's own code, as in `code_of`.
@@ -21,4 +21,4 @@ class Native:
     workers: int = 1
     is_symmetric: bool = True
     cache: Cache = field(default_factory=lambda: Cache(None))
-    care: Care | None = None
+    care: OptLevel | None = None

@@ -8,24 +8,24 @@ import sys
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.explicit.machine import SPARED_BYTES
-from modelcheck.host.machine import available_bytes, own_bytes, total_bytes
+from modelcheck.explicit.machine import RESERVED_BYTES
+from modelcheck.host.machine import available_bytes, resident_bytes, total_bytes
 
 _PAGE: Final = mmap.PAGESIZE
-_UNRESERVED: Final = 0x4000 if sys.platform == "linux" else 0
+_MAP_NORESERVE: Final = 0x4000 if sys.platform == "linux" else 0
 """Linux's `MAP_NORESERVE`: the address space needs no memory behind it yet."""
 
 _PRIVATE: Final = (
-    mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | _UNRESERVED
+    mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | _MAP_NORESERVE
     if hasattr(mmap, "MAP_PRIVATE") and hasattr(mmap, "MAP_ANONYMOUS")
     else None
 )
 """The flags for memory that only this process has; Windows knows no other, and no flags."""
 
-_LARGE_PAGE: Final = 2 << 20
+_HUGE_PAGE: Final = 2 << 20
 """Where a region may have pages of this size, far fewer are to be given and looked up."""
 
-_SPARED: Final = 16
+_RESERVE_DIVISOR: Final = 16
 """One part in so many of the memory that is free is left to others."""
 
 
@@ -37,12 +37,12 @@ class Region:
 
     def __init__(self, size: int) -> None:
         """Take the address space.  Raises: `MemoryError` if there is none of that size."""
-        self.size = whole_pages(size)
+        self.size = round_up_to_pages(size)
         try:
             self._bytes = _mapped(self.size)
         except OSError as error:
             raise MemoryError from error
-        if self.size >= _LARGE_PAGE and hasattr(mmap, "MADV_HUGEPAGE"):
+        if self.size >= _HUGE_PAGE and hasattr(mmap, "MADV_HUGEPAGE"):
             self._bytes.madvise(mmap.MADV_HUGEPAGE)
         self.address = ctypes.addressof(ctypes.c_char.from_buffer(self._bytes))
 
@@ -51,7 +51,7 @@ def _mapped(size: int) -> mmap.mmap:
     return mmap.mmap(-1, size) if _PRIVATE is None else mmap.mmap(-1, size, flags=_PRIVATE)
 
 
-def whole_pages(size: int) -> int:
+def round_up_to_pages(size: int) -> int:
     """Give how many bytes a region of `size` takes."""
     return -(-max(size, 1) // _PAGE) * _PAGE
 
@@ -66,13 +66,13 @@ class Budget:
     def of(most_bytes: int | None) -> Budget:
         """Give what is left of a limit for the process or, without one, what can be spared."""
         available = available_bytes()
-        spare = available - max(available // _SPARED, SPARED_BYTES)
+        spare = available - max(available // _RESERVE_DIVISOR, RESERVED_BYTES)
         if most_bytes is not None:
-            spare = min(spare, most_bytes - own_bytes())
+            spare = min(spare, most_bytes - resident_bytes())
         return Budget(max(spare, 0))
 
 
-def most_bytes(limit: int | None) -> int:
+def max_budget_bytes(limit: int | None) -> int:
     """Give what no budget under a limit for the process can be above.
 
     Unlike a budget, it does not depend on what else the machine does.

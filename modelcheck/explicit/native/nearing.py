@@ -15,35 +15,42 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.arrays import Numbers
+from modelcheck.explicit.native.arrays import U64Array
 from modelcheck.explicit.native.binding import binding
 from modelcheck.explicit.native.code import object_code
-from modelcheck.explicit.native.jit import Care, load_objects
-from modelcheck.explicit.native.kernel.code import Array, Code, Loop, Number, declare, define
-from modelcheck.explicit.native.kernel.fields import ACTION, DEADLOCK, RAISED, Place
+from modelcheck.explicit.native.jit import OptLevel, load_objects
+from modelcheck.explicit.native.kernel.code import (
+    U64,
+    Array,
+    FunctionBuilder,
+    Loop,
+    declare,
+    define,
+)
+from modelcheck.explicit.native.kernel.fields import ACTION, DEADLOCK, RAISED, SearchField
 from modelcheck.explicit.native.kernel.table import define_find
-from modelcheck.explicit.native.kernel.words import mixed
+from modelcheck.explicit.native.kernel.words import hash_state
 from modelcheck.explicit.native.memory import Region
 from modelcheck.explicit.native.starts import each_state
-from modelcheck.explicit.reference.shortest import FOLLOWED, On, Target, steps_on
-from modelcheck.explicit.reference.steps import Raised
+from modelcheck.explicit.reference.shortest import BEAM_WIDTH, NextStep, Target, steps_on
+from modelcheck.explicit.reference.steps import StepError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.cache import Cache
-    from modelcheck.explicit.native.code import Code as SpecCode
-    from modelcheck.explicit.native.emitter import Native
-    from modelcheck.explicit.native.fallback import Reference
-    from modelcheck.explicit.native.kernel.indexes import Indexes
-    from modelcheck.explicit.native.searched import Found
-    from modelcheck.explicit.native.starts import Starts
-    from modelcheck.explicit.reference.mirror import Live
-    from modelcheck.explicit.reference.running import Packed
+    from modelcheck.explicit.native.code import CompiledSpec as SpecCode
+    from modelcheck.explicit.native.emitter import LLVMObject
+    from modelcheck.explicit.native.fallback import ReferenceFallback
+    from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+    from modelcheck.explicit.native.searched import SearchResult
+    from modelcheck.explicit.native.starts import InitialStates
+    from modelcheck.explicit.reference.mirror import PyObject
+    from modelcheck.explicit.reference.running import InternedState
     from modelcheck.explicit.reference.shortest import StepsOf
     from modelcheck.explicit.reference.steps import Outcome
 
-_ROOM: Final = 1 << 14
+_MAX_SUCCESSORS: Final = 1 << 14
 """The most steps that a state may have here; the class is asked about those of others."""
-_PIECE: Final = 1 << 14
+_BATCH_SIZE: Final = 1 << 14
 """How many states are looked at in a call, which nothing interrupts."""
 _LARGEST: Final = (1 << 63) - 1
 """More than this is below 0: what `expand` gives where a state is left to the class."""
@@ -51,7 +58,7 @@ _FAULTS: Final = 32
 """The bits of a number of faults."""
 
 
-class _Near(IntEnum):
+class _SweepField(IntEnum):
     """The places of what is looked at."""
 
     FAULTS = 0
@@ -76,10 +83,10 @@ _Sweep: TypeAlias = Callable[[int, int, int, int], int]
 
 
 @dataclass(frozen=True, eq=False)
-class Functions:
+class SweepFunctions:
     """The compiled functions, over addresses and numbers."""
 
-    engine: Native  # of llvmlite, which has no types: it owns the code
+    engine: LLVMObject  # of llvmlite, which has no types: it owns the code
     ends: _Sweep
     """Looks for states without a step that are not final."""
     last: _Sweep
@@ -90,16 +97,16 @@ class Functions:
     """Gives the number of what is stored for a state."""
 
 
-class Nearer:
+class NativePathOracle:
     """Knows the shortest ways to a target: see `Nearing`."""
 
     def __init__(
         self,
-        functions: Functions,
-        found: Found,
-        reference: Reference,
+        functions: SweepFunctions,
+        found: SearchResult,
+        reference: ReferenceFallback,
         steps_of: StepsOf,
-        initial: Starts,
+        initial: InitialStates,
         target: Target,
     ) -> None:
         """Look back from a target.
@@ -113,26 +120,28 @@ class Nearer:
         is_fault = bytes(each.fault for each in self._machine.program.module.actions)
         arrays = found.arrays
         self._levels = [*found.levels, arrays.stored]
-        self._near = Numbers(_PLACES)
+        self._near = U64Array(_PLACES)
         sizes = {
-            _Near.FAULTS: arrays.stored * _FAULTS // 8,
-            _Near.IS_FAULT: len(is_fault),
-            _Near.OUT: _ROOM * arrays.words * 8,
-            _Near.ACTIONS: _ROOM * ACTION // 8,
+            _SweepField.FAULTS: arrays.stored * _FAULTS // 8,
+            _SweepField.IS_FAULT: len(is_fault),
+            _SweepField.OUT: _MAX_SUCCESSORS * arrays.words * 8,
+            _SweepField.ACTIONS: _MAX_SUCCESSORS * ACTION // 8,
         }
         self._regions = {place: Region(max(1, size)) for place, size in sizes.items()}
         for place, region in self._regions.items():
             self._near[place] = region.address
-        self._faults = (ctypes.c_uint32 * arrays.stored).from_address(self._near[_Near.FAULTS])
-        ctypes.memmove(self._near[_Near.IS_FAULT], is_fault, len(is_fault))
+        self._faults = (ctypes.c_uint32 * arrays.stored).from_address(
+            self._near[_SweepField.FAULTS]
+        )
+        ctypes.memmove(self._near[_SweepField.IS_FAULT], is_fault, len(is_fault))
         self._look_back()
 
     def _look_back(self) -> None:
         target, functions, bits = self._target, self._functions, self._reference.bits
         numbers = {each.name: 1 << at for at, each in enumerate(bits.states)}
-        self._near[_Near.BITS] = (numbers | {"deadlock": 1 << DEADLOCK}).get(target.key[1], 0)
+        self._near[_SweepField.BITS] = (numbers | {"deadlock": 1 << DEADLOCK}).get(target.key[1], 0)
         steps = {each.name: 1 << at for at, each in enumerate(bits.steps)}
-        self._near[_Near.STEP_BITS] = steps.get(target.key[1], 0)
+        self._near[_SweepField.STEP_BITS] = steps.get(target.key[1], 0)
         depth = target.depth
         if target.is_over:
             self._sweep(functions.ends, depth, partial(self._shown, None))
@@ -140,32 +149,34 @@ class Nearer:
             depth -= 1
             self._sweep(functions.last, depth, partial(self._fewest, depth + 1))
         for number in reversed(range(depth)):
-            self._near[_Near.BEGIN], self._near[_Near.END] = self._levels[number + 1 : number + 3]
+            self._near[_SweepField.BEGIN], self._near[_SweepField.END] = self._levels[
+                number + 1 : number + 3
+            ]
             self._sweep(functions.near, number, partial(self._fewest, number + 1))
 
     def _sweep(
-        self, function: _Sweep, level: int, by_class: Callable[[Packed], int | None]
+        self, function: _Sweep, level: int, by_class: Callable[[InternedState], int | None]
     ) -> None:
         """Look at the states of a level; the class tells of those that are left to it."""
         at, end = self._levels[level : level + 2]
         places = self._found.arrays.numbers.address, self._near.address
         while at < end:
-            until = min(at + _PIECE, end)
+            until = min(at + _BATCH_SIZE, end)
             at = function(*places, at, until)
             if at < until:
                 faults = by_class(self._reference.known(self._found.state(at)))
                 self._faults[at] = 0 if faults is None else faults + 1
                 at += 1
 
-    def _shown(self, before: Packed | None, after: Outcome) -> int | None:
+    def _shown(self, before: InternedState | None, after: Outcome) -> int | None:
         return None if self._target.shown(before, after) is None else 0
 
-    def _fewest(self, number: int, state: Packed) -> int | None:
+    def _fewest(self, number: int, state: InternedState) -> int | None:
         is_fault = self._machine.is_fault
         ways = self.on(number, state)
         return min((each.left + is_fault(each.taken) for each in ways), default=None)
 
-    def on(self, number: int, at: Live) -> Sequence[On]:
+    def on(self, number: int, at: PyObject) -> Sequence[NextStep]:
         """Give the steps that go on: see `Nearing`."""
         if number == 0:
             return self._starts()
@@ -173,7 +184,7 @@ class Nearer:
         left = partial(self._shown if is_last else partial(self._after, number), at)
         return steps_on(self._steps_of(at), left)
 
-    def _starts(self) -> Sequence[On]:
+    def _starts(self) -> Sequence[NextStep]:
         """Give the initial states to begin in, with the fewest faults, up to so many."""
         fewest = 0
         places: dict[bytes, int] = {}
@@ -185,15 +196,15 @@ class Nearer:
             if left < fewest or not places:
                 fewest = left
                 places = {}
-            if left == fewest and len(places) < FOLLOWED:
+            if left == fewest and len(places) < BEAM_WIDTH:
                 places.setdefault(packed, place)
         numbers = list(places.values())
         pairs = zip(numbers, self._initial.taken(numbers), strict=True)
-        return [On(place, taken, taken[3], fewest) for place, taken in pairs]
+        return [NextStep(place, taken, taken[3], fewest) for place, taken in pairs]
 
-    def _after(self, number: int, before: Packed, state: Outcome) -> int | None:
+    def _after(self, number: int, before: InternedState, state: Outcome) -> int | None:
         """Give what is known of a state that so many steps lead to."""
-        if isinstance(state, Raised):
+        if isinstance(state, StepError):
             return None
         size = self._found.arrays.words * 8
         return self._known(number, self._reference.after(before, state).to_bytes(size, "little"))
@@ -207,7 +218,7 @@ class Nearer:
         return self._faults[at] - 1 if self._faults[at] else None
 
 
-def functions_for(code: SpecCode, spec: Native, cache: Cache) -> Functions:
+def functions_for(code: SpecCode, spec: LLVMObject, cache: Cache) -> SweepFunctions:
     """Give the functions for the states of a spec, which the engine `spec` has compiled.
 
     Requires: `spec` lives as long as they do.
@@ -229,35 +240,35 @@ def functions_for(code: SpecCode, spec: Native, cache: Cache) -> Functions:
     _define_ends(module, words, indexes)
     _define_near(module, words, indexes)
     _define_last(module, words, indexes, has_steps=has_steps)
-    engine = load_objects([object_code(str(module), Care.PLAIN, cache)])
+    engine = load_objects([object_code(str(module), OptLevel.PLAIN, cache)])
 
     def function(name: str, arguments: int) -> Callable[..., int]:
         kind = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * arguments)
         return kind(engine.get_function_address(name))
 
     sweeps = {name: function(name, 4) for name in ("ends", "last", "near")}
-    return Functions(engine=engine, number=function("number", 2), **sweeps)
+    return SweepFunctions(engine=engine, number=function("number", 2), **sweeps)
 
 
-def _define_number(module: Native, words: int, *, has_orbits: bool) -> None:
+def _define_number(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
     """Add `number(places, state)`: the number of what is stored for it, or `NOWHERE`."""
 
-    def write(code: Code, places: Array, state: Array) -> None:
+    def write(code: FunctionBuilder, places: Array, state: Array) -> None:
         if has_orbits:
             code.call("canonical", state)
-        table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-        store, hash_ = places.array(Place.STORE), mixed(code, words, state)
+        table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+        store, hash_ = places.array(SearchField.STORE), hash_state(code, words, state)
         code.give(code.call("kernel.find", table, buckets, store, hash_, state, code.scratch(1)))
 
     define(module, "number", (64, 64), write, is_public=True)
 
 
 def _define_sweep(
-    module: Native,
+    module: LLVMObject,
     name: str,
     words: int,
-    indexes: Indexes,
-    look: Callable[[Code, Loop, Array, Array, Number, Array, Number], None],
+    indexes: StateIdFormat,
+    look: Callable[[FunctionBuilder, Loop, Array, Array, U64, Array, U64], None],
 ) -> None:
     """Add `name(places, near, from, until)`: look at each state that was expanded, and its steps.
 
@@ -265,16 +276,19 @@ def _define_sweep(
     the class; the places; the state's number, the state, and how many steps it has.
     """
 
-    def write(code: Code, places: Array, near: Array, start: Number, until: Number) -> None:
-        store, parents = places.array(Place.STORE), places.array(Place.PARENTS, indexes.bits)
-        out, actions = near.array(_Near.OUT), near.array(_Near.ACTIONS, ACTION)
+    def write(code: FunctionBuilder, places: Array, near: Array, start: U64, until: U64) -> None:
+        store, parents = (
+            places.array(SearchField.STORE),
+            places.array(SearchField.PARENTS, indexes.bits),
+        )
+        out, actions = near.array(_SweepField.OUT), near.array(_SweepField.ACTIONS, ACTION)
         at = code.variable(start)
         with code.loop() as loop:
             state = at.get()
             loop.leave_if(state >= until)
             with code.when(parents[state] < indexes.outside):
                 here = store.from_(state * words)
-                count = code.call("expand", here, out, actions, code.number(_ROOM))
+                count = code.call("expand", here, out, actions, code.number(_MAX_SUCCESSORS))
                 loop.leave_if(count > _LARGEST)
                 look(code, loop, places, near, state, here, count)
             at.set(state + 1)
@@ -283,60 +297,77 @@ def _define_sweep(
     define(module, name, (64, 64, 0, 0), write, is_public=True)
 
 
-def _define_ends(module: Native, words: int, indexes: Indexes) -> None:
+def _define_ends(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     def look(
-        code: Code,
+        code: FunctionBuilder,
         loop: Loop,
         places: Array,
         near: Array,
-        state: Number,
+        state: U64,
         here: Array,
-        count: Number,
+        count: U64,
     ) -> None:
         with code.when(count.equals(0)):
             said = code.call("judge", here)
             loop.leave_if((said >> RAISED).differs(0))
-            is_shown = (near[_Near.BITS] >> DEADLOCK).differs(0)
-            with code.when((said & places[Place.FINAL_MASK]).equals(0) & is_shown):
-                near.array(_Near.FAULTS, _FAULTS)[state] = 1
+            is_shown = (near[_SweepField.BITS] >> DEADLOCK).differs(0)
+            with code.when((said & places[SearchField.FINAL_MASK]).equals(0) & is_shown):
+                near.array(_SweepField.FAULTS, _FAULTS)[state] = 1
 
     _define_sweep(module, "ends", words, indexes, look)
 
 
-def _define_near(module: Native, words: int, indexes: Indexes) -> None:
+def _define_near(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     def look(
-        code: Code, _: Loop, places: Array, near: Array, state: Number, __: Array, count: Number
+        code: FunctionBuilder,
+        _: Loop,
+        places: Array,
+        near: Array,
+        state: U64,
+        __: Array,
+        count: U64,
     ) -> None:
-        faults, out = near.array(_Near.FAULTS, _FAULTS), near.array(_Near.OUT)
+        faults, out = near.array(_SweepField.FAULTS, _FAULTS), near.array(_SweepField.OUT)
         with code.span(0, count) as step:
             to = code.call("number", places, out.from_(step * words))
-            with code.when((to >= near[_Near.BEGIN]) & (to < near[_Near.END])):
+            with code.when((to >= near[_SweepField.BEGIN]) & (to < near[_SweepField.END])):
                 left = faults[to]
                 with code.when(left.differs(0)):
-                    _lower(code, near, state, step, left)
+                    _relax(code, near, state, step, left)
 
     _define_sweep(module, "near", words, indexes, look)
 
 
-def _define_last(module: Native, words: int, indexes: Indexes, *, has_steps: bool) -> None:
+def _define_last(
+    module: LLVMObject, words: int, indexes: StateIdFormat, *, has_steps: bool
+) -> None:
     def look(
-        code: Code, loop: Loop, _: Array, near: Array, state: Number, here: Array, count: Number
+        code: FunctionBuilder,
+        loop: Loop,
+        _: Array,
+        near: Array,
+        state: U64,
+        here: Array,
+        count: U64,
     ) -> None:
         with code.span(0, count) as step:
-            after = near.array(_Near.OUT).from_(step * words)
+            after = near.array(_SweepField.OUT).from_(step * words)
             of_state = code.call("judge", after)
             of_step = code.call("judge_step", here, after) if has_steps else code.number(0)
             loop.leave_if(((of_state | of_step) >> RAISED).differs(0))
-            shown = (of_state & near[_Near.BITS]) | (of_step & near[_Near.STEP_BITS])
+            shown = (of_state & near[_SweepField.BITS]) | (of_step & near[_SweepField.STEP_BITS])
             with code.when(shown.differs(0)):
-                _lower(code, near, state, step, code.number(1))
+                _relax(code, near, state, step, code.number(1))
 
     _define_sweep(module, "last", words, indexes, look)
 
 
-def _lower(code: Code, near: Array, state: Number, step: Number, left: Number) -> None:
+def _relax(code: FunctionBuilder, near: Array, state: U64, step: U64, left: U64) -> None:
     """Write what a step gives to its state, if that is the first, or less than what is there."""
-    faults, actions = near.array(_Near.FAULTS, _FAULTS), near.array(_Near.ACTIONS, ACTION)
-    found, known = left + near.array(_Near.IS_FAULT, 8)[actions[step]], faults[state]
+    faults, actions = (
+        near.array(_SweepField.FAULTS, _FAULTS),
+        near.array(_SweepField.ACTIONS, ACTION),
+    )
+    found, known = left + near.array(_SweepField.IS_FAULT, 8)[actions[step]], faults[state]
     with code.when(known.equals(0) | (found < known)):
         faults[state] = found

@@ -6,13 +6,13 @@ from collections.abc import Callable
 from typing import TypeAlias
 
 from modelcheck.explicit.native.indexing import (
-    items_at,
-    number_of_items,
-    options_in_order,
+    rank_map,
     strides,
+    union_members_in_order,
+    unrank_map,
 )
 from modelcheck.explicit.native.layout import Layout
-from modelcheck.ir.size import bits, cardinality
+from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -31,11 +31,11 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.membership import is_instance
 from modelcheck.semantics.trace import State
 
-NumberOf: TypeAlias = Callable[[Value, Type], int]
+RankFunction: TypeAlias = Callable[[Value, Type], int]
 """Gives the number of a value among all of its type."""
 
 
-class Outgrown(Exception):  # a fact about a state
+class SparseSetOverflow(Exception):  # a fact about a state
     """A set has more members than there is room for: see `sparse`."""
 
 
@@ -58,7 +58,7 @@ def unpack_state(packed: int, layout: Layout) -> State:
     )
 
 
-def index_of(value: Value, type_: Type) -> int:
+def rank(value: Value, type_: Type) -> int:
     """Give the number of a value among all of its type."""
     match type_, value:
         case NoneType(), None:
@@ -71,46 +71,46 @@ def index_of(value: Value, type_: Type) -> int:
             return index
         case RecordType(fields=fields), Record(values=values):
             parts = zip(fields, values, strides(fields), strict=True)
-            return sum(index_of(inner, part) * stride for (_, part), inner, stride in parts)
+            return sum(rank(inner, part) * stride for (_, part), inner, stride in parts)
         case UnionType(), _:
             before = 0
-            for option in options_in_order(type_):
+            for option in union_members_in_order(type_):
                 if is_instance(value, option):
-                    return before + index_of(value, option)
+                    return before + rank(value, option)
                 before += cardinality(option)
             message = f"{value!r} is of no option of {type_!r}"
             raise ValueError(message)
         case SetType(element=element), frozenset():
-            members = ((index_of(member, element), 0) for member in value)
-            return number_of_items(members, cardinality(element), 1)
+            members = ((rank(member, element), 0) for member in value)
+            return rank_map(members, cardinality(element), 1)
         case MapType(key=key, value=item), MapValue(items=items):
-            held = ((index_of(name, key), index_of(inner, item)) for name, inner in items)
-            return number_of_items(held, cardinality(key), cardinality(item))
+            held = ((rank(name, key), rank(inner, item)) for name, inner in items)
+            return rank_map(held, cardinality(key), cardinality(item))
         case _:
             return pack(value, type_)
 
 
-def pack(value: Value, type_: Type, number_of: NumberOf = index_of) -> int:
+def pack(value: Value, type_: Type, number_of: RankFunction = rank) -> int:
     """Give the bits of a value, as `layout` describes them.
 
-    `number_of` gives what `index_of` does: who packs many values may remember it.
+    `number_of` gives what `rank` does: who packs many values may remember it.
     """
     match type_, value:
         case RecordType(fields=fields), Record(values=values):
             packed = offset = 0
             for (_, part), inner in zip(fields, values, strict=True):
                 packed |= pack(inner, part, number_of) << offset
-                offset += bits(part)
+                offset += bit_width(part)
             return packed
         case UnionType(), _:
-            options = options_in_order(type_)
+            options = union_members_in_order(type_)
             # `next` may not raise here: whoever maps states would take that for their end.
             tag, *_ = [i for i, option in enumerate(options) if is_instance(value, option)]
             return tag | pack(value, options[tag], number_of) << (len(options) - 1).bit_length()
         case SetType(element=element), frozenset():
             return sum(1 << number_of(member, element) for member in value)
         case MapType(key=key, value=item), MapValue(items=items):
-            count, width = cardinality(key), bits(item)
+            count, width = cardinality(key), bit_width(item)
             packed = 0
             for name, inner in items:
                 at = number_of(name, key)
@@ -118,11 +118,11 @@ def pack(value: Value, type_: Type, number_of: NumberOf = index_of) -> int:
             return packed
         case ListType(element=element, max_length=int() as most, is_set=True), frozenset():
             if len(value) > most:
-                raise Outgrown
+                raise SparseSetOverflow
             members = sorted(value, key=lambda each: number_of(each, element))
             return pack(tuple(members), type_, number_of)
         case ListType(element=element, max_length=int() as most), tuple():
-            offset, width = most.bit_length(), bits(element)
+            offset, width = most.bit_length(), bit_width(element)
             packed = len(value)
             for position, inner in enumerate(value):
                 packed |= pack(inner, element, number_of) << (offset + position * width)
@@ -140,26 +140,26 @@ def unpack(packed: int, type_: Type) -> Value:
         case RecordType(name=name, fields=fields):
             values: list[Value] = []
             for _, part in fields:
-                values.append(unpack(packed & ((1 << bits(part)) - 1), part))
-                packed >>= bits(part)
+                values.append(unpack(packed & ((1 << bit_width(part)) - 1), part))
+                packed >>= bit_width(part)
             return Record(name, tuple(field for field, _ in fields), tuple(values))
         case UnionType():
-            options = options_in_order(type_)
+            options = union_members_in_order(type_)
             tag = (len(options) - 1).bit_length()
             option = options[packed & ((1 << tag) - 1)]
-            return unpack(packed >> tag & ((1 << bits(option)) - 1), option)
+            return unpack(packed >> tag & ((1 << bit_width(option)) - 1), option)
         case SetType(element=element):
-            return frozenset(value_at(i, element) for i in _ones(packed))
+            return frozenset(unrank(i, element) for i in _ones(packed))
         case MapType(key=key, value=item):
-            count, width = cardinality(key), bits(item)
+            count, width = cardinality(key), bit_width(item)
             present, values_at = packed & ((1 << count) - 1), packed >> count
             mask = (1 << width) - 1
             return MapValue(
-                (value_at(i, key), unpack(values_at >> i * width & mask, item))
+                (unrank(i, key), unpack(values_at >> i * width & mask, item))
                 for i in _ones(present)
             )
         case ListType(element=element, max_length=int() as most):
-            width, start = bits(element), most.bit_length()
+            width, start = bit_width(element), most.bit_length()
             length, mask = packed & ((1 << start) - 1), (1 << width) - 1
             items = (unpack(packed >> start + i * width & mask, element) for i in range(length))
             return frozenset(items) if type_.is_set else tuple(items)
@@ -167,13 +167,13 @@ def unpack(packed: int, type_: Type) -> Value:
             width = most.bit_length()
             mask = (1 << width) - 1
             counts = ((i, packed >> i * width & mask) for i in range(cardinality(element)))
-            return BagValue((value_at(i, element), count) for i, count in counts if count)
+            return BagValue((unrank(i, element), count) for i, count in counts if count)
         case _:
-            return value_at(packed, type_)
+            return unrank(packed, type_)
 
 
-def value_at(index: int, type_: Type) -> Value:
-    """Give the value with this number; the inverse of `index_of`."""
+def unrank(index: int, type_: Type) -> Value:
+    """Give the value with this number; the inverse of `rank`."""
     match type_:
         case NoneType():
             return None
@@ -188,29 +188,29 @@ def value_at(index: int, type_: Type) -> Value:
         case RecordType(name=name, fields=fields):
             values: list[Value] = []
             for (_, part), stride in zip(fields, strides(fields), strict=True):
-                values.append(value_at(index // stride, part))
+                values.append(unrank(index // stride, part))
                 index %= stride
             return Record(name, tuple(field for field, _ in fields), tuple(values))
         case UnionType():
-            for option in options_in_order(type_):
+            for option in union_members_in_order(type_):
                 if index < cardinality(option):
-                    return value_at(index, option)
+                    return unrank(index, option)
                 index -= cardinality(option)
             message = f"{type_!r} has no value {index}"
             raise ValueError(message)
         case SetType(element=element):
-            members = items_at(index, cardinality(element), 1)
-            return frozenset(value_at(member, element) for member, _ in members)
+            members = unrank_map(index, cardinality(element), 1)
+            return frozenset(unrank(member, element) for member, _ in members)
         case MapType(key=key, value=item):
-            held = items_at(index, cardinality(key), cardinality(item))
-            return MapValue((value_at(at, key), value_at(inner, item)) for at, inner in held)
+            held = unrank_map(index, cardinality(key), cardinality(item))
+            return MapValue((unrank(at, key), unrank(inner, item)) for at, inner in held)
         case _:
             return unpack(index, type_)
 
 
-def codes(type_: Type) -> list[int]:
+def encodings_by_rank(type_: Type) -> list[int]:
     """Give the bits of every value of the type, by the value's number."""
-    return [pack(value_at(number, type_), type_) for number in range(cardinality(type_))]
+    return [pack(unrank(number, type_), type_) for number in range(cardinality(type_))]
 
 
 def _ones(mask: int) -> list[int]:

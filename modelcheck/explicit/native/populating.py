@@ -4,69 +4,73 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.native.again import effort_of
+from modelcheck.explicit.native.again import search_config
 from modelcheck.explicit.native.breadth_first import search
-from modelcheck.explicit.native.cells import cells_of
+from modelcheck.explicit.native.cells import scalar_fields
 from modelcheck.explicit.native.code import Source, code_from
-from modelcheck.explicit.native.fallback import Asymmetric, Reference
-from modelcheck.explicit.native.layout import WORD, Layout
-from modelcheck.explicit.native.memory import most_bytes
-from modelcheck.explicit.native.starts import starts_of
+from modelcheck.explicit.native.fallback import ReferenceFallback, SymmetryUnsound
+from modelcheck.explicit.native.layout import WORD_BITS, Layout
+from modelcheck.explicit.native.memory import max_budget_bytes
+from modelcheck.explicit.native.starts import enumerate_initial_states
 from modelcheck.explicit.native.symmetry.group import symmetry_group
-from modelcheck.explicit.native.symmetry.permutations import NO_GROUP, Group
+from modelcheck.explicit.native.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import Machine
-from modelcheck.explicit.reference.watch import Watch
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import TransitionSystem
+from modelcheck.explicit.reference.watch import LimitMonitor
 from modelcheck.ir.digest import digest_of
-from modelcheck.semantics.population import Population
+from modelcheck.semantics.population import PackedStates
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.means import Native
-    from modelcheck.explicit.native.searched import Found
+    from modelcheck.explicit.native.means import NativeOptions
+    from modelcheck.explicit.native.searched import SearchResult
     from modelcheck.explicit.reference.program import Program
     from modelcheck.semantics.verdict import Limits
 
 _NO_CLAIMS: Final = frozenset[str]()
 
 
-def population(program: Program, limits: Limits, native: Native) -> Population:
+def native_reachable_states(
+    program: Program, limits: Limits, native: NativeOptions
+) -> PackedStates:
     """Give the reachable states, one per orbit where `native` is symmetric, within the limits.
 
     Raises: `Unsupported` where the spec cannot be compiled, or an initial state raises.
     """
-    group = symmetry_group(program.module) if native.is_symmetric else NO_GROUP
+    group = symmetry_group(program.module) if native.is_symmetric else TRIVIAL_GROUP
     try:
-        return _population(program, limits, native, group)
-    except Asymmetric:
-        return _population(program, limits, native, NO_GROUP)
+        return _collect(program, limits, native, group)
+    except SymmetryUnsound:
+        return _collect(program, limits, native, TRIVIAL_GROUP)
 
 
-def _population(program: Program, limits: Limits, native: Native, group: Group) -> Population:
-    module, watch = program.module, Watch(limits, None)
-    most = most_bytes(limits.memory_bytes)
+def _collect(
+    program: Program, limits: Limits, native: NativeOptions, group: SymmetryGroup
+) -> PackedStates:
+    module, watch = program.module, LimitMonitor(limits, None)
+    most = max_budget_bytes(limits.memory_bytes)
     source = Source(digest_of(module), lambda: module)
     code = code_from(source, module, group, native.cache, most, native.care)
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
-    machine = Machine(program)
-    with running(machine.run):
-        reference = Reference(
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        reference = ReferenceFallback(
             machine, code.layout, code.bits, _NO_CLAIMS, is_symmetric=group.order > 1
         )
         found = search(
             code.kernel,
             code.bits.meaning(_NO_CLAIMS),
-            starts_of(reference, native.cache).pieces(),
+            enumerate_initial_states(reference, native.cache).pieces(),
             reference,
-            effort_of(module, options, native, code, 0),
+            search_config(module, options, native, code, 0),
             watch,
             code.better,
         )
-    return _packed(found, code.layout)
+    return _to_state_set(found, code.layout)
 
 
-def _packed(found: Found, layout: Layout) -> Population:
-    states, size = found.arrays.packed(), layout.words * WORD // 8
-    return Population(
-        len(states) // size, size, states, cells_of(layout), is_complete=found.stopped is None
+def _to_state_set(found: SearchResult, layout: Layout) -> PackedStates:
+    states, size = found.arrays.packed(), layout.words * WORD_BITS // 8
+    return PackedStates(
+        len(states) // size, size, states, scalar_fields(layout), is_complete=found.stopped is None
     )

@@ -10,24 +10,24 @@ import ctypes
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.native.fallback import Asymmetric, Reference
-from modelcheck.explicit.native.layout import lay_out
-from modelcheck.explicit.native.mapped import YES, image_of
+from modelcheck.explicit.native.fallback import ReferenceFallback, SymmetryUnsound
+from modelcheck.explicit.native.layout import layout_fields
+from modelcheck.explicit.native.mapped import YES, mapping_symbol
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.native.code import Code
+    from modelcheck.explicit.native.code import CompiledSpec
     from modelcheck.explicit.reference.findings import Hit
-    from modelcheck.explicit.reference.refinement import Refined
+    from modelcheck.explicit.reference.refinement import RefinementChecker
 
     _Image = Callable[[bytes], bytes | None]
     """Gives what a state is mapped to; `None` where the class has to tell."""
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class InitialStateHit:
     """An initial state, by its number and as it is stored, and what was seen there."""
 
     number: int
@@ -35,12 +35,12 @@ class Seen:
     hit: Hit
 
 
-class Refining:
+class InitialRefinementCheck:
     """What was seen of refinements in initial states: of each, and of what raised, the first."""
 
-    def __init__(self, reference: Reference, code: Code) -> None:
+    def __init__(self, reference: ReferenceFallback, code: CompiledSpec) -> None:
         """Prepare to look at the states that `code` is about."""
-        self.seen: dict[tuple[ClaimKind, str], Seen] = {}
+        self.seen: dict[tuple[ClaimKind, str], InitialStateHit] = {}
         self._reference, self._code = reference, code
         self._images = [
             (each, _image(each, reference, code)) for each in reference.judge_of.refined
@@ -50,7 +50,7 @@ class Refining:
     def look(self, number: int, state: bytes) -> None:
         """Look at the initial state of this number.
 
-        Raises: `Asymmetric` where a mapping raises, and not every state is looked at.
+        Raises: `SymmetryUnsound` where a mapping raises, and not every state is looked at.
         """
         for refined, image_of_it in self._images:
             image = image_of_it(state)
@@ -62,10 +62,12 @@ class Refining:
             for hit in refined.of_start(self._reference.known(packed)):
                 if hit.kind is ClaimKind.EVALUATION:
                     if self._reference.is_symmetric:
-                        raise Asymmetric
+                        raise SymmetryUnsound
                     self._reference.raisers.add(refined.name)
                 key = hit.kind, hit.name
-                self.seen.setdefault(key, Seen(number, self._code.canonical(packed), hit))
+                self.seen.setdefault(
+                    key, InitialStateHit(number, self._code.canonical(packed), hit)
+                )
 
     @property
     def has_violation(self) -> bool:
@@ -73,11 +75,11 @@ class Refining:
         return bool(self.seen)
 
 
-def _image(refined: Refined, reference: Reference, code: Code) -> _Image:
-    words = lay_out(reference.compiled.refinement(refined.name).abstract.fields).words
+def _image(refined: RefinementChecker, reference: ReferenceFallback, code: CompiledSpec) -> _Image:
+    words = layout_fields(reference.compiled.refinement(refined.name).abstract.fields).words
     out, engine = (ctypes.c_uint64 * words)(), code.kernel.engine
     kind = ctypes.CFUNCTYPE(ctypes.c_int32, ctypes.c_char_p, ctypes.c_void_p)
-    function = kind(engine.get_function_address(image_of(refined.name)))
+    function = kind(engine.get_function_address(mapping_symbol(refined.name)))
 
     def image(state: bytes) -> bytes | None:
         return bytes(out) if function(state, out) == YES else None

@@ -6,41 +6,46 @@ import ctypes
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.native.layout import WORD
-from modelcheck.explicit.reference.resting import NEAR, TOLD, at_rest, goes_on
+from modelcheck.explicit.native.layout import WORD_BITS
+from modelcheck.explicit.reference.resting import (
+    CYCLE_SEARCH_LIMIT,
+    MAX_TRACKED_ACTIONS,
+    closed_subset,
+    has_cycle,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.native.code import Code
-    from modelcheck.explicit.native.searched import Found
+    from modelcheck.explicit.native.code import CompiledSpec
+    from modelcheck.explicit.native.searched import SearchResult
 
-_ROOM = 1 << 12
+_MAX_SUCCESSORS = 1 << 12
 
-MANY = 1 << 12
+NATIVE_THRESHOLD = 1 << 12
 """So many states are looked at by compiled code."""
 
 
-def first_at_rest(found: Found, code: Code, final: int) -> int | None:
+def first_hidden_deadlock(found: SearchResult, code: CompiledSpec, final: int) -> int | None:
     """Give the number of the first state at rest; `final` are the bits of `judge` that say so.
 
     A state with more steps than there is room for, or that compiled code leaves alone, is none.
     """
-    steps = _Steps(code)
+    steps = _SingleStepper(code)
 
     def is_always(action: int) -> bool:
-        return action < TOLD and bool(found.always >> action & 1)
+        return action < MAX_TRACKED_ACTIONS and bool(found.always >> action & 1)
 
     is_reached = any(final >> bit & 1 for bit in found.first)
     if not is_reached and all(is_always(at) for at, taken in enumerate(found.taken) if taken):
         return None
-    if sum(1 for _ in islice(found.arrays.resting(), MANY)) == MANY:
-        from modelcheck.explicit.native.settling import settle  # is seldom needed
+    if sum(1 for _ in islice(found.arrays.resting(), NATIVE_THRESHOLD)) == NATIVE_THRESHOLD:
+        from modelcheck.explicit.native.settling import prune_to_fixpoint  # is seldom needed
 
-        settle(found, code, final)
+        prune_to_fixpoint(found, code, final)
         first = next(found.arrays.resting(), None)
     else:
-        first = _first_of_few(found, code, steps, final, is_always)
+        first = _first_in_python(found, code, steps, final, is_always)
     if first is None or final:
         return first
     others = {
@@ -49,13 +54,17 @@ def first_at_rest(found: Found, code: Code, final: int) -> int | None:
             for action, after in steps.of(state)
             if after != state and not is_always(action)
         }
-        for state in islice(found.states(), NEAR)
+        for state in islice(found.states(), CYCLE_SEARCH_LIMIT)
     }
-    return first if goes_on(others) else None
+    return first if has_cycle(others) else None
 
 
-def _first_of_few(
-    found: Found, code: Code, steps: _Steps, final: int, is_always: Callable[[int], bool]
+def _first_in_python(
+    found: SearchResult,
+    code: CompiledSpec,
+    steps: _SingleStepper,
+    final: int,
+    is_always: Callable[[int], bool],
 ) -> int | None:
     """Give the first state at rest by looking at each that was noted."""
     numbers: dict[int, int] = {}
@@ -66,13 +75,13 @@ def _first_of_few(
         idle = (is_always(action) or (final and after == state) for action, after in ways)
         if ways and all(idle) and not steps.judge(state) & final:
             numbers[state], leads[state] = index, {code.canonical(after) for _, after in ways}
-    return min((numbers[state] for state in at_rest(leads)), default=None)
+    return min((numbers[state] for state in closed_subset(leads)), default=None)
 
 
-class _Steps:
+class _SingleStepper:
     """The functions of a compiled spec, called for one state at a time."""
 
-    def __init__(self, code: Code) -> None:
+    def __init__(self, code: CompiledSpec) -> None:
         self._words = code.layout.words
         address = code.kernel.engine.get_function_address
         pointer, number = ctypes.c_void_p, ctypes.c_int64
@@ -80,8 +89,8 @@ class _Steps:
         self._expand = expanding(address("expand"))
         self._judge = ctypes.CFUNCTYPE(ctypes.c_uint64, pointer)(address("judge"))
         self._state = (ctypes.c_uint64 * self._words)()
-        self._out = (ctypes.c_uint64 * (self._words * _ROOM))()
-        self._actions = (ctypes.c_uint16 * _ROOM)()
+        self._out = (ctypes.c_uint64 * (self._words * _MAX_SUCCESSORS))()
+        self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
 
     def judge(self, state: int) -> int:
         """Give what is said of a packed state."""
@@ -90,15 +99,17 @@ class _Steps:
 
     def of(self, state: int) -> list[tuple[int, int]]:
         """Give the action of each step from a packed state, and where it leads."""
-        out, size = ctypes.addressof(self._out), self._words * WORD // 8
-        count = self._expand(self._put(state), out, ctypes.addressof(self._actions), _ROOM)
+        out, size = ctypes.addressof(self._out), self._words * WORD_BITS // 8
+        count = self._expand(
+            self._put(state), out, ctypes.addressof(self._actions), _MAX_SUCCESSORS
+        )
         return [
             (self._actions[at], int.from_bytes(ctypes.string_at(out + at * size, size), "little"))
             for at in range(count)
         ]
 
     def _put(self, state: int) -> int:
-        size = self._words * WORD // 8
+        size = self._words * WORD_BITS // 8
         address = ctypes.addressof(self._state)
         ctypes.memmove(address, state.to_bytes(size, "little"), size)
         return address

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from modelcheck.explicit.native.frames import Frame
+from modelcheck.explicit.native.frames import Scope
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.size import cardinality
-from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -26,15 +26,15 @@ from modelcheck.ir.types import (
 )
 from modelcheck.passes.ranges import bounds_of
 
-_LONG: Final = 16
-_MANY: Final = 255
+_DEFAULT_MAX_LENGTH: Final = 16
+_DEFAULT_MAX_COUNT: Final = 255
 
 
 _ALL: Final = 256
 """With more values than these, going through all of a type takes long."""
 
 
-def has_many(type_: Type) -> bool:
+def has_large_domain(type_: Type) -> bool:
     """Tell whether elements of a type are better kept as a few numbers than as a set."""
     return cardinality(type_) > _ALL
 
@@ -62,41 +62,43 @@ def is_bounded(type_: Type) -> bool:
             return isinstance(type_, NeverType)
 
 
-def finite(type_: Type) -> Type:
+def with_default_capacity(type_: Type) -> Type:
     """Give the type with room for a list or bag whose size nothing bounds.
 
     One that needs more room makes the step slow, so any room will do.
     """
     match type_:
         case ListType(element=element, max_length=None):
-            return ListType(finite(element), _LONG)
+            return ListType(with_default_capacity(element), _DEFAULT_MAX_LENGTH)
         case BagType(element=element, max_count=None):
-            return BagType(finite(element), _MANY)
+            return BagType(with_default_capacity(element), _DEFAULT_MAX_COUNT)
         case SetType(element=element):
-            return replace(type_, element=finite(element))
+            return replace(type_, element=with_default_capacity(element))
         case MapType(key=key, value=value):
-            return replace(type_, key=finite(key), value=finite(value))
+            return replace(
+                type_, key=with_default_capacity(key), value=with_default_capacity(value)
+            )
         case ListType(element=element):
-            return replace(type_, element=finite(element))
+            return replace(type_, element=with_default_capacity(element))
         case UnionType(options=options):
-            return UnionType(tuple(map(finite, options)))
+            return UnionType(tuple(map(with_default_capacity, options)))
         case _:
             return type_
 
 
-def known_type(expr: Expr, frame: Frame) -> Type:
+def known_type(expr: Expr, frame: Scope) -> Type:
     """Give a type that is known to have every value of the expression."""
-    return finite(bounds_of(expr, frame.types()))
+    return with_default_capacity(bounds_of(expr, frame.types()))
 
 
-def place_type(expr: Expr, frame: Frame) -> Type:
+def storage_type(expr: Expr, frame: Scope) -> Type:
     """Give the type that a new collection is made with: its own, if that has bounds."""
     return expr.type if is_bounded(expr.type) else known_type(expr, frame)
 
 
-def bounds_of_all(types: list[Type]) -> Type:
+def join_types(types: list[Type]) -> Type:
     """Give a type with the values of all of the types."""
     found, *others = types
     for other in others:
-        found = hull(found, other)
+        found = interval_join(found, other)
     return found

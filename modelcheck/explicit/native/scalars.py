@@ -6,57 +6,64 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import reduce
 
-from modelcheck.explicit.native.arithmetic import checked
-from modelcheck.explicit.native.bit_fields import count_ones, has_bit
+from modelcheck.explicit.native.arithmetic import checked_arith
+from modelcheck.explicit.native.bit_fields import has_bit, popcount
 from modelcheck.explicit.native.comparisons import compare, equal
-from modelcheck.explicit.native.containers import count_in, element_at, members_of
-from modelcheck.explicit.native.conversions import convert, fit
-from modelcheck.explicit.native.emitter import I1, I64, Emitter, Value
-from modelcheck.explicit.native.encoding import number_of
-from modelcheck.explicit.native.frames import Frame
-from modelcheck.explicit.native.room import known_type, place_type
+from modelcheck.explicit.native.containers import bag_count, element_at, membership_mask
+from modelcheck.explicit.native.conversions import convert, try_convert
+from modelcheck.explicit.native.emitter import I1, I64, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import rank
+from modelcheck.explicit.native.frames import Scope
+from modelcheck.explicit.native.room import known_type, storage_type
 from modelcheck.explicit.native.rounds import (
-    Round,
+    LoopBody,
     each_element,
-    each_of,
-    each_shown,
+    for_each,
+    for_each_literal_item,
     generate,
-    stopping,
+    short_circuit_loop,
 )
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val, count_of, load, store, variable_of, zero_of
-from modelcheck.explicit.native.writer import Writer
+from modelcheck.explicit.native.values import (
+    TypedValue,
+    alloca_value,
+    checked_cardinality,
+    load,
+    store,
+    zero_of,
+)
+from modelcheck.explicit.native.writer import LoweringContext
 from modelcheck.ir.expr import (
     Domain,
     Expr,
-    Extreme,
     Extremum,
     Items,
     Keys,
-    ListDisplay,
+    ListLiteral,
     MapValues,
+    MinMax,
     Quantified,
     Quantifier,
     Relation,
-    SetDisplay,
+    SetLiteral,
     Sum,
-    The,
+    UniqueElement,
 )
-from modelcheck.ir.ordered import is_ordered
+from modelcheck.ir.ordered import has_defined_order
 from modelcheck.ir.types import (
     BOOL,
     INT,
     BagType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     SetType,
-    StreamType,
     Type,
 )
 
 
-def quantified(writer: Writer, expr: Quantified, frame: Frame) -> Val:
+def emit_quantifier(writer: LoweringContext, expr: Quantified, frame: Scope) -> TypedValue:
     """Tell whether a condition holds for all elements, or for any."""
     emitter = writer.emitter
     builder = emitter.builder
@@ -64,9 +71,9 @@ def quantified(writer: Writer, expr: Quantified, frame: Frame) -> Val:
     is_all = expr.quantifier is Quantifier.ALL
     done = emitter.block("quantified")
     builder.store(emitter.true() if is_all else emitter.false(), result)
-    in_order = all(is_ordered(each.iterable) for each in expr.generators)
+    in_order = all(has_defined_order(each.iterable) for each in expr.generators)
 
-    def decide(inner: Frame) -> None:
+    def decide(inner: Scope) -> None:
         held = writer.truth(expr.body, inner)
         deciding = builder.not_(held) if is_all else held
         with emitter.where(deciding):
@@ -74,34 +81,36 @@ def quantified(writer: Writer, expr: Quantified, frame: Frame) -> Val:
             if in_order or not writer.is_thorough:
                 emitter.leave(done)
 
-    stopping(writer, lambda: generate(writer, expr.generators, frame, decide), in_order=in_order)
+    short_circuit_loop(
+        writer, lambda: generate(writer, expr.generators, frame, decide), in_order=in_order
+    )
     emitter.go_on_in(done)
-    return Val(BOOL, (builder.load(result),))
+    return TypedValue(BOOL, (builder.load(result),))
 
 
-def is_member(writer: Writer, element: Expr, container: Expr, frame: Frame) -> Value:
+def is_member(writer: LoweringContext, element: Expr, container: Expr, frame: Scope) -> Value:
     """Tell whether a value is an element of a collection, or a key of a map."""
     emitter = writer.emitter
     member = writer.value(element, frame)
-    if isinstance(container.type, StreamType):
+    if isinstance(container.type, IterableType):
         return _search(
             writer,
             member,
-            lambda look: stopping(
+            lambda look: short_circuit_loop(
                 writer,
-                lambda: each_of(writer, container, frame, look),
-                in_order=is_ordered(container),
+                lambda: for_each(writer, container, frame, look),
+                in_order=has_defined_order(container),
             ),
         )
-    if isinstance(container, SetDisplay | ListDisplay):
+    if isinstance(container, SetLiteral | ListLiteral):
         shown = [writer.value(each, frame) for each in container.elements]
         found = (equal(emitter, each, member) for each in shown)
         return reduce(emitter.builder.or_, found, emitter.false())
     held = writer.value(container, frame)
     match held.type:
         case SetType(element=type_) | MapType(key=type_):
-            fits, converted = fit(emitter, member, type_)
-            there = has_bit(emitter, held.parts[0], number_of(emitter, converted))
+            fits, converted = try_convert(emitter, member, type_)
+            there = has_bit(emitter, held.parts[0], rank(emitter, converted))
             return emitter.builder.and_(fits, there)
         case BagType():
             count = occurrences(emitter, held, member).only
@@ -110,14 +119,14 @@ def is_member(writer: Writer, element: Expr, container: Expr, frame: Frame) -> V
             return _search(writer, member, lambda look: each_element(emitter, held, look))
 
 
-def _search(writer: Writer, member: Val, loop: Callable[[Round], None]) -> Value:
+def _search(writer: LoweringContext, member: TypedValue, loop: Callable[[LoopBody], None]) -> Value:
     emitter = writer.emitter
     builder = emitter.builder
     result = emitter.variable(I1)
     builder.store(emitter.false(), result)
     done = emitter.block("searched")
 
-    def look(candidate: Val) -> None:
+    def look(candidate: TypedValue) -> None:
         with emitter.where(equal(emitter, candidate, member)):
             builder.store(emitter.true(), result)
             if not writer.is_thorough:
@@ -128,63 +137,65 @@ def _search(writer: Writer, member: Val, loop: Callable[[Round], None]) -> Value
     return builder.load(result)
 
 
-def size(writer: Writer, operand: Expr, frame: Frame) -> Val:
+def size(writer: LoweringContext, operand: Expr, frame: Scope) -> TypedValue:
     """Give how many elements there are."""
     emitter = writer.emitter
     type_ = IntType(0, None)
     if isinstance(operand, Domain):
-        return Val(type_, (emitter.number(count_of(operand.of)),))
+        return TypedValue(type_, (emitter.number(checked_cardinality(operand.of)),))
     if isinstance(operand, Keys | MapValues | Items):
-        return Val(type_, (count_ones(emitter, writer.value(operand.operand, frame).parts[0]),))
-    if isinstance(operand.type, StreamType):
-        return Val(type_, (_tally(writer, operand, frame),))
+        return TypedValue(
+            type_, (popcount(emitter, writer.value(operand.operand, frame).parts[0]),)
+        )
+    if isinstance(operand.type, IterableType):
+        return TypedValue(type_, (_count(writer, operand, frame),))
     held = writer.value(operand, frame)
     if isinstance(held.type, ListType):
-        return Val(type_, (held.parts[0],))
-    return Val(type_, (count_ones(emitter, members_of(emitter, held)),))
+        return TypedValue(type_, (held.parts[0],))
+    return TypedValue(type_, (popcount(emitter, membership_mask(emitter, held)),))
 
 
-def _tally(writer: Writer, operand: Expr, frame: Frame) -> Value:
+def _count(writer: LoweringContext, operand: Expr, frame: Scope) -> Value:
     emitter = writer.emitter
     builder = emitter.builder
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
-    def count(_: Val) -> None:
+    def count(_: TypedValue) -> None:
         now = builder.load(total)
         builder.store(builder.add(now, emitter.number(1)), total)
 
-    each_of(writer, operand, frame, count)
+    for_each(writer, operand, frame, count)
     return builder.load(total)
 
 
-def sum_of(writer: Writer, expr: Sum, frame: Frame) -> Val:
+def sum_of(writer: LoweringContext, expr: Sum, frame: Scope) -> TypedValue:
     """Give the sum of the elements."""
     emitter = writer.emitter
     builder = emitter.builder
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
-    def add(item: Val) -> None:
+    def add(item: TypedValue) -> None:
         now = builder.load(total)
-        builder.store(checked(emitter, "sadd", now, item.only, INT, item.type), total)
+        builder.store(checked_arith(emitter, "sadd", now, item.only, INT, item.type), total)
 
-    each_of(writer, expr.operand, frame, add)
-    return Val(known_type(expr, frame), (builder.load(total),))
+    for_each(writer, expr.operand, frame, add)
+    return TypedValue(known_type(expr, frame), (builder.load(total),))
 
 
-def extreme(writer: Writer, expr: Extreme, frame: Frame) -> Val:
+def min_or_max(writer: LoweringContext, expr: MinMax, frame: Scope) -> TypedValue:
     """Give the least or the largest element."""
     emitter = writer.emitter
     builder = emitter.builder
     # Elements are compared with each other: what `default` is need have no order.
     type_ = known_type(replace(expr, default=None), frame)
-    best, found = variable_of(emitter, type_), emitter.variable(I1)
+    best, found = alloca_value(emitter, type_), emitter.variable(I1)
     store(emitter, zero_of(type_), best)
     builder.store(emitter.false(), found)
     relation = Relation.LT if expr.extremum is Extremum.MIN else Relation.GT
 
-    def look(item: Val) -> None:
+    def look(item: TypedValue) -> None:
         candidate = convert(emitter, item, type_)
         better = compare(emitter, relation, candidate, load(emitter, best))
         first = builder.not_(builder.load(found))
@@ -196,24 +207,24 @@ def extreme(writer: Writer, expr: Extreme, frame: Frame) -> Val:
     return _or_default(writer, best, found, expr.default, known_type(expr, frame), frame)
 
 
-def _each_operand(writer: Writer, operand: Expr, frame: Frame, body: Round) -> None:
+def _each_operand(writer: LoweringContext, operand: Expr, frame: Scope, body: LoopBody) -> None:
     """Write a loop; the elements of a display one after the other, without a list."""
-    if isinstance(operand, ListDisplay):
-        each_shown(writer, operand.elements, frame, body)
+    if isinstance(operand, ListLiteral):
+        for_each_literal_item(writer, operand.elements, frame, body)
     else:
-        each_of(writer, operand, frame, body)
+        for_each(writer, operand, frame, body)
 
 
-def the_only(writer: Writer, expr: The, frame: Frame) -> Val:
+def sole_element(writer: LoweringContext, expr: UniqueElement, frame: Scope) -> TypedValue:
     """Give the element that is the only one; slow where others differ from it."""
     emitter = writer.emitter
     builder = emitter.builder
-    type_ = place_type(expr, frame)
-    only, found = variable_of(emitter, type_), emitter.variable(I1)
+    type_ = storage_type(expr, frame)
+    only, found = alloca_value(emitter, type_), emitter.variable(I1)
     store(emitter, zero_of(type_), only)
     builder.store(emitter.false(), found)
 
-    def look(item: Val) -> None:
+    def look(item: TypedValue) -> None:
         candidate = convert(emitter, item, type_)
         same = equal(emitter, candidate, load(emitter, only))
         first = builder.not_(builder.load(found))
@@ -221,26 +232,31 @@ def the_only(writer: Writer, expr: The, frame: Frame) -> Val:
         store(emitter, candidate, only)
         builder.store(emitter.true(), found)
 
-    each_of(writer, expr.operand, frame, look)
+    for_each(writer, expr.operand, frame, look)
     return _or_default(writer, only, found, expr.default, type_, frame)
 
 
 def _or_default(
-    writer: Writer, held: Val, found: Value, default: Expr | None, type_: Type, frame: Frame
-) -> Val:
+    writer: LoweringContext,
+    held: TypedValue,
+    found: Value,
+    default: Expr | None,
+    type_: Type,
+    frame: Scope,
+) -> TypedValue:
     emitter = writer.emitter
     if default is None:
         emitter.slow_unless(emitter.builder.load(found))
         return load(emitter, held)
     # The default is evaluated as in Python: at any rate.
-    result = variable_of(emitter, type_)
+    result = alloca_value(emitter, type_)
     store(emitter, convert(emitter, writer.value(default, frame), type_), result)
     with emitter.where(emitter.builder.load(found)):
         store(emitter, convert(emitter, load(emitter, held), type_), result)
     return load(emitter, result)
 
 
-def total_of(emitter: Emitter, bag: Val) -> Val:
+def bag_size(emitter: FunctionEmitter, bag: TypedValue) -> TypedValue:
     """Give how many elements a bag has, each as often as it is in there."""
     builder = emitter.builder
     if not isinstance(bag.type, BagType):
@@ -250,32 +266,32 @@ def total_of(emitter: Emitter, bag: Val) -> Val:
 
     def add(number: Value) -> None:
         now = builder.load(total)
-        builder.store(builder.add(now, count_in(emitter, bag, number)), total)
+        builder.store(builder.add(now, bag_count(emitter, bag, number)), total)
 
-    emitter.count_up(emitter.number(count_of(bag.type.element)), add)
-    return Val(IntType(0, None), (builder.load(total),))
+    emitter.count_up(emitter.number(checked_cardinality(bag.type.element)), add)
+    return TypedValue(IntType(0, None), (builder.load(total),))
 
 
-def occurrences(emitter: Emitter, held: Val, member: Val) -> Val:
+def occurrences(emitter: FunctionEmitter, held: TypedValue, member: TypedValue) -> TypedValue:
     """Give how often a value is in a bag or list."""
     builder = emitter.builder
     type_ = IntType(0, None)
     if isinstance(held.type, BagType):
-        fits, converted = fit(emitter, member, held.type.element)
-        count = count_in(emitter, held, number_of(emitter, converted))
-        return Val(type_, (builder.select(fits, count, emitter.number(0)),))
+        fits, converted = try_convert(emitter, member, held.type.element)
+        count = bag_count(emitter, held, rank(emitter, converted))
+        return TypedValue(type_, (builder.select(fits, count, emitter.number(0)),))
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
-    def look(item: Val) -> None:
+    def look(item: TypedValue) -> None:
         same = builder.zext(equal(emitter, item, member), I64)
         builder.store(builder.add(builder.load(total), same), total)
 
     each_element(emitter, held, look)
-    return Val(type_, (builder.load(total),))
+    return TypedValue(type_, (builder.load(total),))
 
 
-def position_of(emitter: Emitter, items: Val, member: Val) -> Val:
+def list_index(emitter: FunctionEmitter, items: TypedValue, member: TypedValue) -> TypedValue:
     """Give the first position of a value in a list; slow where it is not there."""
     builder = emitter.builder
     place = emitter.variable(I64)
@@ -291,4 +307,4 @@ def position_of(emitter: Emitter, items: Val, member: Val) -> Val:
     emitter.go_on_in(done)
     found = builder.load(place)
     emitter.slow_unless(builder.icmp_signed(">=", found, emitter.number(0)))
-    return Val(IntType(0, None), (found,))
+    return TypedValue(IntType(0, None), (found,))

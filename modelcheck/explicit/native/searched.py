@@ -6,17 +6,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol
 
-from modelcheck.explicit.native.arrays import Arrays
+from modelcheck.explicit.native.arrays import StateStore
 from modelcheck.explicit.native.jit import Kernel
-from modelcheck.explicit.native.kernel.fields import Place
+from modelcheck.explicit.native.kernel.fields import SearchField
 from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason
 
-BY_CHANCE: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
+NONDETERMINISTIC_STOPS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
 """What may end a search at one time, and not at another."""
 
 
 @dataclass(frozen=True, slots=True)
-class Meaning:
+class ClaimMasks:
     """Which bits of `judge` say what; `steps` are those of `judge_step` that are violations.
 
     The bits `DEADLOCK` and `RAISED` may be among the `violations`, `RAISED` among the `steps`.
@@ -29,7 +29,7 @@ class Meaning:
 
 
 @dataclass(frozen=True, slots=True)
-class Expansion:
+class Successors:
     """The steps from a state: the action's number and the state after, packed, of each.
 
     `raised` is how many of them come before the first that is an evaluation error, and gives no
@@ -46,7 +46,7 @@ class Fallback(Protocol):
     States are packed.  The bit `RAISED` of an answer says that some claim raised.
     """
 
-    def expand(self, state: int) -> Expansion:
+    def expand(self, state: int) -> Successors:
         """Give the steps from a state, in order."""
         ...
 
@@ -72,7 +72,7 @@ class Fallback(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Effort:
+class SearchConfig:
     """How far to go, and with what.
 
     `actions` is how many there are, `hiding` has a bit for each that may hide a deadlock.
@@ -96,7 +96,7 @@ class Effort:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Found:
+class SearchResult:
     """What a search found; states are named by their numbers.
 
     `first` has for each bit of `judge` that was seen the first state, `steps` for each of
@@ -119,7 +119,7 @@ class Found:
     raising: int | None
     unclear: int | None
     bytes: int
-    arrays: Arrays
+    arrays: StateStore
     kernels: tuple[Kernel, ...]
 
     def path(self, index: int) -> list[int]:
@@ -133,7 +133,7 @@ class Found:
     @property
     def always(self) -> int:
         """A bit for each action that is possible in every state that is not final."""
-        return self.arrays.numbers[Place.ALWAYS]
+        return self.arrays.numbers[SearchField.ALWAYS]
 
     def states(self) -> Iterator[int]:
         """Give the states that count, packed, in the order in which they were found."""

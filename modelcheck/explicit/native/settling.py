@@ -11,40 +11,46 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.native import llvm
 from modelcheck.explicit.native.binding import binding
-from modelcheck.explicit.native.jit import Care, compile_module, load_objects
-from modelcheck.explicit.native.kernel.code import Array, Code, Number, declare, define
-from modelcheck.explicit.native.kernel.fields import ACTION, Place
-from modelcheck.explicit.native.kernel.table import NOWHERE, define_find
-from modelcheck.explicit.native.kernel.words import differ, mixed
-from modelcheck.explicit.reference.resting import TOLD
+from modelcheck.explicit.native.jit import OptLevel, compile_module, load_objects
+from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder, declare, define
+from modelcheck.explicit.native.kernel.fields import ACTION, SearchField
+from modelcheck.explicit.native.kernel.table import NOT_FOUND, define_find
+from modelcheck.explicit.native.kernel.words import hash_state, states_differ
+from modelcheck.explicit.reference.resting import MAX_TRACKED_ACTIONS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.native.code import Code as SpecCode
-    from modelcheck.explicit.native.emitter import Native
-    from modelcheck.explicit.native.searched import Found
+    from modelcheck.explicit.native.code import CompiledSpec as SpecCode
+    from modelcheck.explicit.native.emitter import LLVMObject
+    from modelcheck.explicit.native.searched import SearchResult
 
-_ROOM: Final = 1 << 12
+_MAX_SUCCESSORS: Final = 1 << 12
 """The most steps that a state at rest may have."""
-_PIECE: Final = 1 << 18
+_BATCH_SIZE: Final = 1 << 18
 """How many states are looked at in a call."""
 
 
-def settle(found: Found, code: SpecCode, final: int) -> None:
+def prune_to_fixpoint(found: SearchResult, code: SpecCode, final: int) -> None:
     """Leave only those states noted that are at rest; `final` are the bits of `judge` for ends."""
-    _engine, clear = _clearing(code)  # the engine owns the function
+    _engine, clear = _compile_pruner(code)  # the engine owns the function
     words = code.layout.words
-    out, actions = (ctypes.c_uint64 * (words * _ROOM))(), (ctypes.c_uint16 * _ROOM)()
+    out, actions = (
+        (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))(),
+        (ctypes.c_uint16 * _MAX_SUCCESSORS)(),
+    )
     given = found.arrays.numbers.address, ctypes.addressof(out), ctypes.addressof(actions), final
-    pieces = range(0, found.arrays.stored, _PIECE)
+    pieces = range(0, found.arrays.stored, _BATCH_SIZE)
     while sum(
-        clear(*given, begin, min(begin + _PIECE, found.arrays.stored)) for begin in reversed(pieces)
+        clear(*given, begin, min(begin + _BATCH_SIZE, found.arrays.stored))
+        for begin in reversed(pieces)
     ):
         pass
 
 
-def _clearing(code: SpecCode) -> tuple[Native, Callable[[int, int, int, int, int, int], int]]:
+def _compile_pruner(
+    code: SpecCode,
+) -> tuple[LLVMObject, Callable[[int, int, int, int, int, int], int]]:
     """Give an engine with the function `clear`, which tells how many states it took away."""
     spec = code.kernel.engine
     has_orbits = code.kernel.canonical is not None
@@ -56,46 +62,50 @@ def _clearing(code: SpecCode) -> tuple[Native, Callable[[int, int, int, int, int
     if has_orbits:
         declare(module, "canonical", (64,))
     define_find(module, code.layout.words, code.kernel.indexes)
-    _define_clear(module, code.layout.words, has_orbits=has_orbits)
-    engine = load_objects([compile_module(str(module), Care.PLAIN)])
+    _define_prune(module, code.layout.words, has_orbits=has_orbits)
+    engine = load_objects([compile_module(str(module), OptLevel.PLAIN)])
     kind = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * 6)
     return engine, kind(engine.get_function_address("clear"))
 
 
-def _define_clear(module: Native, words: int, *, has_orbits: bool) -> None:
+def _define_prune(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
     """Add `clear(places, out, actions, final, from, until)`."""
 
     def write(
-        code: Code,
+        code: FunctionBuilder,
         places: Array,
         out: Array,
         actions: Array,
-        final: Number,
-        start: Number,
-        until: Number,
+        final: U64,
+        start: U64,
+        until: U64,
     ) -> None:
-        store, resting = places.array(Place.STORE), places.array(Place.RESTING, 8)
-        table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-        always = places[Place.ALWAYS]
+        store, resting = places.array(SearchField.STORE), places.array(SearchField.RESTING, 8)
+        table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+        always = places[SearchField.ALWAYS]
         where = code.scratch(1)
         at, cleared = code.variable(until), code.variable(0)
 
-        def leaves(here: Array, position: Number) -> None:
+        def leaves(here: Array, position: U64) -> None:
             """Set `gone` where a step is another one, or leads to a state that is not at rest."""
             after = out.from_(position * words)
             action = actions[position]
-            bit = code.either(action < TOLD, code.number(1) << (action & TOLD - 1), 0)
-            is_back = differ(code, words, after, here).equals(0) & final.differs(0)
+            bit = code.either(
+                action < MAX_TRACKED_ACTIONS,
+                code.number(1) << (action & MAX_TRACKED_ACTIONS - 1),
+                0,
+            )
+            is_back = states_differ(code, words, after, here).equals(0) & final.differs(0)
             with code.when(((always & bit).differs(0) | is_back).number().equals(0)):
                 gone.set(1)
             if has_orbits:
                 code.call("canonical", after)
             target = code.call(
-                "kernel.find", table, buckets, store, mixed(code, words, after), after, where
+                "kernel.find", table, buckets, store, hash_state(code, words, after), after, where
             )
-            with code.when(target.equals(NOWHERE)):
+            with code.when(target.equals(NOT_FOUND)):
                 gone.set(1)
-            with code.when(target.differs(NOWHERE)), code.when(resting[target].equals(0)):
+            with code.when(target.differs(NOT_FOUND)), code.when(resting[target].equals(0)):
                 gone.set(1)
 
         gone = code.variable(0)
@@ -104,9 +114,9 @@ def _define_clear(module: Native, words: int, *, has_orbits: bool) -> None:
             at.set(at.get() - 1)
             with code.when(resting[at.get()].differs(0)):
                 here = store.from_(at.get() * words)
-                found = code.call("expand", here, out, actions, code.number(_ROOM))
+                found = code.call("expand", here, out, actions, code.number(_MAX_SUCCESSORS))
                 # Without steps it is not at rest, nor where the class has to be asked.
-                gone.set(((found - 1) >= _ROOM).number())
+                gone.set(((found - 1) >= _MAX_SUCCESSORS).number())
                 position = code.variable(0)
                 with code.loop() as steps:
                     steps.leave_if((position.get() >= found) | gone.get().differs(0))

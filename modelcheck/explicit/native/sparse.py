@@ -18,8 +18,8 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
 
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import LARGEST
-from modelcheck.ir.check import find_faults
+from modelcheck.explicit.native.values import MAX_COLLECTION_BITS
+from modelcheck.ir.check import verify_module
 from modelcheck.ir.check_expr import Stage
 from modelcheck.ir.expr import (
     Arith,
@@ -30,37 +30,37 @@ from modelcheck.ir.expr import (
     Domain,
     Expr,
     Generator,
+    IndexOf,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Membership,
     Not,
-    PositionOf,
     Relation,
     Removed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     SetOp,
     Size,
     Sorted,
     Subsets,
 )
 from modelcheck.ir.module import Module
-from modelcheck.ir.size import CEILING, bits, cardinality
+from modelcheck.ir.size import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.types import (
     INT,
     BagType,
     EnumType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
@@ -74,10 +74,10 @@ if TYPE_CHECKING:
 
 _PARTS: Final = ("fields", "init", "actions", "claims", "refinements", "temporal", "fair")
 
-_NARROW: Final = LARGEST.bit_length()
+_NARROW: Final = MAX_COLLECTION_BITS.bit_length()
 """A collection that is a part of a member takes fewer bits."""
 
-SIZES: Final = (8, 32, 128)
+CAPACITIES: Final = (8, 32, 128)
 """How many members are tried, one after the other."""
 
 _ONE, _OTHER, _MEMBER = "one set", "the other", "a member"
@@ -88,7 +88,7 @@ _EXPRESSIONS: Final = frozenset(get_args(Expr))
 _T = TypeVar("_T")
 
 
-def with_few_members(module: Typed, most: int) -> Typed:
+def sparsify_sets(module: Typed, most: int) -> Typed:
     """Give the spec with its large sets as lists of at most `most` members.
 
     So are smaller sets that may have a member in common with them.  Where there are no large ones,
@@ -99,11 +99,11 @@ def with_few_members(module: Typed, most: int) -> Typed:
     kinds = _kinds_of_large({each.element for each in _sets_in(module, set())})
     if not kinds:
         return module
-    writer = _Writer(most, kinds)
+    writer = _Rewriter(most, kinds)
     changed = {name: writer.of(getattr(module, name)) for name in _PARTS}
     made = replace(module, **changed)
     if fault := next(
-        iter(find_faults(made, Stage.COMPILED)), None
+        iter(verify_module(made, Stage.COMPILED)), None
     ):  # such a set meets one of another kind
         message = f"a large set is used as something else: {fault.what}"
         raise Unsupported(message)
@@ -132,7 +132,7 @@ def _kinds_of_large(elements: set[Type]) -> frozenset[str]:
     """Give the kinds of the members that large sets have, and sets that may meet them."""
     found: set[str] = set()
     for element in elements:
-        if cardinality(element) > LARGEST:
+        if cardinality(element) > MAX_COLLECTION_BITS:
             found |= _kinds(element)
     while (
         more := {kind for each in elements if found & _kinds(each) for kind in _kinds(each)} - found
@@ -154,7 +154,7 @@ def _kinds(type_: Type) -> set[str]:
             return {type(type_).__name__}
 
 
-class _Writer:
+class _Rewriter:
     """Rewrites types and whatever makes values of them; each thing once."""
 
     def __init__(self, most: int, kinds: frozenset[str]) -> None:
@@ -193,11 +193,11 @@ class _Writer:
         """Give a type with a list in the place of each large set."""
         match type_:
             case SetType(element=element) if _kinds(element) & self._kinds:
-                is_numbered = _has_numbers(element) and cardinality(element) < CEILING
+                is_numbered = _has_numbers(element) and cardinality(element) < SATURATION_LIMIT
                 if not is_numbered or self.type(element) != element:
                     raise Unsupported(type_)
                 return ListType(element, self._most, is_set=True)
-            case SetType() | ListType() | BagType() | StreamType():
+            case SetType() | ListType() | BagType() | IterableType():
                 return replace(type_, element=self.type(type_.element))
             case MapType():
                 return replace(type_, key=self.type(type_.key), value=self.type(type_.value))
@@ -212,22 +212,28 @@ class _Writer:
 
     def _made(self, made: Expr) -> Expr:
         """Give what makes the list that a set has become."""
-        few = _few(made)
+        few = _sparse_type(made)
         match made:
-            case SetDisplay(elements=elements) if few:
-                return _once(ListDisplay(elements, _plain(few, len(elements)), span=made.span), few)
-            case SetOf(element=element, generators=generators) if few:
-                return _once(ListOf(element, generators, _plain(few), span=made.span), few)
+            case SetLiteral(elements=elements) if few:
+                return _sorted_unique(
+                    ListLiteral(elements, _plain(few, len(elements)), span=made.span), few
+                )
+            case SetComprehension(element=element, generators=generators) if few:
+                return _sorted_unique(
+                    ListComprehension(element, generators, _plain(few), span=made.span), few
+                )
             case SetBinary(op=op, left=left, right=right) if few:
                 return _joined(op, left, right, few)
             case Convert(operand=operand) if few:
-                return operand if _few(operand) else _once(operand, few)
-            case Removed(operand=operand, key=key) if _few(operand):
+                return operand if _sparse_type(operand) else _sorted_unique(operand, few)
+            case Removed(operand=operand, key=key) if _sparse_type(operand):
                 held = _held(operand, _ONE)
-                return _let(held, operand, replace(made, operand=held, key=PositionOf(held, key)))
-            case Membership(container=Sorted(operand=ListDisplay() as shown)):
+                return _let(held, operand, replace(made, operand=held, key=IndexOf(held, key)))
+            case Membership(container=Sorted(operand=ListLiteral() as shown)):
                 return replace(made, container=shown)
-            case Compare(op=op, left=left, right=right) if _few(left) or _few(right):
+            case Compare(op=op, left=left, right=right) if _sparse_type(left) or _sparse_type(
+                right
+            ):
                 if _is_empty(left) or _is_empty(right):
                     return _compared_with_none(made)
                 return made if op in {Relation.EQ, Relation.NE} else _included(made)
@@ -243,7 +249,7 @@ def _unsupported(expr: Expr) -> Unsupported:
     return found
 
 
-def _few(expr: Expr) -> ListType | None:
+def _sparse_type(expr: Expr) -> ListType | None:
     """Give the type of an expression that stands for a set; `None` of others."""
     type_: Type = expr.type
     return type_ if isinstance(type_, ListType) and type_.is_set else None
@@ -253,7 +259,7 @@ def _has_numbers(type_: Type) -> bool:
     """Tell whether compiled code numbers the values of a type, however many: see `number_of`."""
     match type_:
         case RecordType(fields=fields):
-            return all(_has_numbers(part) or bits(part) < _NARROW for _, part in fields)
+            return all(_has_numbers(part) or bit_width(part) < _NARROW for _, part in fields)
         case UnionType(options=options):
             return all(map(_has_numbers, options))
         case _:
@@ -264,7 +270,7 @@ def _plain(type_: ListType, most: int | None = None) -> ListType:
     return ListType(type_.element, type_.max_length if most is None else most)
 
 
-def _once(operand: Expr, type_: ListType) -> Sorted:
+def _sorted_unique(operand: Expr, type_: ListType) -> Sorted:
     """Give the members of something in order, each once."""
     return Sorted(operand, descending=False, type=type_, span=operand.span)
 
@@ -288,20 +294,26 @@ def _joined(op: SetOp, left: Expr, right: Expr, type_: ListType) -> Expr:
     """Give the members of either of two sets, of both, or of one alone."""
 
     def union(one: Expr, other: Expr) -> Expr:
-        return _once(Concat(_inner(one), _inner(other), _plain(type_), span=left.span), type_)
+        return _sorted_unique(
+            Concat(_inner(one), _inner(other), _plain(type_), span=left.span), type_
+        )
 
     match op:
         case SetOp.UNION:
             return union(left, right)
         case SetOp.INTERSECTION:
-            return _of_both(left, right, lambda a, b: _chosen(a, b, type_, are_there=True))
+            return _of_both(
+                left, right, lambda a, b: _filter_by_membership(a, b, type_, are_there=True)
+            )
         case SetOp.DIFFERENCE:
-            return _of_both(left, right, lambda a, b: _chosen(a, b, type_, are_there=False))
+            return _of_both(
+                left, right, lambda a, b: _filter_by_membership(a, b, type_, are_there=False)
+            )
         case SetOp.SYMMETRIC:
 
             def alone(one: Local, other: Local) -> Expr:
-                first = _chosen(one, other, type_, are_there=False)
-                return union(first, _chosen(other, one, type_, are_there=False))
+                first = _filter_by_membership(one, other, type_, are_there=False)
+                return union(first, _filter_by_membership(other, one, type_, are_there=False))
 
             return _of_both(left, right, alone)
 
@@ -322,7 +334,7 @@ def _included(compared: Compare) -> Expr:
 
     It stays one comparison, as a claim has as many clauses in every form.
     """
-    few = _few(compared.left) or _few(compared.right)
+    few = _sparse_type(compared.left) or _sparse_type(compared.right)
     if few is None:
         raise _unsupported(compared)
 
@@ -330,7 +342,7 @@ def _included(compared: Compare) -> Expr:
         part, whole = left, right
         if compared.op in {Relation.GT, Relation.GE}:
             part, whole = right, left
-        missing = Size(_chosen(part, whole, few, are_there=False))
+        missing = Size(_filter_by_membership(part, whole, few, are_there=False))
         if compared.op in {Relation.LE, Relation.GE}:
             return replace(compared, op=Relation.EQ, left=missing, right=Literal(0, INT))
         # Where some are missing, this is more than there can be.
@@ -343,17 +355,19 @@ def _included(compared: Compare) -> Expr:
 
 def _inner(expr: Expr) -> Expr:
     """Give what is put in order, where something else will do that."""
-    return expr.operand if isinstance(expr, Sorted) and _few(expr) else expr
+    return expr.operand if isinstance(expr, Sorted) and _sparse_type(expr) else expr
 
 
-def _chosen(left: Local, right: Local, type_: ListType, *, are_there: bool) -> ListOf:
+def _filter_by_membership(
+    left: Local, right: Local, type_: ListType, *, are_there: bool
+) -> ListComprehension:
     """Give the members of `left` that are in `right`, or those that are not."""
     member = Local(_MEMBER, type_.element, span=left.span)
     within: Expr = Membership(member, right, span=left.span)
     if not are_there:
         within = Not(within, span=left.span)
     one = Generator((_MEMBER,), False, left, (within,), span=left.span)  # `unpack`
-    return ListOf(member, (one,), type_, span=left.span)
+    return ListComprehension(member, (one,), type_, span=left.span)
 
 
 @cache

@@ -11,16 +11,22 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Protocol
 
-from modelcheck.explicit.native.choices import BEGUN, LENGTH, MADE, OPTIONS, OVER
+from modelcheck.explicit.native.choices import (
+    CHOICE_COUNT,
+    EXHAUSTED,
+    LENGTH,
+    PROGRESS_OFFSET,
+    SELECTED_OFFSET,
+)
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.steps import Raised
+from modelcheck.explicit.reference.steps import StepError
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.cache import Cache
-    from modelcheck.explicit.native.emitter import Native
-    from modelcheck.explicit.native.fallback import Reference
-    from modelcheck.explicit.reference.steps import Taken
+    from modelcheck.explicit.native.emitter import LLVMObject
+    from modelcheck.explicit.native.fallback import ReferenceFallback
+    from modelcheck.explicit.reference.steps import Transition
     from modelcheck.ir.module import Module
 
 BAD_START: Final = "an initial state is missing, or an evaluation error"
@@ -28,17 +34,17 @@ BAD_START: Final = "an initial state is missing, or an evaluation error"
 
 _TOO_MUCH: Final = "a run of it makes more than 62 choices, or what compiled code cannot hold"
 
-FEW: Final = 1000
+JIT_THRESHOLD: Final = 1000
 """How often the class runs `@init` in less time than it takes to compile it."""
 
-_PIECE: Final = 1024
+_BATCH_SIZE: Final = 1024
 """How many states are given at once."""
 
 _TRIES: Final = 1 << 16
 """How many choices are tried in a call, which nothing interrupts."""
 
 
-class Starts(Protocol):
+class InitialStates(Protocol):
     """The initial states of a spec, as enumerated: one for each sequence of choices."""
 
     @property
@@ -53,40 +59,40 @@ class Starts(Protocol):
         """
         ...
 
-    def taken(self, numbers: Iterable[int]) -> Iterator[Taken]:
+    def taken(self, numbers: Iterable[int]) -> Iterator[Transition]:
         """Give the states of these numbers, in order, as the class makes them."""
         ...
 
 
-def starts_of(reference: Reference, cache: Cache) -> Starts:
+def enumerate_initial_states(reference: ReferenceFallback, cache: Cache) -> InitialStates:
     """Give the initial states of a spec.
 
     Requires: the run of the machine that `reference` asks is the current one.
     """
     machine = reference.machine
-    few = machine.initial_within(FEW)
+    few = machine.initial_within(JIT_THRESHOLD)
     if few is not None:
-        return _ByClass(reference, lambda: few)
+        return _Interpreted(reference, lambda: few)
     try:
         return _Compiled(reference, _begin(reference.compiled, cache))
     except Unsupported as left:
-        return _ByClass(reference, machine.initial, left)
+        return _Interpreted(reference, machine.initial, left)
 
 
-def each_state(starts: Starts, size: int) -> Iterator[bytes]:
+def each_state(starts: InitialStates, size: int) -> Iterator[bytes]:
     """Give the states one by one; each has so many bytes."""
     for piece in starts.pieces():
         for begin in range(0, len(piece), size):
             yield piece[begin : begin + size]
 
 
-class _ByClass:
-    """Initial states that the class makes: see `Starts`."""
+class _Interpreted:
+    """Initial states that the class makes: see `InitialStates`."""
 
     def __init__(
         self,
-        reference: Reference,
-        each: Callable[[], Iterable[Taken]],
+        reference: ReferenceFallback,
+        each: Callable[[], Iterable[Transition]],
         left: Unsupported | None = None,
     ) -> None:
         """Prepare to ask for `each` of them, as often as they are looked at."""
@@ -95,15 +101,15 @@ class _ByClass:
     def pieces(self, first: int = 0) -> Iterator[bytes]:
         """Give the states from the `first` on."""
         each = islice(self._each(), first, None)
-        while piece := b"".join(map(self._packed, islice(each, _PIECE))):
+        while piece := b"".join(map(self._packed, islice(each, _BATCH_SIZE))):
             yield piece
 
-    def _packed(self, taken: Taken) -> bytes:
-        if isinstance(taken[3], Raised):
+    def _packed(self, taken: Transition) -> bytes:
+        if isinstance(taken[3], StepError):
             raise Unsupported(BAD_START)
         return self._reference.packed(taken[3]).to_bytes(self._reference.layout.words * 8, "little")
 
-    def taken(self, numbers: Iterable[int]) -> Iterator[Taken]:
+    def taken(self, numbers: Iterable[int]) -> Iterator[Transition]:
         each, at = iter(self._each()), 0
         for number in numbers:
             yield from islice(each, number - at, number - at + 1)
@@ -113,15 +119,15 @@ class _ByClass:
 class _Compiled:
     """Initial states that compiled code makes, until it leaves one to the class: see `Starts`."""
 
-    def __init__(self, reference: Reference, begin: _Begin) -> None:
+    def __init__(self, reference: ReferenceFallback, begin: _Begin) -> None:
         self._machine, self._begin, self._words = reference.machine, begin, reference.layout.words
-        self._by_class = _ByClass(reference, reference.machine.initial)
+        self._by_class = _Interpreted(reference, reference.machine.initial)
         self.left: Unsupported | None = None
 
     def pieces(self) -> Iterator[bytes]:
-        runs, given = _Runs(self._begin, self._words), 0
+        runs, given = _InitCursor(self._begin, self._words), 0
         while not runs.are_over:
-            piece = runs.next(_PIECE)
+            piece = runs.next(_BATCH_SIZE)
             if piece is None:
                 self.left = Unsupported(_TOO_MUCH)
                 yield from self._by_class.pieces(given)
@@ -131,14 +137,14 @@ class _Compiled:
         if not given:
             raise Unsupported(BAD_START)
 
-    def taken(self, numbers: Iterable[int]) -> Iterator[Taken]:
+    def taken(self, numbers: Iterable[int]) -> Iterator[Transition]:
         if self.left is not None:
             yield from self._by_class.taken(numbers)
             return
-        runs, at = _Runs(self._begin, self._words), 0
+        runs, at = _InitCursor(self._begin, self._words), 0
         for number in numbers:
             while at <= number:
-                piece = runs.next(min(number + 1 - at, _PIECE)) or b""
+                piece = runs.next(min(number + 1 - at, _BATCH_SIZE)) or b""
                 at += len(piece) // (self._words * 8)
             taken = self._machine.start_by(runs.choices)
             if taken is None:
@@ -153,22 +159,22 @@ class _Begin(Protocol):
     def __call__(self, choices: int, out: int, room: int, tries: int, /) -> int: ...
 
 
-class _Runs:
+class _InitCursor:
     """The runs of `@init`, one after the other."""
 
     def __init__(self, begin: _Begin, words: int) -> None:
         self._begin, self._size = begin, words * 8
         self._choices = (ctypes.c_uint64 * (LENGTH + 1))()
-        self._out = (ctypes.c_uint64 * (words * _PIECE))()
+        self._out = (ctypes.c_uint64 * (words * _BATCH_SIZE))()
 
     @property
     def are_over(self) -> bool:
-        return self._choices[BEGUN] == OVER
+        return self._choices[PROGRESS_OFFSET] == EXHAUSTED
 
     @property
     def choices(self) -> list[int]:
         """Which options the last run took."""
-        return self._choices[OPTIONS : OPTIONS + self._choices[MADE]]
+        return self._choices[SELECTED_OFFSET : SELECTED_OFFSET + self._choices[CHOICE_COUNT]]
 
     def next(self, most: int) -> bytes | None:
         """Give the next states, `most` at most; `None` where one is left to the class.
@@ -185,11 +191,11 @@ class _Runs:
 def _begin(module: Module, cache: Cache) -> _Begin:
     """Compile `@init`.  Raises: `Unsupported` where something of it has no bits."""
     from modelcheck.explicit.native.code import object_code
-    from modelcheck.explicit.native.jit import Care, load_objects
-    from modelcheck.explicit.native.steps import compile_starts
+    from modelcheck.explicit.native.jit import OptLevel, load_objects
+    from modelcheck.explicit.native.steps import compile_init
 
-    text = str(compile_starts(module))
-    engine: Native = load_objects([object_code(text, Care.FULL, cache)])
+    text = str(compile_init(module))
+    engine: LLVMObject = load_objects([object_code(text, OptLevel.FULL, cache)])
     kind = ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * 2, *[ctypes.c_uint64] * 2)
     function = kind(engine.get_function_address("begin"))
 

@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from modelcheck.explicit.native.bit_fields import shifted_left, shifted_right
-from modelcheck.explicit.native.emitter import I64, Emitter, Value
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.native.encoding import pack, unpack
-from modelcheck.explicit.native.layout import WORD, Layout, Slot
+from modelcheck.explicit.native.layout import WORD_BITS, FieldSlot, Layout
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val, load, store, variable_of
+from modelcheck.explicit.native.values import TypedValue, alloca_value, load, store
 
 
-def fields_of(emitter: Emitter, layout: Layout, state: Value) -> dict[str, Val]:
+def load_state(emitter: FunctionEmitter, layout: Layout, state: Value) -> dict[str, TypedValue]:
     """Read a state into variables, one for each field."""
-    fields: dict[str, Val] = {}
+    fields: dict[str, TypedValue] = {}
     for slot in layout.slots:
         name, type_ = slot.field.name, slot.field.type
         try:
-            fields[name] = variable_of(emitter, type_, name)
+            fields[name] = alloca_value(emitter, type_, name)
             store(emitter, unpack(emitter, _slot_bits(emitter, state, slot), type_), fields[name])
         except Unsupported as unsupported:
             unsupported.at(slot.field.span)
@@ -24,26 +24,28 @@ def fields_of(emitter: Emitter, layout: Layout, state: Value) -> dict[str, Val]:
     return fields
 
 
-def write_state(emitter: Emitter, layout: Layout, fields: dict[str, Val], out: Value) -> None:
+def store_state(
+    emitter: FunctionEmitter, layout: Layout, fields: dict[str, TypedValue], out: Value
+) -> None:
     """Write the state that the variables have to an address."""
     words: list[Value] = [emitter.number(0)] * layout.words
     for slot in layout.slots:
         if slot.width == 0:
             continue
         packed = pack(emitter, load(emitter, fields[slot.field.name]))
-        first, last = slot.offset // WORD, (slot.offset + slot.width - 1) // WORD
-        total = (last - first + 1) * WORD
-        start = emitter.number(slot.offset - first * WORD)
+        first, last = slot.offset // WORD_BITS, (slot.offset + slot.width - 1) // WORD_BITS
+        total = (last - first + 1) * WORD_BITS
+        start = emitter.number(slot.offset - first * WORD_BITS)
         moved = shifted_left(emitter, emitter.resized(packed, total), start)
         for word in range(first, last + 1):
-            shift = emitter.number((word - first) * WORD)
-            part = emitter.resized(shifted_right(emitter, moved, shift), WORD)
+            shift = emitter.number((word - first) * WORD_BITS)
+            part = emitter.resized(shifted_right(emitter, moved, shift), WORD_BITS)
             words[word] = emitter.builder.or_(words[word], part)
     for word, value in enumerate(words):
         emitter.builder.store(value, emitter.builder.gep(out, [emitter.number(word)]))
 
 
-def are_same(emitter: Emitter, layout: Layout, one: Value, other: Value) -> Value:
+def states_equal(emitter: FunctionEmitter, layout: Layout, one: Value, other: Value) -> Value:
     """Tell whether the states at two addresses are the same, whatever their marks."""
     builder, difference = emitter.builder, emitter.number(0)
     for word in range(layout.words):
@@ -56,30 +58,32 @@ def are_same(emitter: Emitter, layout: Layout, one: Value, other: Value) -> Valu
     return builder.icmp_unsigned("==", difference, emitter.number(0))
 
 
-def mark_if(emitter: Emitter, layout: Layout, condition: Value, state: Value) -> None:
+def set_excluded_if(
+    emitter: FunctionEmitter, layout: Layout, condition: Value, state: Value
+) -> None:
     """Set the mark of the state at an address where the condition is true."""
     builder = emitter.builder
     last = builder.gep(state, [emitter.number(layout.words - 1)])
-    mark = builder.shl(builder.zext(condition, I64), emitter.number(WORD - 1))
+    mark = builder.shl(builder.zext(condition, I64), emitter.number(WORD_BITS - 1))
     builder.store(builder.or_(builder.load(last), mark), last)
 
 
-def is_marked(emitter: Emitter, layout: Layout, state: Value) -> Value:
+def is_excluded(emitter: FunctionEmitter, layout: Layout, state: Value) -> Value:
     """Tell whether the state at an address has its mark."""
     last = emitter.builder.gep(state, [emitter.number(layout.words - 1)])
     return emitter.builder.icmp_signed("<", emitter.builder.load(last), emitter.number(0))
 
 
-def _slot_bits(emitter: Emitter, state: Value, slot: Slot) -> Value:
+def _slot_bits(emitter: FunctionEmitter, state: Value, slot: FieldSlot) -> Value:
     if slot.width == 0:
         return emitter.number(0, 1)
-    first, last = slot.offset // WORD, (slot.offset + slot.width - 1) // WORD
-    total = (last - first + 1) * WORD
+    first, last = slot.offset // WORD_BITS, (slot.offset + slot.width - 1) // WORD_BITS
+    total = (last - first + 1) * WORD_BITS
     bits = emitter.number(0, total)
     for word in range(first, last + 1):
         loaded = emitter.builder.load(emitter.builder.gep(state, [emitter.number(word)]))
         wide = emitter.resized(loaded, total)
-        shift = emitter.number((word - first) * WORD)
+        shift = emitter.number((word - first) * WORD_BITS)
         bits = emitter.builder.or_(bits, shifted_left(emitter, wide, shift))
-    start = emitter.number(slot.offset - first * WORD)
+    start = emitter.number(slot.offset - first * WORD_BITS)
     return emitter.resized(shifted_right(emitter, bits, start), slot.width)

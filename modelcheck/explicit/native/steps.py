@@ -8,7 +8,7 @@ These are two modules: a twin, or a spec whose actions were changed, mostly has 
 
 `expand` writes the successors of a state, a layout's words each, and the numbers of their
 actions, and gives their count; -1 where `room` is too small, -2 where the state must be left
-to the reference engine.  `judge` gives a bit per claim, as `Claims` says; bit 63 leaves the
+to the reference engine.  `judge` gives a bit per claim, as `ClaimEmitter` says; bit 63 leaves the
 state to the reference engine.
 """
 
@@ -17,48 +17,52 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.actions import CUTS, Actions
-from modelcheck.explicit.native.claims import Claims
-from modelcheck.explicit.native.emitter import Native
+from modelcheck.explicit.native.actions import STEP_CONSTRAINT_FUNCTION, ActionEmitter
+from modelcheck.explicit.native.claims import ClaimEmitter
+from modelcheck.explicit.native.emitter import LLVMObject
 from modelcheck.explicit.native.kernel.fields import MOST_ACTIONS
 from modelcheck.explicit.native.layout import layout_of
-from modelcheck.explicit.native.listing import Listed
-from modelcheck.explicit.native.marks import declare_marks
-from modelcheck.explicit.native.meaning import MOST, Bits, bits_of
+from modelcheck.explicit.native.listing import TableLocation
+from modelcheck.explicit.native.marks import declare_coverage_bitmap
+from modelcheck.explicit.native.meaning import MAX_CLAIM_BITS, ClaimBits, assign_claim_bits
 from modelcheck.explicit.native.unasked import abstract_actions
-from modelcheck.explicit.native.unit import Unit
+from modelcheck.explicit.native.unit import CompilationUnit
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
-from modelcheck.passes.marked import marked
+from modelcheck.passes.marked import instrument_claims
 
 
-def compile_actions(spec: Module, *, is_thorough: bool = False) -> Native:
+def compile_actions(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
     """Give `expand`; `is_thorough` as in `writer.Writer`.
 
     Raises: `Unsupported` when something of it has no bits.
     """
-    actions = _begun(spec, bits_of(spec), is_thorough=is_thorough)
+    actions = _new_action_emitter(spec, assign_claim_bits(spec), is_thorough=is_thorough)
     if actions.unit.layout.is_marked:
         bounds = [each for each in spec.of_kind(ClaimKind.CONSTRAINT) if each.over_steps]
-        Claims(actions, marked(spec)).write_judge(CUTS, bounds, over_steps=True)
+        ClaimEmitter(actions, instrument_claims(spec)).write_judge(
+            STEP_CONSTRAINT_FUNCTION, bounds, over_steps=True
+        )
     actions.write_expand()
     return actions.unit.module
 
 
-def compile_claims(spec: Module, *, is_thorough: bool = False) -> Native:
+def compile_claims(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
     """Give `judge`, and `judge_step` if steps are asked something, as `compile_actions` does."""
-    bits = bits_of(spec)
-    claims = Claims(_begun(spec, bits, is_thorough=is_thorough), marked(spec))
+    bits = assign_claim_bits(spec)
+    claims = ClaimEmitter(
+        _new_action_emitter(spec, bits, is_thorough=is_thorough), instrument_claims(spec)
+    )
     module, first = claims.actions.unit.module, len(claims.marks.clauses)
-    declare_marks(module, first + len(abstract_actions(spec)))
+    declare_coverage_bitmap(module, first + len(abstract_actions(spec)))
     claims.write_judge("judge", bits.states, bits.more_states, over_steps=False)
     if bits.steps:
         claims.write_judge("judge_step", bits.steps, bits.more_steps, over_steps=True)
     return module
 
 
-def compile_starts(spec: Module) -> Native:
+def compile_init(spec: Module) -> LLVMObject:
     """Give a function that makes the initial states, one after the other.
 
         i64 @begin(i64* choices, i64* out, i64 room, i64 tries)
@@ -69,27 +73,27 @@ def compile_starts(spec: Module) -> Native:
     not to be called again: the last run is left to the reference engine.
     Raises: `Unsupported` when something of `@init` has no bits.
     """
-    from modelcheck.explicit.native.beginning import write_begin  # most specs have few
+    from modelcheck.explicit.native.beginning import emit_init_enumerator  # most specs have few
 
-    unit = _begun(spec, bits_of(spec)).unit
-    write_begin(unit)
+    unit = _new_action_emitter(spec, assign_claim_bits(spec)).unit
+    emit_init_enumerator(unit)
     return unit.module
 
 
 @dataclass(frozen=True)
-class Moments:
-    """What is asked of the moments of runs: see `compile_moments`."""
+class LivenessPredicates:
+    """What is asked of the moments of runs: see `compile_liveness_predicates`."""
 
     rousing: tuple[Claim, ...]
     steps: tuple[Claim, ...]
     """The first are about what the claims of `rousing` are about."""
-    steps_listed: Listed
+    steps_listed: TableLocation
     still: tuple[Claim, ...]
     moved: tuple[Claim, ...]
-    conditions_listed: Listed
+    conditions_listed: TableLocation
 
 
-def compile_moments(spec: Module, asked: Moments) -> Native:
+def compile_liveness_predicates(spec: Module, asked: LivenessPredicates) -> LLVMObject:
     """Give functions that judge moments, and tell what runs are fair to.
 
         i64 @rouses(i64* state)                a bit for each claim of `rousing`
@@ -102,8 +106,8 @@ def compile_moments(spec: Module, asked: Moments) -> Native:
 
     Raises: `Unsupported` when something of them has no bits.
     """
-    actions = _begun(spec, bits_of(spec))
-    claims, first = Claims(actions, marked(spec)), len(asked.rousing)
+    actions = _new_action_emitter(spec, assign_claim_bits(spec))
+    claims, first = ClaimEmitter(actions, instrument_claims(spec)), len(asked.rousing)
     claims.write_judge("rouses", asked.rousing, over_steps=False)
     claims.write_judge("stirred", asked.steps[first:], over_steps=True, first=first)
     claims.write_listed("taken", asked.steps, asked.steps_listed, over_steps=True)
@@ -112,12 +116,14 @@ def compile_moments(spec: Module, asked: Moments) -> Native:
     return actions.unit.module
 
 
-def _begun(spec: Module, bits: Bits, *, is_thorough: bool = False) -> Actions:
+def _new_action_emitter(
+    spec: Module, bits: ClaimBits, *, is_thorough: bool = False
+) -> ActionEmitter:
     """Give what writes the actions of a spec, and nothing written yet."""
     layout = layout_of(spec)
     for things, most, what in (
-        (bits.states, MOST, "covers, finals and constraints"),
-        (bits.steps, MOST, "covers and constraints about steps"),
+        (bits.states, MAX_CLAIM_BITS, "covers, finals and constraints"),
+        (bits.steps, MAX_CLAIM_BITS, "covers and constraints about steps"),
         (spec.actions, MOST_ACTIONS, "actions"),
     ):
         if len(things) > most:
@@ -125,4 +131,4 @@ def _begun(spec: Module, bits: Bits, *, is_thorough: bool = False) -> Actions:
             unsupported = Unsupported(message, "ask for some of them at a time, by `--property`")
             unsupported.at(things[most].function.span)
             raise unsupported
-    return Actions(Unit(spec, layout, llvm.Module("spec"), is_thorough))
+    return ActionEmitter(CompilationUnit(spec, layout, llvm.Module("spec"), is_thorough))

@@ -7,23 +7,27 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from modelcheck.explicit.native.kernel.fields import DEADLOCK
-from modelcheck.explicit.reference.findings import Finding, Findings, Hit
-from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
+from modelcheck.explicit.reference.findings import Hit, HitLog, LocatedHit
+from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS, LimitMonitor, reason_of
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import ActionCount, Figures, Method, Reason, Result, Symmetry
+from modelcheck.semantics.verdict import ActionCount, Method, Reason, Result, Statistics, Symmetry
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.meaning import Bits
-    from modelcheck.explicit.native.searched import Found
-    from modelcheck.explicit.native.symmetry.permutations import Group
+    from modelcheck.explicit.native.meaning import ClaimBits
+    from modelcheck.explicit.native.searched import SearchResult
+    from modelcheck.explicit.native.symmetry.permutations import SymmetryGroup
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Trace
     from modelcheck.semantics.untested import Untested
-    from modelcheck.semantics.verdict import AssumptionResult, Matched, PropertyResult
+    from modelcheck.semantics.verdict import (
+        AbstractActionCoverage,
+        AssumptionResult,
+        PropertyResult,
+    )
 
 
 @dataclass(frozen=True)
-class Where:
+class HitLocation:
     """Where something was found: in the last of these packed states, or beyond it.
 
     `step_to` is the state that a step from there leads to, where the finding is about a step;
@@ -41,7 +45,7 @@ class Where:
         return len(self.path) - 1 + (self.step_to is not None or self.raises)
 
 
-class Witness(Protocol):
+class TraceSource(Protocol):
     """Knows the runs to what a search saw, as the class takes them."""
 
     @property
@@ -54,15 +58,15 @@ class Witness(Protocol):
         """What the spec assumes of its parameters."""
         ...
 
-    def others(self) -> Iterator[tuple[Hit, Where]]:
+    def others(self) -> Iterator[tuple[Hit, HitLocation]]:
         """Give what was seen that no bit stands for."""
         ...
 
-    def shown(self, finding: Finding[Where]) -> tuple[Trace, Hit]:
+    def shown(self, finding: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
         """Give the run to a finding, and the hit at its end."""
         ...
 
-    def matched(self) -> tuple[Matched, ...]:
+    def matched(self) -> tuple[AbstractActionCoverage, ...]:
         """Give what was seen of the abstract specs, for each refinement that was asked for."""
         ...
 
@@ -72,43 +76,43 @@ class Witness(Protocol):
 
 
 @dataclass(frozen=True)
-class Telling:
+class ResultBuilder:
     """A search of a spec, and who knows the runs to what it saw; `names` was asked for."""
 
     module: Module
     names: frozenset[str] | None
-    bits: Bits
-    group: Group
-    found: Found
-    witness: Witness
+    bits: ClaimBits
+    group: SymmetryGroup
+    found: SearchResult
+    witness: TraceSource
 
-    def result(self, watch: Watch) -> Result:
+    def result(self, watch: LimitMonitor) -> Result:
         """Give the result, with every run replayed.
 
         Whatever ends that leaves the figures: nothing is then said of any claim.
         """
         try:
             return watch.telling(self._told)
-        except ENDS as end:
-            return self._result(Findings(), reason_of(end))
+        except STOP_EXCEPTIONS as end:
+            return self._result(HitLog(), reason_of(end))
 
     def _told(self) -> Result:
         return self._result(self.findings(), self.found.stopped)
 
-    def findings(self) -> Findings[Where]:
+    def findings(self) -> HitLog[HitLocation]:
         """Give what the search saw."""
-        findings: Findings[Where] = Findings(raisers=self.witness.raisers)
+        findings: HitLog[HitLocation] = HitLog(raisers=self.witness.raisers)
         for hit, where in self._said():
             findings.add(hit, where.depth, where)
         return findings
 
-    def _result(self, findings: Findings[Where], stopped: Reason | None) -> Result:
+    def _result(self, findings: HitLog[HitLocation], stopped: Reason | None) -> Result:
         found, module, shown = self.found, self.module, self.witness.shown
         counts = zip(module.actions, found.taken, strict=True)
         properties = findings.properties(module, self.names, stopped, shown)
         return Result(
             method=Method.EXHAUSTIVE,
-            figures=Figures(found.distinct, found.generated, found.depth),
+            figures=Statistics(found.distinct, found.generated, found.depth),
             complete=stopped is None,
             stopped=stopped,
             properties=properties,
@@ -122,29 +126,29 @@ class Telling:
             untested=self.witness.untested(properties) if stopped is None else (),
         )
 
-    def _said(self) -> Iterator[tuple[Hit, Where]]:
+    def _said(self) -> Iterator[tuple[Hit, HitLocation]]:
         """Give what each bit says that was seen, and where it was seen first."""
         found, bits = self.found, self.bits
         for number, claim in enumerate(bits.states):
-            if number in found.first and claim.kind.is_asked_for:
-                yield Hit(claim.name, claim.kind), where_of(found, found.first[number])
+            if number in found.first and claim.kind.is_selectable:
+                yield Hit(claim.name, claim.kind), hit_location(found, found.first[number])
         for number, claim in enumerate(bits.steps):
-            if number in found.steps and claim.kind.is_asked_for:
+            if number in found.steps and claim.kind.is_selectable:
                 before, after = found.steps[number]
-                yield Hit(claim.name, claim.kind), where_of(found, before, step_to=after)
+                yield Hit(claim.name, claim.kind), hit_location(found, before, step_to=after)
         if DEADLOCK in found.first and (self.names is None or "deadlock" in self.names):
-            where = where_of(found, found.first[DEADLOCK], is_stuck=True)
+            where = hit_location(found, found.first[DEADLOCK], is_stuck=True)
             yield Hit("deadlock", ClaimKind.DEADLOCK), where
         yield from self.witness.others()
 
 
-def where_of(
-    found: Found,
+def hit_location(
+    found: SearchResult,
     index: int,
     *,
     step_to: int | None = None,
     raises: bool = False,
     is_stuck: bool = False,
-) -> Where:
+) -> HitLocation:
     """Say that something was found in the state of this number, or beyond it."""
-    return Where(tuple(found.path(index)), step_to, raises, is_stuck)
+    return HitLocation(tuple(found.path(index)), step_to, raises, is_stuck)

@@ -5,25 +5,31 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.choices import COUNTS, GIVEN, LENGTH, MADE, OPTIONS
-from modelcheck.explicit.native.conversions import convert, fit
-from modelcheck.explicit.native.emitter import I64, Block, Emitter, Value
-from modelcheck.explicit.native.encoding import from_number, number_of
-from modelcheck.explicit.native.frames import Frame
-from modelcheck.explicit.native.room import has_many, known_type
-from modelcheck.explicit.native.rounds import each_element, each_of
-from modelcheck.explicit.native.values import Val, count_of
-from modelcheck.explicit.native.writer import Writer
+from modelcheck.explicit.native.choices import (
+    CHOICE_COUNT,
+    COUNTS,
+    LENGTH,
+    PREFIX_LENGTH,
+    SELECTED_OFFSET,
+)
+from modelcheck.explicit.native.conversions import convert, try_convert
+from modelcheck.explicit.native.emitter import I64, Block, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import rank, unrank
+from modelcheck.explicit.native.frames import Scope
+from modelcheck.explicit.native.room import has_large_domain, known_type
+from modelcheck.explicit.native.rounds import each_element, for_each
+from modelcheck.explicit.native.values import TypedValue, checked_cardinality
+from modelcheck.explicit.native.writer import LoweringContext
 from modelcheck.ir.expr import Call, Convert, Expr, OneOf
 from modelcheck.ir.stmt import Parameter, Stmt
 from modelcheck.ir.type_relations.parts import element_type as elements
-from modelcheck.ir.types import ListType, SetType, StreamType
+from modelcheck.ir.types import IterableType, ListType, SetType
 from modelcheck.ir.walk import walk
 
 
-def each_binding(
-    writer: Writer,
-    frame: Frame,
+def for_each_binding(
+    writer: LoweringContext,
+    frame: Scope,
     parameters: tuple[Parameter, ...],
     body: Callable[[list[Value]], None],
     given: tuple[Value, ...] = (),
@@ -35,91 +41,97 @@ def each_binding(
     emitter = writer.emitter
     first, *rest = parameters
 
-    def bind(value: Val, number: Value) -> None:
+    def bind(value: TypedValue, number: Value) -> None:
         inner = frame.binding({first.name: value})
-        each_binding(writer, inner, tuple(rest), body, (*given, number))
+        for_each_binding(writer, inner, tuple(rest), body, (*given, number))
 
     if first.domain is None:
-        size = emitter.number(count_of(first.type))
-        emitter.count_up(size, lambda n: bind(from_number(emitter, n, first.type), n))
+        size = emitter.number(checked_cardinality(first.type))
+        emitter.count_up(size, lambda n: bind(unrank(emitter, n, first.type), n))
         return
 
-    def member(value: Val) -> None:
-        fits, converted = fit(emitter, value, first.type)
+    def member(value: TypedValue) -> None:
+        fits, converted = try_convert(emitter, value, first.type)
         with emitter.where(fits):
-            bind(converted, number_of(emitter, converted))
+            bind(converted, rank(emitter, converted))
 
     match first.domain.type:
-        case ListType(element, int(most)) if has_many(element):
+        case ListType(element, int(most)) if has_large_domain(element):
             _each_of_few(writer, first.domain, most, frame, member)
         case _:
             each_element(emitter, writer.value(_as_set(first.domain), frame), member)
 
 
 def _each_of_few(
-    writer: Writer, domain: Expr, most: int, frame: Frame, member: Callable[[Val], None]
+    writer: LoweringContext,
+    domain: Expr,
+    most: int,
+    frame: Scope,
+    member: Callable[[TypedValue], None],
 ) -> None:
     """Write a loop over the different elements of a list, in canonical order."""
-    from modelcheck.explicit.native.few import Few  # most sets have few members in any case
+    from modelcheck.explicit.native.few import SortedArray  # most sets have few members in any case
 
     emitter = writer.emitter
     element = elements(known_type(domain, frame))
-    few = Few(emitter, most)
-    each_of(
+    few = SortedArray(emitter, most)
+    for_each(
         writer,
         domain,
         frame,
-        lambda item: few.add(number_of(emitter, convert(emitter, item, element))),
+        lambda item: few.add(rank(emitter, convert(emitter, item, element))),
     )
-    few.each(lambda number: member(from_number(emitter, number, element)))
+    few.each(lambda number: member(unrank(emitter, number, element)))
 
 
-def choices_in(emitter: Emitter) -> Value:
+def alloca_choice_vector(emitter: FunctionEmitter) -> Value:
     """Give the address of a new place for the choices of a step."""
-    return array_of(emitter, LENGTH)
+    return alloca_words(emitter, LENGTH)
 
 
-def array_of(emitter: Emitter, words: int) -> Value:
+def alloca_words(emitter: FunctionEmitter, words: int) -> Value:
     """Give the address of the first of some new words."""
     zero = llvm.Constant(llvm.integer(32), 0)
     return emitter.builder.gep(emitter.variable(llvm.array(I64, words)), [zero, zero])
 
 
-def chooses(body: tuple[Stmt, ...]) -> bool:
+def may_choose(body: tuple[Stmt, ...]) -> bool:
     """Tell whether running a body may make a choice."""
     for statement in body:
         for node in walk(statement):
             if isinstance(node, OneOf):
                 return True
-            if isinstance(node, Call) and chooses(node.function.body):
+            if isinstance(node, Call) and may_choose(node.function.body):
                 return True
     return False
 
 
-def each_choice(emitter: Emitter, choices: Value, run: Callable[[], None]) -> None:
+def for_each_choice_vector(
+    emitter: FunctionEmitter, choices: Value, run: Callable[[], None]
+) -> None:
     """Write a loop over the choices of a step: like a counter with a digit per choice."""
     builder = emitter.builder
-    builder.store(emitter.number(0), _at(emitter, choices, GIVEN))
+    builder.store(emitter.number(0), _at(emitter, choices, PREFIX_LENGTH))
     again, after = emitter.block("again"), emitter.block("chosen")
     emitter.go_on_in(again)
-    builder.store(emitter.number(0), _at(emitter, choices, MADE))
+    builder.store(emitter.number(0), _at(emitter, choices, CHOICE_COUNT))
     run()
-    next_choices(emitter, choices, again, after)
+    advance_choices(emitter, choices, again, after)
     builder.go_to(after)
 
 
-def next_choices(emitter: Emitter, choices: Value, again: Block, after: Block) -> None:
+def advance_choices(emitter: FunctionEmitter, choices: Value, again: Block, after: Block) -> None:
     """Force the choices that follow those of the last run; go to `after` where there are none."""
     builder = emitter.builder
-    one, length = emitter.number(1), _at(emitter, choices, GIVEN)
-    builder.store(builder.load(_at(emitter, choices, MADE)), length)
+    one, length = emitter.number(1), _at(emitter, choices, PREFIX_LENGTH)
+    builder.store(builder.load(_at(emitter, choices, CHOICE_COUNT)), length)
     head, last = emitter.block("digit"), emitter.block("last")
     emitter.go_on_in(head)
     digits = builder.load(length)
     some = builder.icmp_unsigned(">", digits, emitter.number(0))
     builder.cbranch(some, last, after)
     builder.go_to(last)
-    slot = builder.gep(choices, [builder.add(digits, emitter.number(OPTIONS - 1))])
+    slot = builder.gep(choices, [builder.add(digits, emitter.number(SELECTED_OFFSET - 1))])
     number = builder.add(builder.load(slot), one)
     builder.store(number, slot)
     of = builder.load(builder.gep(choices, [builder.add(digits, emitter.number(COUNTS - 1))]))
@@ -130,14 +142,14 @@ def next_choices(emitter: Emitter, choices: Value, again: Block, after: Block) -
     builder.branch(head)
 
 
-def _at(emitter: Emitter, choices: Value, place: int) -> Value:
+def _at(emitter: FunctionEmitter, choices: Value, place: int) -> Value:
     return emitter.builder.gep(choices, [emitter.number(place)])
 
 
 def _as_set(domain: Expr) -> Expr:
     """Give the members of a parameter's container once each, also where that is a list."""
     match domain.type:
-        case ListType(element=element) | StreamType(element=element):
+        case ListType(element=element) | IterableType(element=element):
             return Convert(domain, SetType(element, frozen=True), span=domain.span)
         case _:
             return domain

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
-UNASKED: Final = "unasked"
+COVERAGE_SYMBOL: Final = "unasked"
 """The name of the bits."""
 
 
-def words_of(marks: int) -> int:
+def bitmap_words(marks: int) -> int:
     """Give how many numbers of 64 bits so many marks take: one, at least."""
     return max(1, -(-marks // 64))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 
 class Unsupported(Exception):  # a fact about the spec, no error of it
@@ -16,17 +16,17 @@ class Unsupported(Exception):  # a fact about the spec, no error of it
         super().__init__(what)
         self.why = what if isinstance(what, str) else f"{type(what).__name__} has no bits here"
         self.instead = instead
-        self.span = NOWHERE
+        self.span = NO_SPAN
 
     def at(self, span: Span) -> None:
         """Say where it is; who knows that best says it first."""
-        if self.span == NOWHERE:
+        if self.span == NO_SPAN:
             self.span = span
 
     @property
     def told(self) -> str:
         """Say what it is, and in which line."""
-        return self.why if self.span == NOWHERE else f"{self.why}, in line {self.span.line}"
+        return self.why if self.span == NO_SPAN else f"{self.why}, in line {self.span.line}"
 
     @property
     def advised(self) -> str:
@@ -34,5 +34,5 @@ class Unsupported(Exception):  # a fact about the spec, no error of it
         return self.told if self.instead is None else f"{self.told}; {self.instead}"
 
 
-class Unforeseen(Exception):  # a fact about the search, no error of it
+class NeedsReferenceEngine(Exception):  # a fact about the search, no error of it
     """A search that makes do without the class would have to ask it."""

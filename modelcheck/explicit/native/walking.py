@@ -5,29 +5,29 @@ from __future__ import annotations
 import ctypes
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.native.code import code_of
-from modelcheck.explicit.native.fallback import Reference
+from modelcheck.explicit.native.code import compile_spec
+from modelcheck.explicit.native.fallback import ReferenceFallback
 from modelcheck.explicit.native.kernel.fields import RAISED
-from modelcheck.explicit.native.meaning import SHARED, Promise
-from modelcheck.explicit.native.memory import most_bytes
+from modelcheck.explicit.native.meaning import SHARED_BIT, CheckedItem
+from modelcheck.explicit.native.memory import max_budget_bytes
 from modelcheck.explicit.native.packing import pack_state, unpack_state
-from modelcheck.explicit.native.starts import each_state, starts_of
-from modelcheck.explicit.native.symmetry.permutations import NO_GROUP
+from modelcheck.explicit.native.starts import each_state, enumerate_initial_states
+from modelcheck.explicit.native.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.explicit.native.unsupported import Unsupported
 from modelcheck.explicit.reference.findings import Hit
-from modelcheck.explicit.reference.simulate import ByClass, Way
-from modelcheck.explicit.reference.steps import INIT
+from modelcheck.explicit.reference.simulate import ReferenceStepper, Successor
+from modelcheck.explicit.reference.steps import INIT_ACTION
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from modelcheck.explicit.native.means import Native
-    from modelcheck.explicit.reference.mirror import Live
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.native.means import NativeOptions
+    from modelcheck.explicit.reference.mirror import PyObject
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
 
-_ROOM: Final = 1 << 12
+_MAX_SUCCESSORS: Final = 1 << 12
 """The most steps that a state may have here; the class is asked about those of others."""
 
 _FIELDS: Final = 0x7F
@@ -37,33 +37,35 @@ _State: TypeAlias = bytes
 """A state as the search stores it."""
 
 
-class Compiled:
+class NativeStepper:
     """Takes steps by compiled code, and by the class where that leaves a state alone."""
 
     engine = "native"
 
-    def __init__(self, machine: Machine, names: frozenset[str] | None, native: Native) -> None:
+    def __init__(
+        self, machine: TransitionSystem, names: frozenset[str] | None, native: NativeOptions
+    ) -> None:
         """Prepare to take steps, and to look for the claims in `names`, for all if it is `None`.
 
         Raises: `Unsupported` when something of the spec has no bits.
         """
         module = machine.program.module
-        most = most_bytes(None)
-        self._code = code = code_of(module, NO_GROUP, native.cache, most, native.care)
+        most = max_budget_bytes(None)
+        self._code = code = compile_spec(module, TRIVIAL_GROUP, native.cache, most, native.care)
         self._cache = native.cache
-        self._machine, self._by_class = machine, ByClass(machine, names)
+        self._machine, self._by_class = machine, ReferenceStepper(machine, names)
         words = code.layout.words
         self._size = words * 8
-        self._out = (ctypes.c_uint64 * (words * _ROOM))()
-        self._actions = (ctypes.c_uint16 * _ROOM)()
+        self._out = (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))()
+        self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
         self._before, self._after = ((ctypes.c_char * self._size)() for _ in range(2))
         self._expand = self._function("expand", 4)
         self._judge = self._function("judge", 1)
         self._judge_step = self._function("judge_step", 2) if code.bits.steps else None
-        self._states = _hits(code.bits.states, names)
-        self._steps = _hits(code.bits.steps, names)
+        self._states = _decode_hits(code.bits.states, names)
+        self._steps = _decode_hits(code.bits.steps, names)
         more = code.bits.more_states, code.bits.more_steps
-        self._unclear = 1 << RAISED | (1 << SHARED if any(more) else 0)
+        self._unclear = 1 << RAISED | (1 << SHARED_BIT if any(more) else 0)
         """What only the class can tell more of."""
         self._outside = code.bits.meaning(names).outside
         cuts = (n for n, each in enumerate(code.bits.steps) if each.kind is ClaimKind.CONSTRAINT)
@@ -77,38 +79,38 @@ class Compiled:
         address = self._code.kernel.engine.get_function_address(name)
         return ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * arguments)(address)
 
-    def _known(self, state: _State) -> Packed:
+    def _known(self, state: _State) -> InternedState:
         values = unpack_state(int.from_bytes(state, "little"), self._code.layout)
         return self._machine.instances.packed(values)
 
-    def _stored(self, ways: Sequence[Way]) -> list[Way]:
+    def _stored(self, ways: Sequence[Successor]) -> list[Successor]:
         """Give steps that the class has taken, with states as they are here."""
         return [(action, None if after is None else self._packed(after)) for action, after in ways]
 
-    def _packed(self, state: Live) -> _State:
+    def _packed(self, state: PyObject) -> _State:
         values = self._machine.instances.state(state)
         return pack_state(values, self._code.layout).to_bytes(self._size, "little")
 
-    def starts(self) -> Sequence[Way]:
+    def starts(self) -> Sequence[Successor]:
         """Give the outcomes of `@init`: see `Walking`."""
-        reference = Reference(self._machine, self._code.layout, self._code.bits, None)
+        reference = ReferenceFallback(self._machine, self._code.layout, self._code.bits, None)
         try:
-            initial = starts_of(reference, self._cache)
-            return [(INIT, state) for state in each_state(initial, self._size)]
+            initial = enumerate_initial_states(reference, self._cache)
+            return [(INIT_ACTION, state) for state in each_state(initial, self._size)]
         except Unsupported:  # one is an error: the class shows it
             return self._stored(self._by_class.starts())
 
-    def steps(self, state: Live, /) -> Sequence[Way]:
+    def steps(self, state: PyObject, /) -> Sequence[Successor]:
         """Give every step from a state: see `Walking`."""
         self._before.raw = state
-        count = self._expand(self._before, self._out, self._actions, _ROOM)
+        count = self._expand(self._before, self._out, self._actions, _MAX_SUCCESSORS)
         if count < 0:
             return self._stored(self._by_class.steps(self._known(state)))
         size, raw = self._size, ctypes.string_at(self._out, count * self._size)
         found = [(self._actions[at], raw[at * size : (at + 1) * size]) for at in range(count)]
-        return [(at, _unmarked(each)) for at, each in found] if self._cuts else found
+        return [(at, _clear_excluded_bit(each)) for at, each in found] if self._cuts else found
 
-    def look(self, before: Live, after: Live, /) -> tuple[Sequence[Hit], bool]:
+    def look(self, before: PyObject, after: PyObject, /) -> tuple[Sequence[Hit], bool]:
         """Give what a step and its state show: see `Walking`."""
         self._after.raw = after
         said, of_step = self._judge(self._after), 0
@@ -126,7 +128,7 @@ class Compiled:
         is_cut = bool(of_step & self._cuts) and before != after
         return hits, is_cut or bool(said & self._outside)
 
-    def stuck(self, state: Live, /) -> Sequence[Hit]:
+    def stuck(self, state: PyObject, /) -> Sequence[Hit]:
         """Give what a state shows by having no step: see `Walking`."""
         self._after.raw = state
         said = self._judge(self._after)
@@ -135,14 +137,16 @@ class Compiled:
         return [] if said & self._final else self._deadlock
 
 
-def _unmarked(state: _State) -> _State:
+def _clear_excluded_bit(state: _State) -> _State:
     return state[:-1] + bytes((state[-1] & _FIELDS,))
 
 
-def _hits(claims: Sequence[Promise], names: frozenset[str] | None) -> list[tuple[int, Hit]]:
+def _decode_hits(
+    claims: Sequence[CheckedItem], names: frozenset[str] | None
+) -> list[tuple[int, Hit]]:
     """Give what each bit says, of those that stand for what is asked for."""
     return [
         (number, Hit(each.name, each.kind))
         for number, each in enumerate(claims)
-        if each.kind.is_asked_for and (names is None or each.name in names)
+        if each.kind.is_selectable and (names is None or each.name in names)
     ]

@@ -6,18 +6,18 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from modelcheck.explicit.native.emitter import Emitter, Value
-from modelcheck.explicit.native.frames import Frame
+from modelcheck.explicit.native.emitter import FunctionEmitter, Value
+from modelcheck.explicit.native.frames import Scope
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.values import Val
+from modelcheck.explicit.native.values import TypedValue
 from modelcheck.ir.expr import Expr, Happened, Possible
 
-Evaluate: TypeAlias = Callable[["Writer", Expr, Frame], Val]
+ExprEmitter: TypeAlias = Callable[["LoweringContext", Expr, Scope], TypedValue]
 """Writes an expression, and gives its value."""
 
 
 @dataclass(frozen=True)
-class Writer:
+class LoweringContext:
     """Writes expressions with `evaluate`, which is `expressions.value`, in an emitter's function.
 
     Loops and statements have expressions in them, and expressions loops and helpers' statements:
@@ -29,13 +29,13 @@ class Writer:
     does not depend on names (see docs/soundness.md).
     """
 
-    emitter: Emitter
-    evaluate: Evaluate
+    emitter: FunctionEmitter
+    evaluate: ExprEmitter
     choices: Value = None
     is_thorough: bool = False
-    ask: Callable[[Writer, Happened | Possible, Frame], Value] | None = None
+    ask: Callable[[LoweringContext, Happened | Possible, Scope], Value] | None = None
 
-    def value(self, expr: Expr, frame: Frame) -> Val:
+    def value(self, expr: Expr, frame: Scope) -> TypedValue:
         """Give the value of an expression; `Unsupported` is raised when no bits stand for it."""
         try:
             return self.evaluate(self, expr, frame)
@@ -43,6 +43,6 @@ class Writer:
             unsupported.at(expr.span)
             raise
 
-    def truth(self, expr: Expr, frame: Frame) -> Value:
+    def truth(self, expr: Expr, frame: Scope) -> Value:
         """Give the value of a condition, as one bit."""
         return self.value(expr, frame).only

@@ -3,30 +3,30 @@
 from __future__ import annotations
 
 from modelcheck.explicit.native.kernel.build import kernel_module
-from modelcheck.explicit.native.kernel.shape import Shape
+from modelcheck.explicit.native.kernel.shape import KernelConfig
 from modelcheck.explicit.native.layout import layout_of
 from modelcheck.explicit.native.steps import compile_actions, compile_claims
-from modelcheck.explicit.native.symmetry.canonical import write_canonical
-from modelcheck.explicit.native.symmetry.permutations import Group
+from modelcheck.explicit.native.symmetry.canonical import emit_canonical
+from modelcheck.explicit.native.symmetry.permutations import SymmetryGroup
 from modelcheck.ir.module import Module
 
 
-def kernel_text(shape: Shape) -> str:
+def kernel_ir(shape: KernelConfig) -> str:
     """Give the functions of the search itself."""
     return str(kernel_module(shape))
 
 
-def actions_text(module: Module, group: Group) -> str:
+def actions_ir(module: Module, group: SymmetryGroup) -> str:
     """Give the functions that make the steps of a spec, one state per orbit of `group`.
 
     Raises: `Unsupported` when the spec cannot be compiled.
     """
     compiled = compile_actions(module, is_thorough=group.order > 1)
     if group.order > 1:
-        write_canonical(compiled, layout_of(module), group)
+        emit_canonical(compiled, layout_of(module), group)
     return str(compiled)
 
 
-def claims_text(module: Module, group: Group) -> str:
-    """Give the functions that judge states and steps, as `actions_text` does."""
+def claims_ir(module: Module, group: SymmetryGroup) -> str:
+    """Give the functions that judge states and steps, as `actions_ir` does."""
     return str(compile_claims(module, is_thorough=group.order > 1))

@@ -11,12 +11,12 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
 
-from modelcheck.passes.marked import Marks
-from modelcheck.passes.still import asks_for_steps
-from modelcheck.passes.unheeded import fields_read
-from modelcheck.semantics.env import Disabled, Env, EvaluationError
+from modelcheck.passes.marked import InstrumentedClaims
+from modelcheck.passes.still import uses_action_predicates
+from modelcheck.passes.unheeded import read_set
+from modelcheck.semantics.env import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.execute import execute
-from modelcheck.semantics.interpret import Unbounded, bindings, claim_env
+from modelcheck.semantics.interpret import DomainError, bindings, claim_env
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 _S = TypeVar("_S", bound=tuple[object, ...])
-_Read: TypeAlias = tuple[object, ...]
+_Projection: TypeAlias = tuple[object, ...]
 """The values of the fields that a claim reads: in a state, or in the two of a step."""
 
 _STRIDE: Final = 2_654_435_761
@@ -35,7 +35,7 @@ _STRIDE: Final = 2_654_435_761
 
 
 @dataclass(frozen=True)
-class _Waiting(Generic[_S]):
+class _PendingClaim(Generic[_S]):
     """A claim, the clauses of it that are `left` to be asked, and the places of what it reads.
 
     `seen` has what it read where it was asked, `noted` the states or steps where it was not yet.
@@ -45,7 +45,7 @@ class _Waiting(Generic[_S]):
     left: set[int]
     places: tuple[int, ...]
     bindings: tuple[dict[str, Value], ...]
-    seen: set[_Read] = field(default_factory=set[_Read])
+    seen: set[_Projection] = field(default_factory=set[_Projection])
     noted: list[tuple[_S, _S | None]] = field(default_factory=list[tuple[_S, _S | None]])
 
     def is_new(self, now: _S, old: _S | None) -> bool:
@@ -58,7 +58,7 @@ class _Waiting(Generic[_S]):
         return True
 
 
-def _in_turn(many: int) -> Iterator[int]:
+def _sampling_order(many: int) -> Iterator[int]:
     """Give the numbers below `many`, some twice: in turn the last that is left, and any.
 
     What is rare is mostly found late, and what is found together is alike.
@@ -68,20 +68,20 @@ def _in_turn(many: int) -> Iterator[int]:
         yield at * _STRIDE % many
 
 
-def _places(module: Module, claim: Claim) -> tuple[int, ...]:
-    if asks_for_steps(claim.function):
+def _field_indexes(module: Module, claim: Claim) -> tuple[int, ...]:
+    if uses_action_predicates(claim.function):
         return tuple(range(len(module.fields)))
-    read = set(fields_read(claim.function))
+    read = set(read_set(claim.function))
     return tuple(at for at, each in enumerate(module.fields) if each.name in read)
 
 
-class Asking(Generic[_S]):
+class ClauseCoverage(Generic[_S]):
     """The clauses that no state has asked yet, by their numbers in `marks`."""
 
     def __init__(
         self,
         module: Module,
-        marks: Marks,
+        marks: InstrumentedClaims,
         names: frozenset[str] | None,
         state: Callable[[_S], State],
     ) -> None:
@@ -99,8 +99,8 @@ class Asking(Generic[_S]):
         }
         """Those that were not asked so far: before `finish`, too many."""
         left = [(each, self.unasked & {*marks.of(each.name)}) for each in marks.claims]
-        self._waiting: list[_Waiting[_S]] = [
-            _Waiting(claim, numbers, _places(module, claim), _bindings(claim))
+        self._waiting: list[_PendingClaim[_S]] = [
+            _PendingClaim(claim, numbers, _field_indexes(module, claim), _bindings(claim))
             for claim, numbers in left
             if numbers
         ]
@@ -130,26 +130,26 @@ class Asking(Generic[_S]):
         """Ask the claims in what was noted and in these states, until all clauses were asked."""
         for each in self._waiting:
             noted: list[tuple[_S, _S | None] | None] = [*each.noted]
-            for at in _in_turn(len(noted)):
+            for at in _sampling_order(len(noted)):
                 moment, noted[at] = noted[at], None
                 if moment is not None and each.left:
                     self._ask(each, *moment)
             if each.claim.over_steps:
                 continue
-            for at in _in_turn(len(states)):
+            for at in _sampling_order(len(states)):
                 if not each.left:
                     break
                 if each.is_new(states[at], None):
                     self._ask(each, states[at], None)
         self._waiting.clear()
 
-    def _ask(self, waiting: _Waiting[_S], now: _S, old: _S | None) -> None:
+    def _ask(self, waiting: _PendingClaim[_S], now: _S, old: _S | None) -> None:
         state, before = self._state(now), None if old is None else self._state(old)
         at = claim_env(self._module, (), state, before)
         asked: set[int] = set()
         for binding in waiting.bindings:
             moment = Env(at.fields, binding, at.before, marks=asked, module=at.module)
-            with suppress(EvaluationError, Disabled):  # that it raises is told elsewhere
+            with suppress(EvaluationError, ActionDisabled):  # that it raises is told elsewhere
                 execute(waiting.claim.function.body, moment)
             if waiting.left <= asked:
                 break
@@ -160,4 +160,4 @@ class Asking(Generic[_S]):
 def _bindings(claim: Claim) -> tuple[dict[str, Value], ...]:
     """Give the values of the parameters, by name, for which a claim is asked everywhere."""
     every = bindings(claim.function.parameters, Env({}, {}))
-    return tuple(dict(each) for each in every if not isinstance(each, Unbounded))
+    return tuple(dict(each) for each in every if not isinstance(each, DomainError))

@@ -6,30 +6,32 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.reference.formulas import ConditionRaises
+from modelcheck.explicit.reference.formulas import PropositionError
 from modelcheck.semantics.bad_prefix import has_bad_prefix, is_refuted
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.reference.formulas import Asked
-    from modelcheck.explicit.reference.looking import Looking
-    from modelcheck.explicit.reference.running import Packed
+    from modelcheck.explicit.reference.formulas import TemporalInstance
+    from modelcheck.explicit.reference.looking import LivenessContext
+    from modelcheck.explicit.reference.running import InternedState
 
 
-def is_bad_prefix(asked: Asked, states: Sequence[Packed]) -> bool:
+def is_bad_prefix(asked: TemporalInstance, states: Sequence[InternedState]) -> bool:
     """Return whether every behaviour that starts with these states violates the formula.
 
     A trace on which a condition raises is not a bad prefix.
     """
-    with suppress(ConditionRaises):
+    with suppress(PropositionError):
         labels = [asked.truths(*step) for step in pairwise((states[0], *states))]
         return is_refuted(asked.formula, labels)
     return False
 
 
-def shortest_bad_prefix(looking: Looking, asked: Asked) -> list[Packed] | None:
+def shortest_bad_prefix(
+    looking: LivenessContext, asked: TemporalInstance
+) -> list[InternedState] | None:
     """Return the states of a shortest explored bad prefix; the last may lie beyond a cut.
 
     Raises: `InternalError` if the spec's class does not confirm what the finder found.

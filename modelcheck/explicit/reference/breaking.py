@@ -6,33 +6,33 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.reference.findings import Hit
-from modelcheck.explicit.reference.judge import Judge
-from modelcheck.explicit.reference.steps import Outcome, Raised
-from modelcheck.ir.claims import IMPLIED, ClaimKind
+from modelcheck.explicit.reference.judge import ClaimEvaluator
+from modelcheck.explicit.reference.steps import Outcome, StepError
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
     from modelcheck.semantics.trace import Trace
 
 
-class Breaking:
+class SafetyMonitor:
     """Asks the claim `name`, which is not about whole runs.
 
     Requires: the machine's run is the current one, here and below.
     """
 
-    def __init__(self, machine: Machine, name: str) -> None:
+    def __init__(self, machine: TransitionSystem, name: str) -> None:
         """Prepare to ask; of `evaluation`, every claim may be the one that raises."""
         self._machine = machine
         self._name = name
         self._raises = name == ClaimKind.EVALUATION.value
-        self._judge = Judge(machine, None if self._raises else frozenset({name}))
-        self._known: dict[tuple[Packed | None, Packed], Hit | None] = {}
+        self._judge = ClaimEvaluator(machine, None if self._raises else frozenset({name}))
+        self._known: dict[tuple[InternedState | None, InternedState], Hit | None] = {}
 
-    def after(self, before: Packed | None, outcome: Outcome) -> Hit | None:
+    def after(self, before: InternedState | None, outcome: Outcome) -> Hit | None:
         """Give what a step shows that led here from `before`, `None` for a start."""
-        if isinstance(outcome, Raised):
+        if isinstance(outcome, StepError):
             kind = ClaimKind.EVALUATION
             return Hit(self._name, kind, message=outcome.message) if self._raises else None
         key = before if self._judge.looks_at_steps or self._raises else None, outcome
@@ -40,18 +40,18 @@ class Breaking:
             self._known[key] = self._asked(before, outcome)
         return self._known[key]
 
-    def _asked(self, before: Packed | None, after: Packed) -> Hit | None:
+    def _asked(self, before: InternedState | None, after: InternedState) -> Hit | None:
         judge = self._judge
         hits = judge.of_state(after) + judge.outside(after)[1]
         if before is None:
             hits += judge.of_start(after)
         elif judge.looks_at_steps:
             hits += judge.of_step(before, after)
-        if self._name in IMPLIED and not any(True for _ in self._machine.steps(after)):
+        if self._name in IMPLICIT_CLAIMS and not any(True for _ in self._machine.steps(after)):
             hits += judge.of_stuck(after)
         return next((each for each in hits if each.name == self._name), None)
 
-    def leaves(self, before: Packed | None, state: Packed) -> bool:
+    def leaves(self, before: InternedState | None, state: InternedState) -> bool:
         """Tell whether a step leaves the constraints, so that nothing is said of what follows."""
         return self._judge.leaves(before, state)
 

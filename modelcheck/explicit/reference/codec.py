@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from modelcheck.explicit.reference import freezing
-from modelcheck.explicit.reference.freezing import Freezer, Frozen, Unfit
-from modelcheck.explicit.reference.mirror import Live, shown, value_of
+from modelcheck.explicit.reference.freezing import Freezer, Frozen, TypeMismatch
+from modelcheck.explicit.reference.mirror import PyObject, format_object, to_value
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -32,17 +32,18 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 from modelcheck.lang import Map
-from modelcheck.semantics.membership import fits
+from modelcheck.semantics.membership import bounds_violation
 from modelcheck.source.diagnostic import InternalError
 
-Thaw: TypeAlias = Callable[[Live], Live]
+Thaw: TypeAlias = Callable[[PyObject], PyObject]
 
 
 @dataclass(frozen=True, slots=True)
 class Codec:
     """The way of a type's values into the store, and back.
 
-    `freeze` raises `Unfit`; `thaw` makes a new object where CPython's can be changed in place.
+    `freeze` raises `TypeMismatch`; `thaw` makes a new object where CPython's can be changed in
+    place.
     """
 
     classes: tuple[type, ...]
@@ -71,24 +72,24 @@ class Codecs:
     def _immutable(self, type_: Type) -> Codec | None:
         match type_:
             case BoolType():
-                return _still(bool, freezing.leaf_freezer(bool, type_))
+                return _immutable_codec(bool, freezing.leaf_freezer(bool, type_))
             case NoneType():
-                return _still(type(None), freezing.leaf_freezer(type(None), type_))
+                return _immutable_codec(type(None), freezing.leaf_freezer(type(None), type_))
             case IntType(low, high):
-                return _still(int, freezing.int_freezer(low, high, type_))
+                return _immutable_codec(int, freezing.int_freezer(low, high, type_))
             case EnumType(name) | SortType(name):
                 kind = self.classes[name]
-                return _still(kind, freezing.leaf_freezer(kind, type_))
+                return _immutable_codec(kind, freezing.leaf_freezer(kind, type_))
             case RecordType(name, fields):
                 kind = tuple if is_tuple(name) else self.classes[name]
                 parts = tuple(self.of(each).freeze for _, each in fields)
-                return _still(kind, freezing.record_freezer(kind, parts, type_))
+                return _immutable_codec(kind, freezing.record_freezer(kind, parts, type_))
             case SetType(element, frozen=True):
                 inner = self.of(element).freeze
-                return _still(frozenset, freezing.frozen_set_freezer(inner, type_))
+                return _immutable_codec(frozenset, freezing.frozen_set_freezer(inner, type_))
             case MapType(key, item, frozen=True):
                 keys, items = self.of(key).freeze, self.of(item).freeze
-                return _still(Map, freezing.frozen_map_freezer(keys, items, type_))
+                return _immutable_codec(Map, freezing.frozen_map_freezer(keys, items, type_))
             case _:
                 return None
 
@@ -121,33 +122,33 @@ class Codecs:
         classes = tuple(kind for option in options for kind in option.classes)
         if not any(option.mutable for option in options):
             freeze = freezing.plain_union_freezer(freezers, type_)
-            return Codec(classes, mutable=False, freeze=freeze, thaw=_itself)
+            return Codec(classes, mutable=False, freeze=freeze, thaw=_identity)
         thawers = [option.thaw for option in options]
         freeze = freezing.union_freezer(freezers, type_)
         return Codec(classes, mutable=True, freeze=freeze, thaw=_option_of(thawers))
 
 
-def why_unfit(error: Unfit, thing: Live, type_: Type, place: str) -> str:
+def describe_type_error(error: TypeMismatch, thing: PyObject, type_: Type, place: str) -> str:
     """Say which part of `thing`, called `place`, is not of its type: `freeze` raised `error`."""
     try:
-        fault = fits(value_of(thing), type_, place)
+        fault = bounds_violation(to_value(thing), type_, place)
     except TypeError:
         fault = None
-    kind, what = type(error.thing).__name__, shown(error.thing)
+    kind, what = type(error.thing).__name__, format_object(error.thing)
     described = what if what == f"a {kind}" else f"the {kind} {what}"
     # Values do not tell a `set` from a `frozenset`: objects do.
     return fault or f"{place} holds {described}, not of type {show_type(error.type)}"
 
 
-def _still(kind: type, freeze: Freezer) -> Codec:
-    return Codec((kind,), mutable=False, freeze=freeze, thaw=_itself)
+def _immutable_codec(kind: type, freeze: Freezer) -> Codec:
+    return Codec((kind,), mutable=False, freeze=freeze, thaw=_identity)
 
 
-def _itself(frozen: Live) -> Live:
+def _identity(frozen: PyObject) -> PyObject:
     return frozen
 
 
-def _counter(frozen: Live) -> Live:
+def _counter(frozen: PyObject) -> PyObject:
     counter: Counter[Frozen] = Counter()
     # `Counter.update` would add, one by one.
     super(Counter, counter).update(zip(*frozen, strict=True))
@@ -159,7 +160,7 @@ def _list_of(inner: Codec) -> Thaw:
         return list
     thaw = inner.thaw
 
-    def thawed(frozen: Live) -> Live:
+    def thawed(frozen: PyObject) -> PyObject:
         return list(map(thaw, frozen))
 
     return thawed
@@ -168,17 +169,17 @@ def _list_of(inner: Codec) -> Thaw:
 def _dict_of(items: Codec) -> Thaw:
     thaw = items.thaw
 
-    def plain(frozen: Live) -> Live:
+    def plain(frozen: PyObject) -> PyObject:
         return dict(zip(*frozen))  # noqa: B905  # of one length, and this is faster
 
-    def thawed(frozen: Live) -> Live:
+    def thawed(frozen: PyObject) -> PyObject:
         return dict(zip(frozen[0], map(thaw, frozen[1]), strict=True))
 
     return thawed if items.mutable else plain
 
 
 def _option_of(thawers: list[Thaw]) -> Thaw:
-    def thawed(frozen: Live) -> Live:
+    def thawed(frozen: PyObject) -> PyObject:
         tag: int = frozen[0]
         return thawers[tag](frozen[1])
 

@@ -8,18 +8,18 @@ from itertools import product
 from typing import TypeAlias
 
 from modelcheck.explicit.reference.codec import Codecs
-from modelcheck.explicit.reference.mirror import Live, object_of
+from modelcheck.explicit.reference.mirror import PyObject, to_object
 from modelcheck.explicit.reference.program import Domain
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import EnumType, SortType, Type
 from modelcheck.lang.order import class_of, place_of
-from modelcheck.semantics.membership import all_values
+from modelcheck.semantics.membership import enumerate_type
 
-Arguments: TypeAlias = tuple[Live, ...]
+Arguments: TypeAlias = tuple[PyObject, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Unbounded:
+class DomainError:
     """The container that bounds the next parameter could not be computed: `error` was raised."""
 
     domain: Domain
@@ -27,11 +27,11 @@ class Unbounded:
     error: Exception
 
 
-Bindings: TypeAlias = Callable[[Live], Sequence[Arguments | Unbounded]]
+Bindings: TypeAlias = Callable[[PyObject], Sequence[Arguments | DomainError]]
 """Gives the bindings of an action in the state that the instance is over."""
 
 
-def listed(function: Function, classes: Mapping[str, type]) -> list[Arguments]:
+def all_bindings(function: Function, classes: Mapping[str, type]) -> list[Arguments]:
     """Give all bindings of the parameters, the first the slowest.
 
     Requires: every parameter's type can be listed.
@@ -39,7 +39,7 @@ def listed(function: Function, classes: Mapping[str, type]) -> list[Arguments]:
     return list(product(*(_members(each.type, classes) for each in function.parameters)))
 
 
-def bindings(
+def binding_enumerator(
     function: Function,
     domains: Mapping[tuple[str, str], Domain],
     classes: Mapping[str, type],
@@ -47,19 +47,21 @@ def bindings(
     """Give the function that gives the bindings of the action `function` in a state."""
     bounded = [domains.get((function.name, each.name)) for each in function.parameters]
     if not any(bounded):
-        fixed = listed(function, classes)
+        fixed = all_bindings(function, classes)
         return lambda _: fixed
     ranges = [
-        _fixed(_members(each.type, classes)) if domain is None else _within(each, domain, classes)
+        _static_domain(_members(each.type, classes))
+        if domain is None
+        else _dynamic_domain(each, domain, classes)
         for each, domain in zip(function.parameters, bounded, strict=True)
     ]
 
-    def extended(instance: Live, before: Arguments) -> Iterator[Arguments | Unbounded]:
+    def extended(instance: PyObject, before: Arguments) -> Iterator[Arguments | DomainError]:
         if len(before) == len(ranges):
             yield before
             return
         values = ranges[len(before)](instance, before)
-        if isinstance(values, Unbounded):
+        if isinstance(values, DomainError):
             yield values
             return
         for value in values:
@@ -68,25 +70,25 @@ def bindings(
     return lambda instance: list(extended(instance, ()))
 
 
-_Range: TypeAlias = Callable[[Live, Arguments], list[Live] | Unbounded]
+_Range: TypeAlias = Callable[[PyObject, Arguments], list[PyObject] | DomainError]
 
 
-def _fixed(values: list[Live]) -> _Range:
+def _static_domain(values: list[PyObject]) -> _Range:
     return lambda _, __: values
 
 
-def _within(parameter: Parameter, domain: Domain, classes: Mapping[str, type]) -> _Range:
+def _dynamic_domain(parameter: Parameter, domain: Domain, classes: Mapping[str, type]) -> _Range:
     kinds = Codecs(classes).of(parameter.type).classes
 
-    in_order: dict[frozenset[Live], list[Live]] = {}  # to sort is what costs here
+    in_order: dict[frozenset[PyObject], list[PyObject]] = {}  # to sort is what costs here
 
-    def members(instance: Live, before: Arguments) -> list[Live] | Unbounded:
+    def members(instance: PyObject, before: Arguments) -> list[PyObject] | DomainError:
         try:
             found = frozenset(domain(instance, *before))
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001  # whatever the author's code raises
-            return Unbounded(domain, before, error)
+            return DomainError(domain, before, error)
         values = in_order.get(found)
         if values is None:
             of_kind = [each for each in found if class_of(each) in kinds]
@@ -96,8 +98,8 @@ def _within(parameter: Parameter, domain: Domain, classes: Mapping[str, type]) -
     return members
 
 
-def _members(type_: Type, classes: Mapping[str, type]) -> list[Live]:
+def _members(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:
     if isinstance(type_, (SortType, EnumType)):
-        elements: Live = classes[type_.name]
+        elements: PyObject = classes[type_.name]
         return list(elements)
-    return [object_of(value, type_, classes) for value in all_values(type_)]
+    return [to_object(value, type_, classes) for value in enumerate_type(type_)]

@@ -10,34 +10,45 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import TypeAlias
 
-from modelcheck.explicit.judged import Judged, joined
+from modelcheck.explicit.judged import LivenessResult, merge_results
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.asking import Asking
-from modelcheck.explicit.reference.claims import asked, assumptions
-from modelcheck.explicit.reference.confirm import confirmed
-from modelcheck.explicit.reference.findings import Finding, Findings, Hit
-from modelcheck.explicit.reference.hiding import may_hide
-from modelcheck.explicit.reference.judge import Judge
-from modelcheck.explicit.reference.liveness import judged_runs
+from modelcheck.explicit.reference.asking import ClauseCoverage
+from modelcheck.explicit.reference.claims import bound_claims, check_assumptions
+from modelcheck.explicit.reference.confirm import validate_trace
+from modelcheck.explicit.reference.findings import Hit, HitLog, LocatedHit
+from modelcheck.explicit.reference.hiding import masking_actions
+from modelcheck.explicit.reference.judge import ClaimEvaluator
+from modelcheck.explicit.reference.liveness import check_liveness
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.reached import Explored
-from modelcheck.explicit.reference.resting import NEAR, Resting, goes_on, may_be_hidden
-from modelcheck.explicit.reference.running import Packed, running
-from modelcheck.explicit.reference.steps import INIT, Machine, Raised, Taken
-from modelcheck.explicit.reference.unread import ghosts_in_vain
-from modelcheck.explicit.reference.untested import hidden, untested
-from modelcheck.explicit.reference.watch import ENDS, Observer, Progress, Watch, reason_of
+from modelcheck.explicit.reference.reached import ReferenceStateGraph
+from modelcheck.explicit.reference.resting import (
+    CYCLE_SEARCH_LIMIT,
+    HiddenDeadlockDetector,
+    has_cycle,
+    may_be_hidden,
+)
+from modelcheck.explicit.reference.running import InternedState, use_context
+from modelcheck.explicit.reference.steps import INIT_ACTION, StepError, Transition, TransitionSystem
+from modelcheck.explicit.reference.unread import wasteful_ghosts
+from modelcheck.explicit.reference.untested import hidden_deadlock_diagnostic, vacuity_diagnostics
+from modelcheck.explicit.reference.watch import (
+    STOP_EXCEPTIONS,
+    LimitMonitor,
+    Observer,
+    Progress,
+    reason_of,
+)
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.passes.marked import marked
+from modelcheck.passes.marked import instrument_claims
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.semantics.untested import Untested
 from modelcheck.semantics.verdict import (
     ActionCount,
-    Figures,
     Method,
     PropertyResult,
     Reason,
     Result,
+    Statistics,
 )
 from modelcheck.source.diagnostic import InternalError
 
@@ -50,11 +61,11 @@ class _Stop(Exception):  # ends the search, and is not an error
         self.reason = reason
 
 
-_Where: TypeAlias = tuple[int, Taken | None]
-"""A stored state by its number, or a step from it; `INIT` for what `@init` did."""
+_HitLocation: TypeAlias = tuple[int, Transition | None]
+"""A stored state by its number, or a step from it; `INIT_ACTION` for what `@init` did."""
 
 
-def _is_over(where: _Where) -> bool:
+def _is_terminal_hit(where: _HitLocation) -> bool:
     """Tell whether something was found because a state has no step."""
     return where[1] is None
 
@@ -71,33 +82,33 @@ def explore(
     Cost: time in generated states, memory in distinct states.
     """
     chosen = options or Options()
-    watch = Watch(chosen.limits, observer)
+    watch = LimitMonitor(chosen.limits, observer)
     try:
         search = watch.bounded(lambda: _Search(program, chosen, watch))
-    except ENDS as end:
-        return unexplored(program, chosen, reason_of(end))
-    with running(search.machine.run):
+    except STOP_EXCEPTIONS as end:
+        return empty_result(program, chosen, reason_of(end))
+    with use_context(search.machine.run):
         stopped = search.run()
         return search.result(stopped, search.runs(stopped))
 
 
-def unexplored(program: Program, options: Options, reason: Reason) -> Result:
+def empty_result(program: Program, options: Options, reason: Reason) -> Result:
     """Give the result of a search that ended for `reason` before its first state."""
     module, names = program.module, options.properties
-    findings: Findings[_Where] = Findings()
+    findings: HitLog[_HitLocation] = HitLog()
     return Result(
         method=Method.EXHAUSTIVE,
-        figures=Figures(0, 0, 0),
+        figures=Statistics(0, 0, 0),
         complete=False,
         stopped=reason,
-        properties=findings.properties(module, names, reason, _nothing_shown),
-        covers=findings.covers(module, names, _nothing_shown),
+        properties=findings.properties(module, names, reason, _no_trace),
+        covers=findings.covers(module, names, _no_trace),
         actions=tuple(ActionCount(each.name, 0) for each in module.actions),
-        assumptions=assumptions(program),
+        assumptions=check_assumptions(program),
     )
 
 
-def _nothing_shown(_: Finding[_Where]) -> tuple[Trace, Hit]:
+def _no_trace(_: LocatedHit[_HitLocation]) -> tuple[Trace, Hit]:
     message = "something was found before there was a state"
     raise InternalError(message)
 
@@ -105,26 +116,26 @@ def _nothing_shown(_: Finding[_Where]) -> tuple[Trace, Hit]:
 class _Search:
     """The states found so far, how each was reached first, and what was found in them."""
 
-    def __init__(self, program: Program, options: Options, watch: Watch) -> None:
+    def __init__(self, program: Program, options: Options, watch: LimitMonitor) -> None:
         self.program = program
-        self.machine = Machine(program)
+        self.machine = TransitionSystem(program)
         self._options = options
         self._watch = watch
-        self._judge = Judge(self.machine, options.properties)
-        marks, state = marked(program.module), self.machine.instances.state
-        self._asking = Asking(program.module, marks, options.properties, state)
-        self._unseen = asked(program, ClaimKind.FINAL)
+        self._judge = ClaimEvaluator(self.machine, options.properties)
+        marks, state = instrument_claims(program.module), self.machine.instances.state
+        self._asking = ClauseCoverage(program.module, marks, options.properties, state)
+        self._unseen = bound_claims(program, ClaimKind.FINAL)
         """The `@final` methods that were true of no state yet."""
-        self._resting: Resting[Packed] = Resting(
-            may_hide(program.module), has_finals=self._judge.has_finals
+        self._resting: HiddenDeadlockDetector[InternedState] = HiddenDeadlockDetector(
+            masking_actions(program.module), has_finals=self._judge.has_finals
         )
-        self._findings: Findings[_Where] = Findings()
-        self._index: dict[Packed, int] = {}
-        self._states: list[Packed] = []
+        self._findings: HitLog[_HitLocation] = HitLog()
+        self._index: dict[InternedState, int] = {}
+        self._states: list[InternedState] = []
         self._parents: list[int] = []
-        self._initial: list[Packed] = []
-        self._outside: set[Packed] = set()
-        self._cut: set[Packed] = set()
+        self._initial: list[InternedState] = []
+        self._outside: set[InternedState] = set()
+        self._cut: set[InternedState] = set()
         """What steps lead to that a constraint leaves out: reached otherwise, it is explored."""
         self._generated = 0
         self._taken = [0] * len(program.module.actions)
@@ -141,12 +152,12 @@ class _Search:
             return self._watch.bounded(self._levels)
         except _Stop as stop:
             return stop.reason
-        except ENDS as end:
+        except STOP_EXCEPTIONS as end:
             return reason_of(end)
 
     def _levels(self) -> Reason | None:
         for taken in self.machine.initial():
-            self._follow(INIT, taken)
+            self._follow(INIT_ACTION, taken)
             self._look_up()
         most = self._options.limits.depth
         while self._expanded < len(self._states):
@@ -168,18 +179,18 @@ class _Search:
 
     def _expand(self, at: int) -> None:
         packed, judge = self._states[at], self._judge
-        ways: list[tuple[int, Packed]] = []
+        ways: list[tuple[int, InternedState]] = []
         is_stuck = True
-        seen: set[Packed] = set()
+        seen: set[InternedState] = set()
         for taken in self.machine.steps(packed):
             is_stuck = False
             after = taken[3]
             looks = judge.looks_at_steps or self._asking.looks_at_steps
-            if looks and not isinstance(after, Raised) and after not in seen:
+            if looks and not isinstance(after, StepError) and after not in seen:
                 seen.add(after)
                 self._note(judge.of_step(packed, after), at, taken)
                 self._ask_step(packed, after)
-            if not isinstance(after, Raised):
+            if not isinstance(after, StepError):
                 ways.append((taken[0], after))
             self._follow(at, taken)
             self._look_up()
@@ -188,16 +199,16 @@ class _Search:
         if is_stuck:
             self._note(judge.of_stuck(packed), at, None)
 
-    def _follow(self, at: int, taken: Taken) -> None:
+    def _follow(self, at: int, taken: Transition) -> None:
         """Count the step from state `at`, and look at what it leads to, if that is new."""
         place, _, _, after = taken
-        if isinstance(after, Raised):
+        if isinstance(after, StepError):
             self._note([Hit("evaluation", ClaimKind.EVALUATION, (), after.message)], at, taken)
             return
         self._generated += 1
-        if place != INIT:
+        if place != INIT_ACTION:
             self._taken[place] += 1
-        is_cut = at != INIT and self._judge.cuts(self._states[at], after)
+        is_cut = at != INIT_ACTION and self._judge.cuts(self._states[at], after)
         if after in self._cut if is_cut else after in self._index or after in self._outside:
             return
         is_outside, hits = self._judge.outside(after)
@@ -211,23 +222,23 @@ class _Search:
             self._parents.append(at)
             self._index[after] = len(self._states)
             self._states.append(after)
-        if at == INIT:
+        if at == INIT_ACTION:
             self._initial.append(after)
         hits = hits + self._judge.of_state(after)
         self._ask_final(after)
-        self._note(hits + self._judge.of_start(after) if at == INIT else hits, at, taken)
+        self._note(hits + self._judge.of_start(after) if at == INIT_ACTION else hits, at, taken)
 
-    def _ask_final(self, packed: Packed) -> None:
+    def _ask_final(self, packed: InternedState) -> None:
         """See whether a state is final, as long as none was."""
         if self._unseen:
             view = self.machine.instances.over(packed)
             self._unseen = [each for each in self._unseen if not each.is_true_in(view)]
 
-    def _ask_step(self, before: Packed, after: Packed) -> None:
+    def _ask_step(self, before: InternedState, after: InternedState) -> None:
         if self._asking.looks_at_steps:
             self._asking.look(after, before)
 
-    def _note(self, hits: list[Hit], at: int, taken: Taken | None) -> None:
+    def _note(self, hits: list[Hit], at: int, taken: Transition | None) -> None:
         for hit in hits:
             depth = self._depth if taken is not None else self._depth - 1
             self._findings.add(hit, depth, (at, taken))
@@ -244,33 +255,35 @@ class _Search:
         states = len(self._states)
         return Progress(states, self._generated, states - self._expanded, self._depth, seconds)
 
-    def runs(self, stopped: Reason | None) -> Judged:
+    def runs(self, stopped: Reason | None) -> LivenessResult:
         """Give what is known of the claims about whole runs."""
         # Runs stay among the states of which all steps are known.
         parents = self._parents[: self._expanded]
-        starts = [at for at, parent in enumerate(parents) if parent == INIT]
+        starts = [at for at, parent in enumerate(parents) if parent == INIT_ACTION]
         numbers = {each: at for each, at in self._index.items() if at < self._expanded}
-        reached = Explored(
+        reached = ReferenceStateGraph(
             self._states, numbers, starts, self._path, self.machine.ways, self._judge.cuts
         )
         cut = [each for each in self._initial if each not in numbers]
-        return judged_runs(self.machine, reached, lambda: cut, self._options, stopped, self._watch)
+        return check_liveness(
+            self.machine, reached, lambda: cut, self._options, stopped, self._watch
+        )
 
-    def result(self, stopped: Reason | None, runs: Judged) -> Result:
+    def result(self, stopped: Reason | None, runs: LivenessResult) -> Result:
         """Give what is known, with every run replayed, and of whole `runs`.
 
         Whatever ends that leaves the figures: nothing is then said of any claim.
         """
         if self._options.is_read:
-            with suppress(*ENDS):  # the runs that were found first are as short
+            with suppress(*STOP_EXCEPTIONS):  # the runs that were found first are as short
                 self._watch.bounded(self._choose)
         try:
             found = self._watch.telling(lambda: self._result(self._findings, stopped))
-        except ENDS as end:
-            found = self._result(Findings(), reason_of(end))
-        return joined(found, runs)
+        except STOP_EXCEPTIONS as end:
+            found = self._result(HitLog(), reason_of(end))
+        return merge_results(found, runs)
 
-    def _result(self, findings: Findings[_Where], stopped: Reason | None) -> Result:
+    def _result(self, findings: HitLog[_HitLocation], stopped: Reason | None) -> Result:
         module, names = self.program.module, self._options.properties
         # Of no state at all, nothing holds: what `evaluation` then shows is why.
         otherwise = stopped if self._states else stopped or Reason.EVALUATION
@@ -278,22 +291,24 @@ class _Search:
         properties = findings.properties(module, names, otherwise, self._shown)
         return Result(
             method=Method.EXHAUSTIVE,
-            figures=Figures(len(self._states), self._generated, self._farthest()),
+            figures=Statistics(len(self._states), self._generated, self._farthest()),
             complete=stopped is None,
             stopped=stopped,
             properties=properties,
             covers=findings.covers(module, names, self._shown),
             actions=tuple(ActionCount(each.name, taken) for each, taken in counts),
-            assumptions=assumptions(self.program),
+            assumptions=check_assumptions(self.program),
             matched=self._judge.matched(),
             outside=len(self._outside) + len(self._cut),
             untested=self._untested(properties) if stopped is None else (),
-            unread=ghosts_in_vain(module, lambda: self._states),
+            unread=wasteful_ghosts(module, lambda: self._states),
         )
 
     def _untested(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
         asking, finals = self._asking, [each.name for each in self._unseen]
-        found = untested(self.program.module, asking.marks, asking.unasked, finals, properties)
+        found = vacuity_diagnostics(
+            self.program.module, asking.marks, asking.unasked, finals, properties
+        )
         return found + self._hidden(properties)
 
     def _hidden(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
@@ -308,19 +323,19 @@ class _Search:
             return ()
         at = min(self._index[each] for each in resting)
         left = [place for place, _, _, _ in self.machine.steps(self._states[at])]
-        return (hidden(self.machine, self._run(at), left),)
+        return (hidden_deadlock_diagnostic(self.machine, self._run(at), left),)
 
     def _goes_on(self) -> bool:
         """Tell whether there is no end to what is not always possible."""
-        return goes_on(
+        return has_cycle(
             {
                 packed: {
                     after
                     for action, _, _, after in self.machine.steps(packed)
-                    if not isinstance(after, Raised)
+                    if not isinstance(after, StepError)
                     and self._resting.is_other(action, packed, after)
                 }
-                for packed in self._states[:NEAR]
+                for packed in self._states[:CYCLE_SEARCH_LIMIT]
             }
         )
 
@@ -328,14 +343,19 @@ class _Search:
         """Look for the best of the shortest runs to what was found."""
         if not self._findings.looked_at(self._options):
             return
-        from modelcheck.explicit.reference.shortest import Retaken, best_shown, remembered, targets
+        from modelcheck.explicit.reference.shortest import (
+            ReferencePathOracle,
+            best_shown,
+            memoised_successors,
+            targets,
+        )
 
-        steps_of = remembered(self.machine)
+        steps_of = memoised_successors(self.machine)
         ends = [*self._begins[1:], len(self._states)]
         levels = [self._states[a:b] for a, b in zip(self._begins, ends, strict=False)]
-        for each in targets(self.machine, self._findings, self._options, _is_over):
+        for each in targets(self.machine, self._findings, self._options, _is_terminal_hit):
             if len(self._begins) > each.depth + each.is_over:
-                nearing = Retaken(self.machine, steps_of, each, levels)
+                nearing = ReferencePathOracle(self.machine, steps_of, each, levels)
                 best = best_shown(self.machine, each, nearing)
                 if best is not None:
                     self._best[each.key] = best
@@ -343,7 +363,7 @@ class _Search:
     def _path(self, at: int) -> list[int]:
         """Give the states by which state `at` was reached first, the initial one first."""
         path: list[int] = []
-        while at != INIT:
+        while at != INIT_ACTION:
             path.append(at)
             at = self._parents[at]
         return path[::-1]
@@ -351,19 +371,19 @@ class _Search:
     def _farthest(self) -> int:
         return len(self._path(len(self._states) - 1)) - 1 if self._states else 0
 
-    def _shown(self, finding: Finding[_Where]) -> tuple[Trace, Hit]:
+    def _shown(self, finding: LocatedHit[_HitLocation]) -> tuple[Trace, Hit]:
         best = self._best.get((finding.hit.kind, finding.hit.name))
         if best is not None:
-            return confirmed(self.program, *best)
+            return validate_trace(self.program, *best)
         at, last = finding.where
         steps: list[Step] = list(map(self.machine.step, self._run(at)))
         if last is not None:
             steps.append(self.machine.step(last))
-        return confirmed(self.program, Trace(tuple(steps)), finding.hit)
+        return validate_trace(self.program, Trace(tuple(steps)), finding.hit)
 
-    def _run(self, at: int) -> Iterator[Taken]:
+    def _run(self, at: int) -> Iterator[Transition]:
         """Give the steps by which state `at` was reached first."""
-        before: Packed | None = None
+        before: InternedState | None = None
         for packed in (self._states[each] for each in self._path(at)):
             ways = self.machine.initial() if before is None else self.machine.steps(before)
             taken = next((each for each in ways if each[3] == packed), None)

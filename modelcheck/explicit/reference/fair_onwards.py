@@ -5,99 +5,119 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.lassos.heeded import heeded
-from modelcheck.explicit.lassos.opposite import opposite
-from modelcheck.explicit.lassos.search import Search
-from modelcheck.explicit.reference.fairness import Fairness, Steps
-from modelcheck.explicit.reference.formulas import Asked, ConditionRaises
-from modelcheck.explicit.reference.judge import Judge
-from modelcheck.explicit.reference.liveness import _fair_run
-from modelcheck.explicit.reference.looking import Answer, Looking, Moments, Searching
-from modelcheck.explicit.reference.mirror import object_of
-from modelcheck.explicit.reference.turning import NotKnown
+from modelcheck.explicit.lassos.heeded import fairness_masks
+from modelcheck.explicit.lassos.opposite import negate
+from modelcheck.explicit.lassos.search import EmptinessCheck
+from modelcheck.explicit.reference.fairness import FairnessConstraint, FairnessEvaluator
+from modelcheck.explicit.reference.formulas import PropositionError, TemporalInstance
+from modelcheck.explicit.reference.judge import ClaimEvaluator
+from modelcheck.explicit.reference.liveness import _find_fair_lasso
+from modelcheck.explicit.reference.looking import (
+    LabelledStateGraph,
+    LassoResult,
+    LivenessContext,
+    ReferenceLassoFinder,
+)
+from modelcheck.explicit.reference.mirror import to_object
+from modelcheck.explicit.reference.turning import ViabilityUnknown
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
     from modelcheck.ir.temporal import FairKind, Temporal
     from modelcheck.semantics.trace import Binding
 
 
-class FairOnwards:
+class LivenessViability:
     """Looks for a fair run on which the claim is true, from where a run has come to.
 
     Requires: the machine's run is the current one, here and below.
     """
 
-    def __init__(self, machine: Machine, claim: Temporal, binding: Binding, most: int) -> None:
+    def __init__(
+        self, machine: TransitionSystem, claim: Temporal, binding: Binding, most: int
+    ) -> None:
         """Prepare to look at up to so many states; `binding` has a value for each parameter."""
         classes = machine.program.classes
         pairs = zip(binding, claim.parameters, strict=True)
-        self._arguments = tuple(object_of(value, each.type, classes) for (_, value), each in pairs)
+        self._arguments = tuple(to_object(value, each.type, classes) for (_, value), each in pairs)
         self._machine = machine
         self._claim = claim
         self._left = most
-        self._fairness = Fairness(machine, machine.ways)
+        self._fairness = FairnessEvaluator(machine, machine.ways)
 
-    def is_open(self, states: Sequence[Packed]) -> bool:
+    def is_open(self, states: Sequence[InternedState]) -> bool:
         """Tell whether a fair run that begins with these states can keep the claim.
 
-        Raises: `NotKnown`.
+        Raises: `ViabilityUnknown`.
         """
         machine, fairness = self._machine, self._fairness
-        reached = _Begun(machine, states, self._left)
-        looking = Looking(machine, reached, fairness, _Finder(machine, reached, fairness))
-        asked = Asked(machine, self._claim, self._arguments, states[0])
-        asked.formula = opposite(asked.formula)
+        reached = _PrefixGraph(machine, states, self._left)
+        looking = LivenessContext(
+            machine, reached, fairness, _ExtensionFinder(machine, reached, fairness)
+        )
+        asked = TemporalInstance(machine, self._claim, self._arguments, states[0])
+        asked.formula = negate(asked.formula)
         try:
-            return _fair_run(looking, asked, [], set()) is not None
-        except ConditionRaises:
-            raise NotKnown from None
+            return _find_fair_lasso(looking, asked, [], set()) is not None
+        except PropositionError:
+            raise ViabilityUnknown from None
         finally:
             self._left -= len(reached) - len(states)
 
 
-class _Finder(Searching):
+class _ExtensionFinder(ReferenceLassoFinder):
     """Looks for runs that go on at least as far as one has come."""
 
-    def __init__(self, machine: Machine, reached: _Begun, fairness: Fairness) -> None:
+    def __init__(
+        self, machine: TransitionSystem, reached: _PrefixGraph, fairness: FairnessEvaluator
+    ) -> None:
         super().__init__(machine, reached, fairness)
         self._begun = reached
 
-    def find(self, asked: Asked, sets: Sequence[Steps], fairness: Fairness) -> Answer:
+    def find(
+        self,
+        asked: TemporalInstance,
+        sets: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+    ) -> LassoResult:
         begun = self._begun
-        moments = Moments(begun, asked, fairness, sets)
+        moments = LabelledStateGraph(begun, asked, fairness, sets)
 
         def rests(number: int) -> bool:
             return number >= begun.length and fairness.first(begun.state(number)) is None
 
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
-        run = Search(asked.formula, moments).fair_run(heeded(kinds, moments), cache(rests))
-        return Answer(run, frozenset())
+        run = EmptinessCheck(asked.formula, moments).fair_run(
+            fairness_masks(kinds, moments), cache(rests)
+        )
+        return LassoResult(run, frozenset())
 
 
-class _Begun:
+class _PrefixGraph:
     """The states of a run that has begun, and all that it can come to: see `looking.Reached`.
 
     Of the beginning, each state has a number of its own: only one step leads on from there.
     """
 
-    def __init__(self, machine: Machine, states: Sequence[Packed], most: int) -> None:
+    def __init__(
+        self, machine: TransitionSystem, states: Sequence[InternedState], most: int
+    ) -> None:
         self.starts = (0,)
         self._machine = machine
         self._states = list(states)
         self.length = len(states) - 1
         self._most = most + len(states)
         self._numbers = {states[-1]: self.length}
-        self._judge = Judge(machine, frozenset())
+        self._judge = ClaimEvaluator(machine, frozenset())
         self._faults = {each.name for each in machine.program.module.actions if each.fault}
 
     def __len__(self) -> int:
         return len(self._states)
 
-    def state(self, number: int, /) -> Packed:
+    def state(self, number: int, /) -> InternedState:
         return self._states[number]
 
     def ways(self, number: int, /) -> Sequence[int]:
@@ -112,10 +132,10 @@ class _Begun:
     def path(self, at: int, /) -> list[int]:
         return [*range(min(at, self.length)), at]
 
-    def _number(self, state: Packed) -> int:
+    def _number(self, state: InternedState) -> int:
         number = self._numbers.setdefault(state, len(self._states))
         if number == len(self._states):
             if number == self._most:
-                raise NotKnown
+                raise ViabilityUnknown
             self._states.append(state)
         return number

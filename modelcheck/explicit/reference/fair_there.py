@@ -9,76 +9,76 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.reference.fairness import Fairness, Steps
-from modelcheck.explicit.reference.formulas import Asked, ConditionRaises
-from modelcheck.explicit.reference.refinement import NoImage, Refined
-from modelcheck.explicit.reference.running import running
-from modelcheck.ir.values import show
-from modelcheck.semantics.formula import Always, AnyOf, Condition, Eventually
+from modelcheck.explicit.reference.fairness import FairnessConstraint, FairnessEvaluator
+from modelcheck.explicit.reference.formulas import PropositionError, TemporalInstance
+from modelcheck.explicit.reference.refinement import MappingError, RefinementChecker
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.ir.values import format_value
+from modelcheck.semantics.formula import Always, Disjunction, Eventually, Proposition
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.reference.looking import Reached
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.looking import StateGraph
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
     from modelcheck.ir.module import Module, Refinement
     from modelcheck.semantics.formula import Formula
     from modelcheck.semantics.trace import Binding
 
-_TAKEN: Final = Condition(0)
-_IMPOSSIBLE: Final = Condition(1)
+_TAKEN: Final = Proposition(0)
+_DISABLED: Final = Proposition(1)
 
 
-class FairThere:
+class AbstractFairness:
     """What an abstract spec is fair to, asked of the states that a refinement maps to it."""
 
-    def __init__(self, machine: Machine, refinement: Refinement) -> None:
+    def __init__(self, machine: TransitionSystem, refinement: Refinement) -> None:
         """Prepare to map the states of `machine`."""
-        self.refined = Refined(refinement, machine.program, machine.instances)
+        self.refined = RefinementChecker(refinement, machine.program, machine.instances)
         self.abstract = self.refined.abstract
-        self.fairness = Fairness(self.abstract, self.abstract.ways)
+        self.fairness = FairnessEvaluator(self.abstract, self.abstract.ways)
 
-    def image(self, before: Packed, after: Packed) -> Packed:
+    def image(self, before: InternedState, after: InternedState) -> InternedState:
         """Give the abstract state of `after`, to which a step leads from `before`.
 
-        Raises: `ConditionRaises` where there is none.
+        Raises: `PropositionError` where there is none.
         """
         image = self.refined.image(after)
-        if isinstance(image, NoImage):
-            raise ConditionRaises(self.refined.name, before, after, image.message)
+        if isinstance(image, MappingError):
+            raise PropositionError(self.refined.name, before, after, image.message)
         return image
 
-    def asked(self, reached: Reached) -> list[AskedThere]:
+    def asked(self, reached: StateGraph) -> list[AbstractFairnessClaim]:
         """Give what is to be so of runs through these states: a claim for each set of steps."""
         states = (reached.state(number) for number in range(len(reached)))
         images = dict.fromkeys(self.image(each, each) for each in states)
-        with running(self.abstract.run):
-            return [AskedThere(self, each) for each in self.fairness.beginning(images)]
+        with use_context(self.abstract.run):
+            return [AbstractFairnessClaim(self, each) for each in self.fairness.beginning(images)]
 
 
-class AskedThere(Asked):
+class AbstractFairnessClaim(TemporalInstance):
     """That runs are fair to a set of steps of the abstract spec: see `formulas.Asked`."""
 
-    def __init__(self, there: FairThere, steps: Steps) -> None:
+    def __init__(self, there: AbstractFairness, steps: FairnessConstraint) -> None:
         """Prepare to ask it of moments."""
         self.name, self.arguments = there.refined.name, steps.arguments
-        self.formula: Formula = Always(Eventually(AnyOf((_TAKEN, _IMPOSSIBLE))))
+        self.formula: Formula = Always(Eventually(Disjunction((_TAKEN, _DISABLED))))
         if steps.kind == "strong":
-            now_and_then, in_the_end = Always(Eventually(_TAKEN)), Eventually(Always(_IMPOSSIBLE))
-            self.formula = AnyOf((now_and_then, in_the_end))
+            now_and_then, in_the_end = Always(Eventually(_TAKEN)), Eventually(Always(_DISABLED))
+            self.formula = Disjunction((now_and_then, in_the_end))
         self._there, self._steps = there, steps
-        self._known: dict[tuple[Packed, Packed], int] = {}
+        self._known: dict[tuple[InternedState, InternedState], int] = {}
 
-    def truths(self, before: Packed, after: Packed) -> int:
+    def truths(self, before: InternedState, after: InternedState) -> int:
         """Give a bit for each condition that is true at a moment."""
         images = self._there.image(before, before), self._there.image(before, after)
         known = self._known.get(images)
         if known is None:
             fairness, steps = self._there.fairness, self._steps
-            with running(self._there.abstract.run):
+            with use_context(self._there.abstract.run):
                 is_taken = images[0] != images[1] and fairness.has(steps, *images)
                 is_possible = fairness.is_possible(steps, images[1])
             known = self._known[images] = is_taken << _TAKEN.number | (
-                (not is_possible) << _IMPOSSIBLE.number
+                (not is_possible) << _DISABLED.number
             )
         return known
 
@@ -91,7 +91,7 @@ class AskedThere(Asked):
 
     def told(self, loop: int) -> str:
         """Say how a run is not fair that repeats what comes after step `loop`."""
-        given = ", ".join(f"{name} = {show(value)}" for name, value in self.binding())
+        given = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding())
         steps = f"{self._steps.name}{f' with {given}' if given else ''}"
         when = "always" if self._steps.kind == "weak" else "again and again"
         since = f"from step {loop} on" if loop else "from the start"
@@ -99,7 +99,7 @@ class AskedThere(Asked):
         return f"seen as {name}, {steps} is {when} possible {since}, and never taken"
 
 
-def fairness_compared(module: Module, names: frozenset[str] | None) -> list[Refinement]:
+def fair_refinements(module: Module, names: frozenset[str] | None) -> list[Refinement]:
     """Give the refinements in `names` that compare fairness; `None` asks for all."""
     found = (each for each in module.refinements if each.compares_fairness)
     return [each for each in found if names is None or each.name in names]

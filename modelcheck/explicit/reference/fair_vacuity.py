@@ -9,9 +9,9 @@ from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Protocol
 
-from modelcheck.explicit.reference.endless import trace_of
-from modelcheck.explicit.reference.formulas import ConditionRaises
-from modelcheck.explicit.reference.judge import Judge
+from modelcheck.explicit.reference.endless import trace_through
+from modelcheck.explicit.reference.formulas import PropositionError
+from modelcheck.explicit.reference.judge import ClaimEvaluator
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import And, Happened, Or
 from modelcheck.ir.stmt import Return
@@ -22,12 +22,12 @@ from modelcheck.semantics.untested import ForcedFault, NoFairBehaviour, Unsatisf
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from modelcheck.explicit.reference.fairness import Fairness, Steps
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.fairness import FairnessConstraint, FairnessEvaluator
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import Module, Refinement
-    from modelcheck.ir.temporal import FairSet
+    from modelcheck.ir.temporal import FairnessConstraint as FairSet
     from modelcheck.semantics.trace import Trace
     from modelcheck.semantics.untested import Vacuity
 
@@ -42,13 +42,15 @@ class Behaviours(Protocol):
         """Return whether a fair behaviour satisfies the premise, for any binding."""
         ...
 
-    def witness_prefix(self, claim: Temporal, premise: int | None) -> Sequence[Packed] | None:
+    def witness_prefix(
+        self, claim: Temporal, premise: int | None
+    ) -> Sequence[InternedState] | None:
         """Return a prefix of which every continuation satisfies the premise, if there is one."""
         ...
 
     def violating_cycle(
-        self, claim: Temporal | Refinement, fairness: Fairness
-    ) -> Sequence[Packed] | None:
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
+    ) -> Sequence[InternedState] | None:
         """Return the states that repeat in a counterexample under another fairness, if any."""
         ...
 
@@ -60,7 +62,12 @@ class VacuityCheck:
     """
 
     def __init__(
-        self, machine: Machine, fairness: Fairness, behaviours: Behaviours, *, is_cut: bool
+        self,
+        machine: TransitionSystem,
+        fairness: FairnessEvaluator,
+        behaviours: Behaviours,
+        *,
+        is_cut: bool,
     ) -> None:
         """`is_cut` is whether a constraint may have excluded behaviours."""
         self._machine, self._fairness, self._behaviours = machine, fairness, behaviours
@@ -80,7 +87,7 @@ class VacuityCheck:
         With `skip_reachability`, premises that only need to be reachable are not checked.
         """
         # These searches may evaluate conditions where the claim did not; that changes no verdict.
-        with suppress(ConditionRaises):
+        with suppress(PropositionError):
             unexercised = self._unexercised(claim, skip_reachability=skip_reachability)
             return unexercised or self._forced_fault(claim, fair)
         return None
@@ -115,7 +122,7 @@ class VacuityCheck:
         start = self._behaviours.witness_prefix(ANY_BEHAVIOUR, None)
         return NoFairBehaviour(self._constraints, self._trace_to_cut(start))
 
-    def _trace_to_cut(self, prefix: Sequence[Packed] | None) -> Trace | None:
+    def _trace_to_cut(self, prefix: Sequence[InternedState] | None) -> Trace | None:
         """Extend a prefix with a fair scheduler until a step leaves the constraints.
 
         The scheduler takes the enabled fairness set that has waited longest.  It is strongly fair,
@@ -124,8 +131,8 @@ class VacuityCheck:
         if prefix is None:
             return None
         states, fairness = [*prefix], self._fairness
-        judge = Judge(self._machine, frozenset())
-        last_taken: dict[Steps, int] = {}
+        judge = ClaimEvaluator(self._machine, frozenset())
+        last_taken: dict[FairnessConstraint, int] = {}
         while not judge.leaves(states[-2] if len(states) > 1 else None, here := states[-1]):
             enabled = fairness.beginning([here])
             chosen = min(enabled, key=lambda each: last_taken.get(each, 0), default=None)
@@ -133,7 +140,7 @@ class VacuityCheck:
                 return None
             last_taken[chosen] = len(states)
             states.append(next(e for e in fairness.ends(here) if fairness.has(chosen, here, e)))
-        return trace_of(self._machine, states)
+        return trace_through(self._machine, states)
 
     def _forced_fault(
         self, claim: Temporal | Refinement, fair: Collection[str]

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Generic, TypeVar
 
-from modelcheck.ir.claims import IMPLIED, ClaimKind
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.semantics.verdict import (
@@ -16,7 +16,7 @@ from modelcheck.semantics.verdict import (
     Method,
     PropertyResult,
     Reason,
-    Unmatched,
+    RefinementViolation,
     Verdict,
     Violated,
 )
@@ -40,11 +40,11 @@ class Hit:
     binding: Binding = ()
     message: str | None = None
     raiser: str | None = None
-    unmatched: Unmatched | None = None
+    unmatched: RefinementViolation | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Finding(Generic[_W]):
+class LocatedHit(Generic[_W]):
     """A hit, how many steps from an initial state it is, and where in the search."""
 
     hit: Hit
@@ -53,11 +53,11 @@ class Finding(Generic[_W]):
 
 
 @dataclass(slots=True)
-class Findings(Generic[_W]):
+class HitLog(Generic[_W]):
     """The first of the shortest findings of each property and cover."""
 
-    by_name: dict[tuple[ClaimKind, str], Finding[_W]] = field(
-        default_factory=dict[tuple[ClaimKind, str], Finding[_W]]
+    by_name: dict[tuple[ClaimKind, str], LocatedHit[_W]] = field(
+        default_factory=dict[tuple[ClaimKind, str], LocatedHit[_W]]
     )
     raisers: set[str] = field(default_factory=set[str])
     """The claims that raised somewhere: what they say of everything is not known."""
@@ -69,26 +69,26 @@ class Findings(Generic[_W]):
         key = hit.kind, hit.name
         known = self.by_name.get(key)
         if known is None or depth < known.depth:
-            self.by_name[key] = Finding(hit, depth, where)
+            self.by_name[key] = LocatedHit(hit, depth, where)
 
     @property
     def any_violation(self) -> bool:
         """Whether a property is violated."""
-        return any(kind.is_broken_by_runs for kind, _ in self.by_name)
+        return any(kind.has_counterexamples for kind, _ in self.by_name)
 
     def looked_at(self, options: Options) -> list[tuple[ClaimKind, str]]:
         """Give whose runs somebody looks at: those of violations, and of covers asked for."""
         covers = frozenset(name for kind, name in self.by_name if kind is ClaimKind.COVER)
         if not options.shows_covers:
             covers &= options.properties or frozenset()
-        return [key for key in self.by_name if key[0].is_broken_by_runs or key[1] in covers]
+        return [key for key in self.by_name if key[0].has_counterexamples or key[1] in covers]
 
     def properties(
         self,
         module: Module,
         names: frozenset[str] | None,
         otherwise: Reason | None,
-        show: Callable[[Finding[_W]], tuple[Trace, Hit]],
+        show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
         method: Method = Method.EXHAUSTIVE,
     ) -> tuple[PropertyResult, ...]:
         """Give the verdicts on the claims in `names`, and on what else is violated.
@@ -99,14 +99,16 @@ class Findings(Generic[_W]):
         wanted = [
             (each.name, each.kind)
             for each in module.claims
-            if each.kind.is_broken_by_runs and (names is None or each.name in names)
+            if each.kind.has_counterexamples and (names is None or each.name in names)
         ]
         wanted += [
             (each.name, ClaimKind.REFINEMENT)
             for each in module.refinements
             if names is None or each.name in names
         ]
-        implied = [(name, kind) for name, kind in IMPLIED.items() if (kind, name) in self.by_name]
+        implied = [
+            (name, kind) for name, kind in IMPLICIT_CLAIMS.items() if (kind, name) in self.by_name
+        ]
         # `show` gives the run to a finding, and the hit at its end, as they are replayed.
         return tuple(
             PropertyResult(
@@ -121,7 +123,7 @@ class Findings(Generic[_W]):
         return Completeness(method, otherwise).verdict()
 
     def _violated(
-        self, kind: ClaimKind, name: str, show: Callable[[Finding[_W]], tuple[Trace, Hit]]
+        self, kind: ClaimKind, name: str, show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]]
     ) -> Violated | None:
         found = self.by_name.get((kind, name))
         if found is None:
@@ -133,7 +135,7 @@ class Findings(Generic[_W]):
         self,
         module: Module,
         names: frozenset[str] | None,
-        show: Callable[[Finding[_W]], tuple[Trace, Hit]],
+        show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
     ) -> tuple[CoverResult, ...]:
         """Give the covers in `names`, with the runs that reach them."""
         results: list[CoverResult] = []

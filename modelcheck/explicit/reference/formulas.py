@@ -4,37 +4,39 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.reference.raised import describe
+from modelcheck.explicit.reference.raised import describe_exception
 from modelcheck.lang.formulas import Formula as Word
 from modelcheck.passes.premises import witness_claim
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.formula import (
-    AllOf,
     Always,
-    AnyOf,
-    Condition,
+    Conjunction,
+    Disjunction,
     Eventually,
     Formula,
     Implies,
+    Proposition,
 )
-from modelcheck.semantics.grounding import grounded, holds_at
+from modelcheck.semantics.grounding import ground, holds_at
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from modelcheck.explicit.reference.domains import Arguments
-    from modelcheck.explicit.reference.mirror import Live
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.mirror import PyObject
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
     from modelcheck.ir.temporal import Temporal
 
-_JOINED: Final = {"all_of": AllOf, "any_of": AnyOf}
+_JOINED: Final = {"all_of": Conjunction, "any_of": Disjunction}
 
 
-class ConditionRaises(Exception):  # a finding about the spec, no error of the checker
+class PropositionError(Exception):  # a finding about the spec, no error of the checker
     """What `name` asks raises at the moment that the step from `before` leads to."""
 
-    def __init__(self, name: str, before: Packed, after: Packed, message: str) -> None:
+    def __init__(
+        self, name: str, before: InternedState, after: InternedState, message: str
+    ) -> None:
         """Say where, and what."""
         super().__init__(message)
         self.name = name
@@ -43,7 +45,7 @@ class ConditionRaises(Exception):  # a finding about the spec, no error of the c
         self.message = message
 
 
-class Asked:
+class TemporalInstance:
     """A claim for one binding of its parameters: `formula` is about its numbered conditions.
 
     Requires: the machine's run is the current one, here and below.
@@ -53,50 +55,50 @@ class Asked:
     """Which premise of the claim is negated instead, as for `witness_claim`."""
 
     def __init__(
-        self, machine: Machine, claim: Temporal, arguments: Arguments, start: Packed
+        self, machine: TransitionSystem, claim: Temporal, arguments: Arguments, start: InternedState
     ) -> None:
         """Make the formula, which is the same in all states: in `start`, say."""
         self.name = claim.name
         self.arguments = arguments
         self._machine = machine
-        self._method: Live = machine.program.method(claim.name)
+        self._method: PyObject = machine.program.method(claim.name)
         made = self._method(machine.instances.over(start), *arguments)
-        self.formula = _numbered(made, [])
+        self.formula = _number_propositions(made, [])
 
-    def truths(self, before: Packed, after: Packed) -> int:
+    def truths(self, before: InternedState, after: InternedState) -> int:
         """Give a bit for each condition that is true at a moment; of no step, both are the same.
 
-        Raises: `ConditionRaises`.
+        Raises: `PropositionError`.
         """
         over, run = self._machine.instances.over, self._machine.run
         run.previous, run.is_still = over(before), before == after
-        conditions: list[Live] = []
+        conditions: list[PyObject] = []
         try:
-            _numbered(self._method(over(after), *self.arguments), conditions)
+            _number_propositions(self._method(over(after), *self.arguments), conditions)
             return sum(1 << number for number, each in enumerate(conditions) if each())
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001  # whatever a condition raises is a finding
-            message = f"{self.name} raises {describe(error, self._method)}"
-            raise ConditionRaises(self.name, before, after, message) from None
+            message = f"{self.name} raises {describe_exception(error, self._method)}"
+            raise PropositionError(self.name, before, after, message) from None
         finally:
             run.previous, run.is_still = None, False
 
 
-class WitnessQuery(Asked):
+class WitnessQuery(TemporalInstance):
     """A `witness_claim` for one binding.  The class has no method for it, so it is interpreted."""
 
     def __init__(
-        self, machine: Machine, claim: Temporal, premise: int | None, arguments: Arguments
+        self, machine: TransitionSystem, claim: Temporal, premise: int | None, arguments: Arguments
     ) -> None:
         """Ground the negated premise."""
         self.name, self.premise, self.arguments = claim.name, premise, arguments
         self._machine = machine
         binding = machine.binding(claim.parameters, arguments)
-        self._ground = grounded(witness_claim(claim, premise), binding)
+        self._ground = ground(witness_claim(claim, premise), binding)
         self.formula = self._ground.formula
 
-    def truths(self, before: Packed, after: Packed) -> int:
+    def truths(self, before: InternedState, after: InternedState) -> int:
         """Return a bit for each condition that is true after a step.  Raises: `ConditionRaises`."""
         conditions = self._ground.conditions
         if not conditions:
@@ -106,15 +108,15 @@ class WitnessQuery(Asked):
         try:
             return sum(holds_at(module, each, *step) << n for n, each in enumerate(conditions))
         except EvaluationError as error:
-            raise ConditionRaises(self.name, before, after, str(error)) from None
+            raise PropositionError(self.name, before, after, str(error)) from None
 
 
-def _numbered(claim: Live, conditions: list[Callable[[], bool]]) -> Formula:
+def _number_propositions(claim: PyObject, conditions: list[Callable[[], bool]]) -> Formula:
     """Give what a claim says about its conditions, which are listed in their order."""
     if not isinstance(claim, Word):
         conditions.append(claim)
-        return Condition(len(conditions) - 1)
-    parts = [_numbered(each, conditions) for each in claim.claims]
+        return Proposition(len(conditions) - 1)
+    parts = [_number_propositions(each, conditions) for each in claim.claims]
     match claim.word:
         case "always":
             return Always(parts[0])

@@ -10,20 +10,20 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
-from modelcheck.explicit.reference.mirror import Live
+from modelcheck.explicit.reference.mirror import PyObject
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, place_of
 
 Frozen: TypeAlias = Any  # Any: hashable, but what it is depends on the type
-Freezer: TypeAlias = Callable[[Live], Frozen]
-"""Gives the frozen value of an object, and raises `Unfit` if it is not of the type."""
+Freezer: TypeAlias = Callable[[PyObject], Frozen]
+"""Gives the frozen value of an object, and raises `TypeMismatch` if it is not of the type."""
 
 
-class Unfit(Exception):  # of the spec's run, not of the checker
+class TypeMismatch(Exception):  # of the spec's run, not of the checker
     """An object that is not a value of the type at its place."""
 
-    def __init__(self, thing: Live, type_: Type) -> None:
+    def __init__(self, thing: PyObject, type_: Type) -> None:
         """Say which object, and of which type it is not."""
         super().__init__(thing, type_)
         self.thing = thing
@@ -33,10 +33,10 @@ class Unfit(Exception):  # of the spec's run, not of the checker
 def leaf_freezer(kind: type, type_: Type) -> Freezer:
     """Freeze `bool`, `None`, and the elements of an enum or a sort: all of one class."""
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if class_of(thing) is kind:
             return thing
-        raise Unfit(thing, type_)
+        raise TypeMismatch(thing, type_)
 
     return freeze
 
@@ -46,10 +46,10 @@ def int_freezer(low: int | None, high: int | None, type_: Type) -> Freezer:
     least = float("-inf") if low is None else low
     most = float("inf") if high is None else high
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if class_of(thing) is int and least <= thing <= most:
             return thing
-        raise Unfit(thing, type_)
+        raise TypeMismatch(thing, type_)
 
     return freeze
 
@@ -58,43 +58,43 @@ def record_freezer(kind: type, parts: tuple[Freezer, ...], type_: Type) -> Freez
     """Freeze a `NamedTuple` or dataclass of the class `kind`, or a tuple."""
     names = field_names(kind)
 
-    def rebuilt(thing: Live) -> Live:
+    def rebuilt(thing: PyObject) -> PyObject:
         values = thing if names is None else [getattr(thing, name) for name in names]
         frozen = (freeze(part) for freeze, part in zip(parts, values, strict=True))
         return tuple(frozen) if kind is tuple else kind(*frozen)
 
-    return _kept(kind, rebuilt, type_)
+    return _interning_freezer(kind, rebuilt, type_)
 
 
 def frozen_set_freezer(element: Freezer, type_: Type) -> Freezer:
     """Freeze a `frozenset`."""
 
-    def rebuilt(thing: Live) -> Live:
+    def rebuilt(thing: PyObject) -> PyObject:
         return frozenset(map(element, thing))
 
-    return _kept(frozenset, rebuilt, type_)
+    return _interning_freezer(frozenset, rebuilt, type_)
 
 
 def frozen_map_freezer(key: Freezer, item: Freezer, type_: Type) -> Freezer:
     """Freeze a `Map`; the one kept has its keys in canonical order."""
 
-    def rebuilt(thing: Live) -> Live:
+    def rebuilt(thing: PyObject) -> PyObject:
         pairs = ((key(each), item(thing[each])) for each in thing)
         return Map(sorted(pairs, key=lambda pair: place_of(pair[0])))
 
-    return _kept(Map, rebuilt, type_)
+    return _interning_freezer(Map, rebuilt, type_)
 
 
-def _kept(kind: type, rebuilt: Callable[[Live], Live], type_: Type) -> Freezer:
+def _interning_freezer(kind: type, rebuilt: Callable[[PyObject], PyObject], type_: Type) -> Freezer:
     """Freeze immutable objects of the class `kind`; `rebuilt` checks and copies a new one."""
-    known: dict[int, Live] = {}
-    by_content: dict[Live, Live] = {}
+    known: dict[int, PyObject] = {}
+    by_content: dict[PyObject, PyObject] = {}
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if id(thing) in known:  # `known` keeps its objects alive: the identity is theirs
             return thing
         if class_of(thing) is not kind:
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         new = rebuilt(thing)
         kept = by_content.setdefault(new, new)
         known[id(kept)] = kept
@@ -105,11 +105,11 @@ def _kept(kind: type, rebuilt: Callable[[Live], Live], type_: Type) -> Freezer:
 
 def set_freezer(element: Freezer, type_: Type, *, is_sort: bool) -> Freezer:
     """Freeze a `set` as the frozenset of its elements, which may be those of a sort."""
-    elements = _all_by(element, frozenset, is_sort=is_sort)
+    elements = _elements_freezer(element, frozenset, is_sort=is_sort)
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if class_of(thing) is not set:
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         return elements(thing)
 
     return freeze
@@ -119,9 +119,9 @@ def list_freezer(element: Freezer, max_length: int | None, type_: Type) -> Freez
     """Freeze a `list` as the tuple of its elements."""
     most = float("inf") if max_length is None else max_length
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if class_of(thing) is not list or len(thing) > most:
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         return tuple(map(element, thing))
 
     return freeze
@@ -132,11 +132,11 @@ def map_freezer(key: Freezer, item: Freezer, type_: Type, *, is_sort: bool) -> F
 
     The keys may be those of a sort.
     """
-    in_order, all_keys = _orderer(), _all_by(key, tuple, is_sort=is_sort)
+    in_order, all_keys = _key_sorter(), _elements_freezer(key, tuple, is_sort=is_sort)
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if class_of(thing) is not dict:
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         keys = all_keys(thing)
         order = in_order(keys)
         if order == keys:
@@ -148,37 +148,37 @@ def map_freezer(key: Freezer, item: Freezer, type_: Type, *, is_sort: bool) -> F
 
 def bag_freezer(element: Freezer, max_count: int | None, type_: Type) -> Freezer:
     """Freeze a `Counter` as its elements in canonical order, and their counts, none 0."""
-    in_order = _orderer()
+    in_order = _key_sorter()
     most = float("inf") if max_count is None else max_count
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         if class_of(thing) is not Counter:
-            raise Unfit(thing, type_)
-        counts: dict[Live, Live] = {each: n for each, n in thing.items() if n != 0}
+            raise TypeMismatch(thing, type_)
+        counts: dict[PyObject, PyObject] = {each: n for each, n in thing.items() if n != 0}
         if any(type(n) is not int or not 0 < n <= most for n in counts.values()):
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         order = in_order(tuple(map(element, counts)))
         return order, tuple([counts[each] for each in order])
 
     return freeze
 
 
-def _all_by(
-    element: Freezer, kind: type[tuple[Live, ...] | frozenset[Live]], *, is_sort: bool
-) -> Callable[[Live], Live]:
+def _elements_freezer(
+    element: Freezer, kind: type[tuple[PyObject, ...] | frozenset[PyObject]], *, is_sort: bool
+) -> Callable[[PyObject], PyObject]:
     """Make a function that freezes the elements of a container, and gives them as of this kind.
 
     Those of a sort equal nothing but themselves: it looks at the same ones once.
     """
 
-    def looked_at(things: Live) -> Live:
+    def looked_at(things: PyObject) -> PyObject:
         return kind(map(element, things))
 
     if not is_sort:
         return looked_at
-    known: set[Live] = set()
+    known: set[PyObject] = set()
 
-    def known_or_looked_at(things: Live) -> Live:
+    def known_or_looked_at(things: PyObject) -> PyObject:
         same = kind(things)
         if same not in known:
             known.add(looked_at(same))
@@ -187,11 +187,11 @@ def _all_by(
     return known_or_looked_at
 
 
-def _orderer() -> Callable[[tuple[Live, ...]], tuple[Live, ...]]:
+def _key_sorter() -> Callable[[tuple[PyObject, ...]], tuple[PyObject, ...]]:
     """Make a function that puts keys in canonical order; it remembers the orders it saw."""
-    orders: dict[tuple[Live, ...], tuple[Live, ...]] = {}
+    orders: dict[tuple[PyObject, ...], tuple[PyObject, ...]] = {}
 
-    def in_order(keys: tuple[Live, ...]) -> tuple[Live, ...]:
+    def in_order(keys: tuple[PyObject, ...]) -> tuple[PyObject, ...]:
         order = orders.get(keys)
         if order is None:
             order = tuple(sorted(keys, key=place_of))
@@ -201,38 +201,38 @@ def _orderer() -> Callable[[tuple[Live, ...]], tuple[Live, ...]]:
     return in_order
 
 
-Option: TypeAlias = tuple[tuple[type, ...], Freezer]
+UnionMember: TypeAlias = tuple[tuple[type, ...], Freezer]
 """An option of a union: the classes of its objects, and how they are frozen."""
 
 
-def union_freezer(options: Sequence[Option], type_: Type) -> Freezer:
+def union_freezer(options: Sequence[UnionMember], type_: Type) -> Freezer:
     """Freeze a value of a union as the number of its option, and its frozen value."""
     by_class = _by_class(options)
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         option = by_class.get(class_of(thing))
         if option is None:
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         number, freeze_option = option
         return number, freeze_option(thing)
 
     return freeze
 
 
-def plain_union_freezer(options: Sequence[Option], type_: Type) -> Freezer:
+def plain_union_freezer(options: Sequence[UnionMember], type_: Type) -> Freezer:
     """Freeze a value of a union of immutable types: it stands for itself."""
     by_class = {kind: freeze for kind, (_, freeze) in _by_class(options).items()}
 
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         freeze_option = by_class.get(class_of(thing))
         if freeze_option is None:
-            raise Unfit(thing, type_)
+            raise TypeMismatch(thing, type_)
         return freeze_option(thing)
 
     return freeze
 
 
-def _by_class(options: Sequence[Option]) -> dict[type, tuple[int, Freezer]]:
+def _by_class(options: Sequence[UnionMember]) -> dict[type, tuple[int, Freezer]]:
     """Give for every class the number of its option; of two (both `int`) the first's."""
     found: dict[type, tuple[int, Freezer]] = {}
     for number, (kinds, freeze) in enumerate(options):
@@ -243,10 +243,10 @@ def _by_class(options: Sequence[Option]) -> dict[type, tuple[int, Freezer]]:
 
 
 def _or(first: Freezer, second: Freezer) -> Freezer:
-    def freeze(thing: Live) -> Frozen:
+    def freeze(thing: PyObject) -> Frozen:
         try:
             return first(thing)
-        except Unfit:
+        except TypeMismatch:
             return second(thing)
 
     return freeze

@@ -4,35 +4,35 @@ from __future__ import annotations
 
 from collections.abc import Container
 
-from modelcheck.explicit.reference.claims import Answer, Asked, asked
+from modelcheck.explicit.reference.claims import BoundClaim, ClaimOutcome, bound_claims
 from modelcheck.explicit.reference.findings import Hit
-from modelcheck.explicit.reference.mirror import Live
-from modelcheck.explicit.reference.refinement import Refined
-from modelcheck.explicit.reference.running import Packed
-from modelcheck.explicit.reference.steps import Machine
+from modelcheck.explicit.reference.mirror import PyObject
+from modelcheck.explicit.reference.refinement import RefinementChecker
+from modelcheck.explicit.reference.running import InternedState
+from modelcheck.explicit.reference.steps import TransitionSystem
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Matched
+from modelcheck.semantics.verdict import AbstractActionCoverage
 
 
-class Judge:
+class ClaimEvaluator:
     """Asks the claims that were asked for by name, and the covers not reached yet."""
 
-    def __init__(self, machine: Machine, names: frozenset[str] | None) -> None:
+    def __init__(self, machine: TransitionSystem, names: frozenset[str] | None) -> None:
         """Prepare to ask the claims and covers in `names`, all if it is `None`."""
         self._machine = machine
         program = machine.program
-        covers = asked(program, ClaimKind.COVER, names)
-        self.invariants = asked(program, ClaimKind.INVARIANT, names)
-        self.step_invariants = asked(program, ClaimKind.STEP_INVARIANT, names)
+        covers = bound_claims(program, ClaimKind.COVER, names)
+        self.invariants = bound_claims(program, ClaimKind.INVARIANT, names)
+        self.step_invariants = bound_claims(program, ClaimKind.STEP_INVARIANT, names)
         self._state_covers = [each for each in covers if not each.claim.over_steps]
         self._step_covers = [each for each in covers if each.claim.over_steps]
-        self._finals = asked(program, ClaimKind.FINAL)
-        bounds = asked(program, ClaimKind.CONSTRAINT)
+        self._finals = bound_claims(program, ClaimKind.FINAL)
+        bounds = bound_claims(program, ClaimKind.CONSTRAINT)
         self._constraints = [each for each in bounds if not each.claim.over_steps]
         self._step_constraints = [each for each in bounds if each.claim.over_steps]
         self._names = names
         self.refined = tuple(
-            Refined(each, program, machine.instances)
+            RefinementChecker(each, program, machine.instances)
             for each in program.module.refinements
             if names is None or each.name in names
         )
@@ -43,7 +43,7 @@ class Judge:
         asked_of = self.step_invariants or self._step_covers or self._step_constraints
         return bool(asked_of or self.refined)
 
-    def matched(self, seen: Container[tuple[str, str]] = ()) -> tuple[Matched, ...]:
+    def matched(self, seen: Container[tuple[str, str]] = ()) -> tuple[AbstractActionCoverage, ...]:
         """Give what was seen of the abstract specs, for each refinement that was asked for.
 
         Others have `seen` actions of them, each with the name of the mapping.
@@ -55,7 +55,7 @@ class Judge:
         for covers in (self._state_covers, self._step_covers):
             covers[:] = (each for each in covers if each.name != cover)
 
-    def of_state(self, packed: Packed) -> list[Hit]:
+    def of_state(self, packed: InternedState) -> list[Hit]:
         """Give what the invariants and covers say of the state; mostly nothing.
 
         Requires: the machine's run is the current one, here and below.
@@ -64,11 +64,11 @@ class Judge:
         self._machine.run.previous = None
         return self._hits(view, self.invariants, self._state_covers)
 
-    def of_start(self, packed: Packed) -> list[Hit]:
+    def of_start(self, packed: InternedState) -> list[Hit]:
         """Give what refinements say of an initial state."""
         return [hit for each in self.refined for hit in each.of_start(packed)]
 
-    def of_step(self, before: Packed, after: Packed) -> list[Hit]:
+    def of_step(self, before: InternedState, after: InternedState) -> list[Hit]:
         """Give what the claims and covers of steps, and the refinements, say of the step."""
         over = self._machine.instances.over
         self._machine.run.previous = over(before)
@@ -79,7 +79,7 @@ class Judge:
         self._machine.run.previous = None
         return hits + [hit for each in self.refined for hit in each.of_step(before, after)]
 
-    def of_stuck(self, packed: Packed) -> list[Hit]:
+    def of_stuck(self, packed: InternedState) -> list[Hit]:
         """Give what is to be said of a state without a step: a deadlock, unless it is final."""
         view = self._machine.instances.over(packed)
         raised: list[Hit] = []
@@ -91,7 +91,7 @@ class Judge:
         asked_for = self._names is None or "deadlock" in self._names
         return raised or ([Hit("deadlock", ClaimKind.DEADLOCK)] if asked_for else [])
 
-    def is_final(self, packed: Packed) -> bool:
+    def is_final(self, packed: InternedState) -> bool:
         """Tell whether the state is one of those that are marked as final."""
         view = self._machine.instances.over(packed)
         return any(not each.answers(view, truth=False) for each in self._finals)
@@ -101,7 +101,7 @@ class Judge:
         """Whether any state may be final."""
         return bool(self._finals)
 
-    def cuts(self, before: Packed, after: Packed) -> bool:
+    def cuts(self, before: InternedState, after: InternedState) -> bool:
         """Tell whether a constraint leaves the step out; what changes nothing is not a step."""
         if not self._step_constraints or before == after:
             return False
@@ -112,11 +112,11 @@ class Judge:
         run.previous = None
         return is_cut
 
-    def leaves(self, before: Packed | None, after: Packed) -> bool:
+    def leaves(self, before: InternedState | None, after: InternedState) -> bool:
         """Tell whether a constraint ends a run with this step; before a start, there is `None`."""
         return self.outside(after)[0] or (before is not None and self.cuts(before, after))
 
-    def outside(self, packed: Packed) -> tuple[bool, list[Hit]]:
+    def outside(self, packed: InternedState) -> tuple[bool, list[Hit]]:
         """Tell whether the state is outside of a constraint, and what constraints raised."""
         if not self._constraints:
             return False, []
@@ -125,7 +125,9 @@ class Judge:
         raised = [self._hit(each, a) for each, answers in asked_of for a in answers if a.raised]
         return any(answers for _, answers in asked_of), raised
 
-    def _hits(self, view: Live, claims: list[Asked], covers: list[Asked]) -> list[Hit]:
+    def _hits(
+        self, view: PyObject, claims: list[BoundClaim], covers: list[BoundClaim]
+    ) -> list[Hit]:
         hits: list[Hit] = []
         for claim in claims:
             hits += [self._hit(claim, each) for each in claim.answers(view, truth=False)]
@@ -133,7 +135,7 @@ class Judge:
             hits += [self._hit(cover, each) for each in cover.answers(view, truth=True)]
         return hits
 
-    def _hit(self, claim: Asked, answer: Answer) -> Hit:
+    def _hit(self, claim: BoundClaim, answer: ClaimOutcome) -> Hit:
         binding = self._machine.binding(claim.claim.function.parameters, answer.arguments)
         if answer.raised is not None:
             return Hit("evaluation", ClaimKind.EVALUATION, binding, answer.raised, claim.name)

@@ -10,23 +10,31 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.judged import Judged
-from modelcheck.explicit.lassos.graph import Run, moments_of
+from modelcheck.explicit.judged import LivenessResult
+from modelcheck.explicit.lassos.graph import StateLasso, positions_of
 from modelcheck.explicit.reference.bad_prefix import shortest_bad_prefix
-from modelcheck.explicit.reference.domains import listed
-from modelcheck.explicit.reference.endless import trace_of
-from modelcheck.explicit.reference.fair_there import AskedThere, FairThere, fairness_compared
+from modelcheck.explicit.reference.domains import all_bindings
+from modelcheck.explicit.reference.endless import trace_through
+from modelcheck.explicit.reference.fair_there import (
+    AbstractFairness,
+    AbstractFairnessClaim,
+    fair_refinements,
+)
 from modelcheck.explicit.reference.fair_vacuity import VacuityCheck
-from modelcheck.explicit.reference.fairness import Fairness, Steps
-from modelcheck.explicit.reference.formulas import Asked, ConditionRaises, WitnessQuery
-from modelcheck.explicit.reference.looking import Looking, Moments, Searching
-from modelcheck.explicit.reference.needs import NoLasso, missing, with_needs
-from modelcheck.explicit.reference.steps import Machine
-from modelcheck.explicit.reference.vacuous import idle, unmet
-from modelcheck.explicit.reference.watch import ENDS, Watch, reason_of
+from modelcheck.explicit.reference.fairness import FairnessConstraint, FairnessEvaluator
+from modelcheck.explicit.reference.formulas import PropositionError, TemporalInstance, WitnessQuery
+from modelcheck.explicit.reference.looking import (
+    LabelledStateGraph,
+    LivenessContext,
+    ReferenceLassoFinder,
+)
+from modelcheck.explicit.reference.needs import NoLasso, minimise_fairness, suggest_fairness
+from modelcheck.explicit.reference.steps import TransitionSystem
+from modelcheck.explicit.reference.vacuous import empty_fairness_sets, failed_antecedents
+from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS, LimitMonitor, reason_of
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.temporal import Temporal
-from modelcheck.semantics.lasso import is_fair, is_true
+from modelcheck.semantics.lasso import is_fair, satisfies
 from modelcheck.semantics.untested import Untested
 from modelcheck.semantics.verdict import (
     Completeness,
@@ -43,9 +51,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from modelcheck.explicit.options import Options
-    from modelcheck.explicit.reference.looking import Finder, Reached
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.whole_run import Broken
+    from modelcheck.explicit.reference.looking import LassoFinder, StateGraph
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.whole_run import LivenessViolation
     from modelcheck.ir.module import Module, Refinement
     from modelcheck.ir.temporal import FairKind
 
@@ -57,40 +65,43 @@ _WEAK_SAMPLE: Final = 8
 _STRONG_SAMPLE: Final = 1000
 """In how many states of an SCC `_has_fair_run` looks for enabled fairness sets."""
 
-GOES_ON: Final = frozenset({Reason.CONSTRAINT, Reason.STATES, Reason.DEPTH})
+PARTIAL_GRAPH_REASONS: Final = frozenset({Reason.CONSTRAINT, Reason.STATES, Reason.DEPTH})
 """Why a search may have missed states and still, runs are looked for in those that it has seen."""
 
 
-def judged_runs(
-    machine: Machine,
-    reached: Reached,
-    cut_starts: Callable[[], Sequence[Packed]],
+def check_liveness(
+    machine: TransitionSystem,
+    reached: StateGraph,
+    cut_starts: Callable[[], Sequence[InternedState]],
     options: Options,
     stopped: Reason | None,
-    watch: Watch,
-    finder: Finder | None = None,
-) -> Judged:
+    watch: LimitMonitor,
+    finder: LassoFinder | None = None,
+) -> LivenessResult:
     """Give the verdicts on the claims about whole runs that are asked for.
 
-    Without a `finder`, runs are looked for by asking the class.  For `cut_starts`, see `Looking`.
+    Without a `finder`, runs are looked for by asking the class.  For `cut_starts`, see
+    `LivenessContext`.
 
     Where a condition of theirs raises, there is one on `evaluation`, too.  `stopped` is why not
     all was seen, if there is a reason: what no run breaks is then inconclusive.
     Requires: the machine's run is the current one.
     """
     module, names = machine.program.module, options.properties
-    claims, refinements = asked_of_runs(module, names), fairness_compared(module, names)
+    claims, refinements = liveness_claims(module, names), fair_refinements(module, names)
     if not claims and not refinements:
-        return Judged(())
-    if (stopped is not None and stopped not in GOES_ON) or not (reached.starts or cut_starts()):
+        return LivenessResult(())
+    if (stopped is not None and stopped not in PARTIAL_GRAPH_REASONS) or not (
+        reached.starts or cut_starts()
+    ):
         return unchecked(module, names, stopped or Reason.EVALUATION)
     completeness = Completeness(Method.EXHAUSTIVE, stopped)
     found: list[PropertyResult] = []
     untested: list[Untested] = []
     try:
-        fairness = Fairness(machine, machine.ways)
-        finder = finder or Searching(machine, reached, fairness)
-        looking = Looking(machine, reached, fairness, finder, cut_starts)
+        fairness = FairnessEvaluator(machine, machine.ways)
+        finder = finder or ReferenceLassoFinder(machine, reached, fairness)
+        looking = LivenessContext(machine, reached, fairness, finder, cut_starts)
         vacuity = _vacuity_check(looking, completeness)
 
         def judge() -> None:
@@ -98,48 +109,50 @@ def judged_runs(
                 is_better = bool(found) and found[-1].name == each.name
                 found[len(found) - is_better :] = [each]  # at once: anything may end this
             for refinement in refinements:
-                found.extend(_judged_there(looking, refinement, completeness, vacuity, untested))
+                found.extend(
+                    _check_fair_refinement(looking, refinement, completeness, vacuity, untested)
+                )
             if claims and stopped is None:
                 try:
-                    untested.extend(idle(looking))
-                except ConditionRaises as raised:
+                    untested.extend(empty_fairness_sets(looking))
+                except PropositionError as raised:
                     found.append(_raising(machine, reached, raised))
 
         watch.bounded(judge)
-    except ENDS as end:
+    except STOP_EXCEPTIONS as end:
         left = [each for each in claims if each.name not in {known.name for known in found}]
         found += [_result(each, Inconclusive(reason_of(end))) for each in left]
         open_ = (each for each in refinements if each.name not in {known.name for known in found})
         found += [_compared(each, Inconclusive(reason_of(end))) for each in open_]
         stopped = reason_of(end)
-    return Judged(tuple(found), tuple(untested), cutoff=_limit(stopped))
+    return LivenessResult(tuple(found), tuple(untested), cutoff=_limit(stopped))
 
 
-def unchecked(module: Module, names: frozenset[str] | None, reason: Reason) -> Judged:
+def unchecked(module: Module, names: frozenset[str] | None, reason: Reason) -> LivenessResult:
     """Return the result of a liveness check that never started."""
-    return Judged(open_runs(module, names, reason), cutoff=_limit(reason))
+    return LivenessResult(inconclusive_liveness(module, names, reason), cutoff=_limit(reason))
 
 
 def _limit(reason: Reason | None) -> Reason | None:
     return None if reason in {Reason.CONSTRAINT, Reason.EVALUATION} else reason
 
 
-def asked_of_runs(module: Module, names: frozenset[str] | None) -> list[Temporal]:
+def liveness_claims(module: Module, names: frozenset[str] | None) -> list[Temporal]:
     """Give the claims in `names` about whole runs; `None` asks for all."""
     return [each for each in module.temporal if names is None or each.name in names]
 
 
-def open_runs(
+def inconclusive_liveness(
     module: Module, names: frozenset[str] | None, reason: Reason
 ) -> tuple[PropertyResult, ...]:
     """Say of the claims in `names` about whole runs that nothing is known, for this reason."""
-    found = [_result(each, Inconclusive(reason)) for each in asked_of_runs(module, names)]
-    compared = fairness_compared(module, names)
+    found = [_result(each, Inconclusive(reason)) for each in liveness_claims(module, names)]
+    compared = fair_refinements(module, names)
     return (*found, *(_compared(each, Inconclusive(reason)) for each in compared))
 
 
 def _judged(
-    looking: Looking,
+    looking: LivenessContext,
     claims: list[Temporal],
     options: Options,
     completeness: Completeness,
@@ -158,13 +171,13 @@ def _judged(
                 found = found.best(looking)
             if options.needs_fairness:
                 found = _explained(looking, claim, found, completeness)
-        except ConditionRaises as raised:
+        except PropositionError as raised:
             yield _result(claim, Inconclusive(Reason.EVALUATION))
             yield _raising(looking.machine, looking.reached, raised)
         else:
             if isinstance(found, NoLasso):
                 is_complete = completeness.cutoff is None
-                notes = [*unmet(looking, claim)] if is_complete else []
+                notes = [*failed_antecedents(looking, claim)] if is_complete else []
                 if vacuity is not None and not notes:
                     why = vacuity.explain(claim, dict(found.fair), skip_reachability=is_complete)
                     notes += [] if why is None else [Untested(claim.name, why)]
@@ -173,8 +186,8 @@ def _judged(
             yield _result(claim, found)
 
 
-def _judged_there(
-    looking: Looking,
+def _check_fair_refinement(
+    looking: LivenessContext,
     refinement: Refinement,
     completeness: Completeness,
     vacuity: VacuityCheck | None,
@@ -186,30 +199,32 @@ def _judged_there(
     try:
         unfair = _unfair_there(looking, refinement, asking)
         if unfair is not None:
-            from modelcheck.explicit.reference.whole_run import Broken  # slow to load
+            from modelcheck.explicit.reference.whole_run import LivenessViolation  # slow to load
 
             asked, run = unfair
-            found = Broken(asked, run, asked.binding()).best(looking)
+            found = LivenessViolation(asked, run, asked.binding()).best(looking)
             verdict = replace(found, message=asked.told(run.loop))
         elif vacuity is not None and asking:
             why = vacuity.explain(refinement, asking)
             untested += [] if why is None else [Untested(refinement.name, why)]
-    except ConditionRaises:  # which was found as an evaluation error
+    except PropositionError:  # which was found as an evaluation error
         verdict = Inconclusive(Reason.EVALUATION)
     yield _compared(refinement, verdict)
 
 
-def _in_python(looking: Looking) -> Looking:
-    return replace(looking, finder=Searching(looking.machine, looking.reached, looking.fairness))
+def _in_python(looking: LivenessContext) -> LivenessContext:
+    return replace(
+        looking, finder=ReferenceLassoFinder(looking.machine, looking.reached, looking.fairness)
+    )
 
 
 def _unfair_there(
-    looking: Looking, refinement: Refinement, asking: set[str]
-) -> tuple[AskedThere, Run] | None:
+    looking: LivenessContext, refinement: Refinement, asking: set[str]
+) -> tuple[AbstractFairnessClaim, StateLasso] | None:
     """Return a fair lasso that violates the abstract fairness; `asking` as in `_fair_run`."""
-    sets: list[Steps] = []
-    for asked in FairThere(looking.machine, refinement).asked(looking.reached):
-        run = _fair_run(looking, asked, sets, asking)
+    sets: list[FairnessConstraint] = []
+    for asked in AbstractFairness(looking.machine, refinement).asked(looking.reached):
+        run = _find_fair_lasso(looking, asked, sets, asking)
         if run is not None:
             return asked, run
     return None
@@ -219,13 +234,15 @@ def _compared(refinement: Refinement, verdict: Verdict) -> PropertyResult:
     return PropertyResult(refinement.name, ClaimKind.REFINEMENT, verdict)
 
 
-def _raising(machine: Machine, reached: Reached, raised: ConditionRaises) -> PropertyResult:
+def _raising(
+    machine: TransitionSystem, reached: StateGraph, raised: PropositionError
+) -> PropertyResult:
     """Say that there is a run to a moment at which a condition raises."""
     at = next(n for n in range(len(reached)) if reached.state(n) == raised.before)
     states = [reached.state(each) for each in reached.path(at)]
     if raised.after != raised.before:
         states.append(raised.after)
-    verdict = Violated(trace_of(machine, states), (), raised.message, raised.name)
+    verdict = Violated(trace_through(machine, states), (), raised.message, raised.name)
     return PropertyResult("evaluation", ClaimKind.EVALUATION, verdict)
 
 
@@ -234,7 +251,7 @@ def _result(claim: Temporal, verdict: Verdict) -> PropertyResult:
 
 
 def _explained(
-    looking: Looking, claim: Temporal, found: Violated | NoLasso, completeness: Completeness
+    looking: LivenessContext, claim: Temporal, found: Violated | NoLasso, completeness: Completeness
 ) -> Violated | NoLasso:
     """Give a verdict with the fairness that it rests on, or that it would need."""
 
@@ -246,10 +263,10 @@ def _explained(
         return again if isinstance(again, NoLasso | Violated) else again.told(other)
 
     if isinstance(found, NoLasso):
-        return with_needs(found, judge)
+        return minimise_fairness(found, judge)
     if found.loop is None:
         return found
-    wanted = missing(looking.machine.program.module, looking.fairness.kinds, judge)
+    wanted = suggest_fairness(looking.machine.program.module, looking.fairness.kinds, judge)
     loop = replace(found.loop, missing=wanted or (), is_lost=wanted is None)
     if wanted and completeness.cutoff is Reason.CONSTRAINT:
         fairness = looking.fairness.only({**looking.fairness.kinds, **dict(wanted)})
@@ -260,8 +277,8 @@ def _explained(
 
 
 def _judgement(
-    looking: Looking, claim: Temporal, *, find_prefix: bool = False
-) -> Broken | Violated | NoLasso:
+    looking: LivenessContext, claim: Temporal, *, find_prefix: bool = False
+) -> LivenessViolation | Violated | NoLasso:
     """Give a run that breaks the claim for some binding, or by whose fairness there is none.
 
     With `find_prefix`, return a shortest bad prefix if no binding has a lasso.  A complete graph
@@ -269,24 +286,29 @@ def _judgement(
     """
     machine, start = looking.machine, looking.start
     shortest: Violated | None = None
-    every, asking = listed(claim.head, machine.program.classes), set[str]()
-    sets: list[Steps] = []
+    every, asking = all_bindings(claim.head, machine.program.classes), set[str]()
+    sets: list[FairnessConstraint] = []
     for arguments in filter(looking.finder.is_needed, every):
         sets = sets if len(sets) <= _MOST else []
-        asked = Asked(machine, claim, arguments, start)
-        run = _fair_run(looking, asked, sets, asking)
+        asked = TemporalInstance(machine, claim, arguments, start)
+        run = _find_fair_lasso(looking, asked, sets, asking)
         if run is not None:
-            from modelcheck.explicit.reference.whole_run import Broken  # slow to load
+            from modelcheck.explicit.reference.whole_run import LivenessViolation  # slow to load
 
-            return Broken(asked, run, machine.binding(claim.parameters, arguments))
+            return LivenessViolation(asked, run, machine.binding(claim.parameters, arguments))
         prefix = shortest_bad_prefix(looking, asked) if find_prefix else None
         if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):
             binding = machine.binding(claim.parameters, arguments)
-            shortest = Violated(trace_of(machine, prefix), binding)
+            shortest = Violated(trace_through(machine, prefix), binding)
     return shortest or NoLasso(looking.fairness.named(asking))
 
 
-def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str]) -> Run | None:
+def _find_fair_lasso(
+    looking: LivenessContext,
+    asked: TemporalInstance,
+    sets: list[FairnessConstraint],
+    asking: set[str],
+) -> StateLasso | None:
     """Give a run that breaks what is asked and is fair to all sets, if there is one.
 
     `sets` are those known to object to other runs; more are added.
@@ -301,8 +323,8 @@ def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str
         if run is None:
             asking |= answer.blocking
             return None
-        lasso = moments_of(run, Moments(reached, asked, fairness, sets))
-        if is_true(asked.formula, lasso) or not is_fair(tuple(each.kind for each in sets), lasso):
+        lasso = positions_of(run, LabelledStateGraph(reached, asked, fairness, sets))
+        if satisfies(asked.formula, lasso) or not is_fair(tuple(each.kind for each in sets), lasso):
             message = f"a run for {asked.name} does not show it when it is judged"
             raise InternalError(message)
         states = [reached.state(each) for each in run.states]
@@ -317,12 +339,13 @@ def _fair_run(looking: Looking, asked: Asked, sets: list[Steps], asking: set[str
         sets += [each for each in dict.fromkeys(like) if each not in sets]
 
 
-def _has_fair_run(looking: Looking, asked: Asked) -> bool:
-    """Return whether `_fair_run` would find a run, without the cost of building lassos.
+def _has_fair_run(looking: LivenessContext, asked: TemporalInstance) -> bool:
+    """Return whether `_find_fair_lasso` would find a run, without the cost of building lassos.
 
     Fairness sets are added from a sample of the SCC that was found.  Any sample shows each weak
     set that the SCC violates, because that is enabled in all of its states.  A strong set that
-    `Fairness.few` does not list can be missed in a large SCC: that loses a note, never a verdict.
+    `FairnessEvaluator.few` does not list can be missed in a large SCC: that loses a note, never a
+    verdict.
     """
     fairness = looking.fairness
     listed_sets = {name: fairness.few(name) for name in fairness.kinds}
@@ -345,10 +368,10 @@ def _has_fair_run(looking: Looking, asked: Asked) -> bool:
         if not new:
             return True
         sets += new
-    return _fair_run(looking, asked, [], set()) is not None
+    return _find_fair_lasso(looking, asked, [], set()) is not None
 
 
-def _vacuity_check(looking: Looking, completeness: Completeness) -> VacuityCheck | None:
+def _vacuity_check(looking: LivenessContext, completeness: Completeness) -> VacuityCheck | None:
     """Return `None` if a limit cut the search, since a witness may lie beyond it."""
     is_cut = completeness.cutoff is Reason.CONSTRAINT
     if completeness.cutoff is not None and not is_cut:
@@ -360,20 +383,22 @@ def _vacuity_check(looking: Looking, completeness: Completeness) -> VacuityCheck
 class _ExploredBehaviours:
     """Implements `Behaviours` by searching the explored graph."""
 
-    def __init__(self, looking: Looking) -> None:
+    def __init__(self, looking: LivenessContext) -> None:
         self._looking = looking
 
     def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
         queries = self._queries(claim, premise)
         return any(_has_fair_run(self._looking, each) for each in queries)
 
-    def witness_prefix(self, claim: Temporal, premise: int | None) -> Sequence[Packed] | None:
+    def witness_prefix(
+        self, claim: Temporal, premise: int | None
+    ) -> Sequence[InternedState] | None:
         found = (shortest_bad_prefix(self._looking, each) for each in self._queries(claim, premise))
         return next(filter(None, found), None)
 
     def violating_cycle(
-        self, claim: Temporal | Refinement, fairness: Fairness
-    ) -> Sequence[Packed] | None:
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
+    ) -> Sequence[InternedState] | None:
         looking = replace(self._looking, fairness=fairness)
         if isinstance(claim, Temporal):
             found = _judgement(looking, claim)
@@ -385,5 +410,5 @@ class _ExploredBehaviours:
 
     def _queries(self, claim: Temporal, premise: int | None) -> Iterator[WitnessQuery]:
         machine, finder = self._looking.machine, self._looking.finder
-        bindings = filter(finder.is_needed, listed(claim.head, machine.program.classes))
+        bindings = filter(finder.is_needed, all_bindings(claim.head, machine.program.classes))
         return (WitnessQuery(machine, claim, premise, each) for each in bindings)

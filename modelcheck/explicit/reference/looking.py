@@ -7,26 +7,26 @@ from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
 
-from modelcheck.explicit.lassos.heeded import heeded
-from modelcheck.explicit.lassos.search import Search
-from modelcheck.explicit.reference.formulas import ConditionRaises
-from modelcheck.semantics.grounding import Ground, holds_at
+from modelcheck.explicit.lassos.heeded import fairness_masks
+from modelcheck.explicit.lassos.search import EmptinessCheck
+from modelcheck.explicit.reference.formulas import PropositionError
+from modelcheck.semantics.grounding import GroundFormula, holds_at
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from modelcheck.explicit.lassos.graph import Run
-    from modelcheck.explicit.lassos.way_in import WayIn
+    from modelcheck.explicit.lassos.graph import StateLasso
+    from modelcheck.explicit.lassos.way_in import StemDag
     from modelcheck.explicit.reference.domains import Arguments
-    from modelcheck.explicit.reference.fairness import Fairness, Steps
-    from modelcheck.explicit.reference.formulas import Asked
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine, Outcome
+    from modelcheck.explicit.reference.fairness import FairnessConstraint, FairnessEvaluator
+    from modelcheck.explicit.reference.formulas import TemporalInstance
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import Outcome, TransitionSystem
     from modelcheck.ir.temporal import FairKind
 
 
-class Reached(Protocol):
+class StateGraph(Protocol):
     """The states that a search has reached, by number, in the order in which they were found."""
 
     @property
@@ -38,7 +38,7 @@ class Reached(Protocol):
         """Give how many there are."""
         ...
 
-    def state(self, number: int, /) -> Packed:
+    def state(self, number: int, /) -> InternedState:
         """Give a state."""
         ...
 
@@ -52,21 +52,27 @@ class Reached(Protocol):
 
 
 @dataclass(frozen=True)
-class Answer:
+class LassoResult:
     """A run, if there is one.
 
     `blocking` names methods and actions to whose steps a run would have to be unfair that ends, and
     breaks what is asked.
     """
 
-    run: Run | None
+    run: StateLasso | None
     blocking: frozenset[str]
 
 
-class Finder(Protocol):
+class LassoFinder(Protocol):
     """Looks for runs in the states that were reached."""
 
-    def find(self, asked: Asked, sets: Sequence[Steps], fairness: Fairness, /) -> Answer:
+    def find(
+        self,
+        asked: TemporalInstance,
+        sets: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+        /,
+    ) -> LassoResult:
         """Give a run that breaks what is asked, if there is one.
 
         One that goes on for ever is fair to these sets, one that ends to all.
@@ -74,7 +80,12 @@ class Finder(Protocol):
         ...
 
     def fair_states(
-        self, asked: Asked, sets: Sequence[Steps], fairness: Fairness, size: int, /
+        self,
+        asked: TemporalInstance,
+        sets: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+        size: int,
+        /,
     ) -> list[int] | None:
         """Return up to `size` states of the SCC, or the last state, of a run as `find` has it.
 
@@ -82,25 +93,25 @@ class Finder(Protocol):
         """
         ...
 
-    def bad_prefix(self, asked: Asked, /) -> list[int] | None:
+    def bad_prefix(self, asked: TemporalInstance, /) -> list[int] | None:
         """Return a shortest bad prefix without its last step, which may lead beyond a cut.
 
         A bad prefix of no steps is returned whole.
         """
         ...
 
-    def way_in(self, run: Run, /) -> WayIn:
+    def way_in(self, run: StateLasso, /) -> StemDag:
         """Give the shortest ways into the loop of the run that was found last, or to its end."""
         ...
 
-    def seen(self, asked: Asked, ground: Ground, /) -> int:
+    def seen(self, asked: TemporalInstance, ground: GroundFormula, /) -> int:
         """Give a bit for each condition of `ground` that is true at some moment.
 
         That is what is `asked`, as the IR says it.
         """
         ...
 
-    def stepping(self, sets: Sequence[Steps], /) -> list[Steps]:
+    def stepping(self, sets: Sequence[FairnessConstraint], /) -> list[FairnessConstraint]:
         """Give those of the fair sets that some step is in."""
         ...
 
@@ -109,19 +120,26 @@ class Finder(Protocol):
         ...
 
 
-class Searching:
+class ReferenceLassoFinder:
     """Looks for runs by asking the class of each moment."""
 
-    def __init__(self, machine: Machine, reached: Reached, fairness: Fairness) -> None:
+    def __init__(
+        self, machine: TransitionSystem, reached: StateGraph, fairness: FairnessEvaluator
+    ) -> None:
         """Prepare to look in these states."""
         self._machine = machine
         self._reached = reached
         self._fairness = fairness
-        self._now: tuple[Asked, Search] | None = None
+        self._now: tuple[TemporalInstance, EmptinessCheck] | None = None
 
-    def find(self, asked: Asked, sets: Sequence[Steps], fairness: Fairness) -> Answer:
-        """Give a run: see `Finder`."""
-        moments = Moments(self._reached, asked, fairness, sets)
+    def find(
+        self,
+        asked: TemporalInstance,
+        sets: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+    ) -> LassoResult:
+        """Give a run: see `LassoFinder`."""
+        moments = LabelledStateGraph(self._reached, asked, fairness, sets)
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
         state, blocking = self._reached.state, set[str]()
 
@@ -131,15 +149,19 @@ class Searching:
                 blocking.add(first)
             return first is None
 
-        run = self._search(asked).fair_run(heeded(kinds, moments), cache(rests))
-        return Answer(run, frozenset(blocking))
+        run = self._search(asked).fair_run(fairness_masks(kinds, moments), cache(rests))
+        return LassoResult(run, frozenset(blocking))
 
     def fair_states(
-        self, asked: Asked, sets: Sequence[Steps], fairness: Fairness, size: int
+        self,
+        asked: TemporalInstance,
+        sets: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+        size: int,
     ) -> list[int] | None:
-        """Return a sample of a fair accepting SCC: see `Finder`."""
+        """Return a sample of a fair accepting SCC: see `LassoFinder`."""
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
-        fair = heeded(kinds, Moments(self._reached, asked, fairness, sets))
+        fair = fairness_masks(kinds, LabelledStateGraph(self._reached, asked, fairness, sets))
 
         @cache
         def rests(number: int) -> bool:
@@ -147,14 +169,14 @@ class Searching:
 
         return self._search(asked).fair_states(fair, rests, size)
 
-    def _search(self, asked: Asked) -> Search:
+    def _search(self, asked: TemporalInstance) -> EmptinessCheck:
         if self._now is None or self._now[0] is not asked:
-            moments = Moments(self._reached, asked, self._fairness, ())
-            self._now = asked, Search(asked.formula, moments)
+            moments = LabelledStateGraph(self._reached, asked, self._fairness, ())
+            self._now = asked, EmptinessCheck(asked.formula, moments)
         return self._now[1]
 
-    def bad_prefix(self, asked: Asked) -> list[int] | None:
-        """Return a shortest bad prefix without its last step: see `Finder`."""
+    def bad_prefix(self, asked: TemporalInstance) -> list[int] | None:
+        """Return a shortest bad prefix without its last step: see `LassoFinder`."""
         reached = self._reached
 
         @cache
@@ -163,14 +185,14 @@ class Searching:
             labels: list[int] = []
             for end in self._fairness.ends(here):
                 if end not in explored:
-                    with suppress(ConditionRaises):  # a cut may be there to keep it from raising
+                    with suppress(PropositionError):  # a cut may be there to keep it from raising
                         labels.append(asked.truths(here, end))
             return labels
 
         return self._search(asked).bad_prefix(cut_labels)
 
-    def way_in(self, run: Run) -> WayIn:
-        """Give the ways into a loop, or to an end: see `Finder`."""
+    def way_in(self, run: StateLasso) -> StemDag:
+        """Give the ways into a loop, or to an end: see `LassoFinder`."""
         if self._now is None:
             message = "a way into a loop is asked for, and no run was"
             raise InternalError(message)
@@ -184,7 +206,7 @@ class Searching:
 
         return self._now[1].way_in(run, lambda one, other: state(other) not in wanted(one))
 
-    def seen(self, _: Asked, ground: Ground) -> int:
+    def seen(self, _: TemporalInstance, ground: GroundFormula) -> int:
         """Look at moment after moment, until all conditions were true."""
         every, found = (1 << len(ground.conditions)) - 1, 0
         state, module = self._machine.instances.state, self._machine.program.module
@@ -199,7 +221,7 @@ class Searching:
                     return found
         return found
 
-    def stepping(self, sets: Sequence[Steps]) -> list[Steps]:
+    def stepping(self, sets: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
         """Look at state after state, until each set had a step."""
         states = map(self._reached.state, range(len(self._reached)))
         left = [*sets]
@@ -214,11 +236,15 @@ class Searching:
         return True
 
 
-class Moments:
+class LabelledStateGraph:
     """The graph of a claim and some fair sets: see `Graph`."""
 
     def __init__(
-        self, reached: Reached, asked: Asked, fairness: Fairness, sets: Sequence[Steps]
+        self,
+        reached: StateGraph,
+        asked: TemporalInstance,
+        fairness: FairnessEvaluator,
+        sets: Sequence[FairnessConstraint],
     ) -> None:
         """Ask the class of these states."""
         self._reached = reached
@@ -253,18 +279,18 @@ class Moments:
 
 
 @dataclass(frozen=True)
-class Looking:
+class LivenessContext:
     """Where runs are looked for, and by whom."""
 
-    machine: Machine
-    reached: Reached
-    fairness: Fairness
-    finder: Finder
-    cut_starts: Callable[[], Sequence[Packed]] = tuple
+    machine: TransitionSystem
+    reached: StateGraph
+    fairness: FairnessEvaluator
+    finder: LassoFinder
+    cut_starts: Callable[[], Sequence[InternedState]] = tuple
     """Returns the initial states that a constraint or a limit kept from being expanded."""
 
     @property
-    def start(self) -> Packed:
+    def start(self) -> InternedState:
         """An initial state."""
         starts = self.reached.starts
         return self.reached.state(starts[0]) if starts else self.cut_starts()[0]

@@ -28,18 +28,18 @@ from modelcheck.ir.values import (
     MapValue,
     Record,
     Value,
+    format_value,
     is_tuple,
-    show,
     tuple_of,
 )
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, is_a
 from modelcheck.lang.sorts import Sort
 
-Live: TypeAlias = Any  # Any: an object of the author's program, known at run time only
+PyObject: TypeAlias = Any  # Any: an object of the author's program, known at run time only
 
 
-def value_of(thing: Live) -> Value:
+def to_value(thing: PyObject) -> Value:
     """Give the value that an object of the author's program stands for.
 
     Raises: `TypeError` if it stands for none: it is a string, a function, ...
@@ -53,35 +53,35 @@ def value_of(thing: Live) -> Value:
     return _container(thing)
 
 
-def _container(thing: Live) -> Value:
+def _container(thing: PyObject) -> Value:
     if is_a(thing, tuple) and hasattr(thing, "_fields"):
-        return Record(type(thing).__name__, thing._fields, tuple(map(value_of, thing)))
+        return Record(type(thing).__name__, thing._fields, tuple(map(to_value, thing)))
     if is_a(thing, tuple):
-        return tuple_of(tuple(map(value_of, thing)))
+        return tuple_of(tuple(map(to_value, thing)))
     if is_a(thing, list):
-        return tuple(map(value_of, thing))
+        return tuple(map(to_value, thing))
     if (names := field_names(class_of(thing))) is not None:
-        values = tuple(value_of(getattr(thing, name)) for name in names)
+        values = tuple(to_value(getattr(thing, name)) for name in names)
         return Record(type(thing).__name__, names, values)
     if is_a(thing, (set, frozenset)):
-        return frozenset(map(value_of, thing))
+        return frozenset(map(to_value, thing))
     if is_a(thing, Counter):
-        return BagValue((value_of(key), count) for key, count in thing.items())
+        return BagValue((to_value(key), count) for key, count in thing.items())
     if is_a(thing, Mapping):
-        return MapValue((value_of(key), value_of(item)) for key, item in thing.items())
+        return MapValue((to_value(key), to_value(item)) for key, item in thing.items())
     message = f"a {type(thing).__name__} is not a value of the language"
     raise TypeError(message)
 
 
-def shown(thing: Live) -> str:
+def format_object(thing: PyObject) -> str:
     """Give the object as a person reads it; of a stranger, its class only."""
     try:
-        return show(value_of(thing))
+        return format_value(to_value(thing))
     except TypeError:
         return f"a {type(thing).__name__}"
 
 
-def object_of(value: Value, type_: Type, classes: Mapping[str, type]) -> Live:
+def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObject:
     """Give a new object of `type_` that stands for `value`.
 
     Requires: `classes` has the sorts, enums and records of `type_` by name.
@@ -91,35 +91,35 @@ def object_of(value: Value, type_: Type, classes: Mapping[str, type]) -> Live:
         case (BoolType(), bool()) | (IntType(), int()) | (NoneType(), None):
             return value
         case ((SortType(name) | EnumType(name)), Atom(type_name, _, index)) if name == type_name:
-            elements: Live = classes[name]
+            elements: PyObject = classes[name]
             return list(elements)[index]
         case RecordType(name, fields), Record(type_name, _, values) if name == type_name:
             pairs = zip(values, fields, strict=True)
-            parts = tuple(object_of(part, each, classes) for part, (_, each) in pairs)
+            parts = tuple(to_object(part, each, classes) for part, (_, each) in pairs)
             named = zip((field for field, _ in fields), parts, strict=True)
             return parts if is_tuple(name) else classes[name](**dict(named))
         case UnionType(options), _:
             return _option_of(value, options, classes)
         case SetType(element, frozen), frozenset():
-            members = (object_of(each, element, classes) for each in value)
+            members = (to_object(each, element, classes) for each in value)
             return frozenset(members) if frozen else set(members)
         case MapType(key, item, frozen), MapValue(items):
-            pairs = ((object_of(k, key, classes), object_of(v, item, classes)) for k, v in items)
+            pairs = ((to_object(k, key, classes), to_object(v, item, classes)) for k, v in items)
             return Map(pairs) if frozen else dict(pairs)
         case ListType(element), tuple():
-            return [object_of(each, element, classes) for each in value]
+            return [to_object(each, element, classes) for each in value]
         case BagType(element), BagValue(counts):
-            return Counter({object_of(each, element, classes): n for each, n in counts})
+            return Counter({to_object(each, element, classes): n for each, n in counts})
         case _:
-            message = f"{show(value)} is not of type {show_type(type_)}"
+            message = f"{format_value(value)} is not of type {show_type(type_)}"
             raise TypeError(message)
 
 
-def _option_of(value: Value, options: tuple[Type, ...], classes: Mapping[str, type]) -> Live:
+def _option_of(value: Value, options: tuple[Type, ...], classes: Mapping[str, type]) -> PyObject:
     for option in options:
         try:
-            return object_of(value, option, classes)
+            return to_object(value, option, classes)
         except TypeError:
             continue
-    message = f"{show(value)} is not of type {show_type(UnionType(options))}"
+    message = f"{format_value(value)} is not of type {show_type(UnionType(options))}"
     raise TypeError(message)

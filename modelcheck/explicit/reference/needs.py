@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.semantics.verdict import FairNeed, Violated
+from modelcheck.semantics.verdict import RequiredFairness, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -19,17 +19,17 @@ class NoLasso:
     """The explored graph has no fair counterexample; only a complete graph makes that `Holds`."""
 
     fair: tuple[tuple[str, FairKind], ...]
-    needs: tuple[FairNeed, ...] = ()
+    needs: tuple[RequiredFairness, ...] = ()
 
 
 Judge: TypeAlias = "Callable[[Mapping[str, FairKind]], Violated | NoLasso]"
 """Checks a claim under the given fairness of methods and actions."""
 
 
-def with_needs(found: NoLasso, judge: Judge) -> NoLasso:
+def minimise_fairness(found: NoLasso, judge: Judge) -> NoLasso:
     """Say which fairness a claim needs that holds: each is left out, or made weak, in turn."""
     kept: dict[str, FairKind] = dict(found.fair)
-    needs: dict[str, FairNeed] = {}
+    needs: dict[str, RequiredFairness] = {}
     for name, kind in found.fair:
         without = _without(name, kept)
         broken = judge(without)
@@ -38,7 +38,7 @@ def with_needs(found: NoLasso, judge: Judge) -> NoLasso:
             continue
         if kind == "strong" and isinstance(judge({**kept, name: "weak"}), NoLasso):
             kept[name] = "weak"
-        needs[name] = FairNeed(name, kept[name], broken)
+        needs[name] = RequiredFairness(name, kept[name], broken)
     return NoLasso(tuple(kept.items()), tuple(needs.values()))
 
 
@@ -46,7 +46,7 @@ def _without(name: str, kinds: Mapping[str, FairKind]) -> dict[str, FairKind]:
     return {other: kind for other, kind in kinds.items() if other != name}
 
 
-def missing(
+def suggest_fairness(
     module: Module, declared: Mapping[str, FairKind], judge: Judge
 ) -> tuple[tuple[str, FairKind], ...] | None:
     """Give the least fairness beside what is declared by which a broken claim would hold.

@@ -9,27 +9,27 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.reference.steps import Raised
-from modelcheck.explicit.reference.turning import NotKnown
+from modelcheck.explicit.reference.steps import StepError
+from modelcheck.explicit.reference.turning import ViabilityUnknown
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.reference.breaking import Breaking
+    from modelcheck.explicit.reference.breaking import SafetyMonitor
     from modelcheck.explicit.reference.domains import Arguments
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
 
-_Move: TypeAlias = "tuple[int, Arguments]"
+_ActionInstance: TypeAlias = "tuple[int, Arguments]"
 """An action, by its place, with its arguments."""
 
 
-_LONGEST: Final = 200
+_MAX_EAGER_CYCLE: Final = 200
 """The longest loop that is looked at before all that leads around it is known."""
 
 
 @dataclass(slots=True)
-class _Met:
+class _DfsNode:
     """A state that a search has come to.
 
     `lowest` is the place among the open states of the first that it leads back to.
@@ -37,10 +37,10 @@ class _Met:
 
     place: int
     lowest: int
-    possible: frozenset[_Move]
-    steps: tuple[tuple[_Move, Packed], ...]
+    possible: frozenset[_ActionInstance]
+    steps: tuple[tuple[_ActionInstance, InternedState], ...]
     """Those that do not break the claim."""
-    left: list[tuple[_Move, Packed]]
+    left: list[tuple[_ActionInstance, InternedState]]
     """Those that were not taken yet, the next one last."""
 
 
@@ -48,21 +48,21 @@ class _Met:
 class _Search:
     """The states on the way from where a search began, and those that lead back to one of them."""
 
-    met: dict[Packed, _Met] = field(default_factory=dict["Packed", _Met])
-    open: list[Packed] = field(default_factory=list["Packed"])
-    way: list[Packed] = field(default_factory=list["Packed"])
-    moves: list[_Move] = field(default_factory=list["_Move"])
-    closed: set[Packed] = field(default_factory=set["Packed"])
+    met: dict[InternedState, _DfsNode] = field(default_factory=dict["InternedState", _DfsNode])
+    open: list[InternedState] = field(default_factory=list["InternedState"])
+    way: list[InternedState] = field(default_factory=list["InternedState"])
+    moves: list[_ActionInstance] = field(default_factory=list["_ActionInstance"])
+    closed: set[InternedState] = field(default_factory=set["InternedState"])
     """From these no way was found."""
 
 
-class Onwards:
+class SafetyViability:
     """What is known of the ways on from states.
 
     Requires: the machine's run is the current one, here and below.
     """
 
-    def __init__(self, machine: Machine, breaking: Breaking, most: int) -> None:
+    def __init__(self, machine: TransitionSystem, breaking: SafetyMonitor, most: int) -> None:
         """Prepare to look at up to so many states."""
         self._machine = machine
         self._breaking = breaking
@@ -70,37 +70,37 @@ class Onwards:
         self._is_cut = False
         self.seen = 0
         """How many states were looked at."""
-        self._can: set[Packed] = set()
-        self._cannot: set[Packed] = set()
-        self._last: dict[_Move, int] = {}
+        self._can: set[InternedState] = set()
+        self._cannot: set[InternedState] = set()
+        self._last: dict[_ActionInstance, int] = {}
         """When each move was made last: those that wait longest are tried first."""
 
-    def is_open(self, states: Sequence[Packed]) -> bool:
+    def is_open(self, states: Sequence[InternedState]) -> bool:
         """Tell whether a run can still keep the claim of which only the last step may break it.
 
-        Raises: `NotKnown`.
+        Raises: `ViabilityUnknown`.
         """
         *others, last = states
         before = others[-1] if others else None
         if self._breaking.after(before, last) is not None:
             return False
         if self._breaking.leaves(before, last):
-            raise NotKnown
+            raise ViabilityUnknown
         return self._can_hold(last)
 
-    def _can_hold(self, start: Packed) -> bool:
+    def _can_hold(self, start: InternedState) -> bool:
         if start not in self._can and start not in self._cannot:
             self._is_cut = False
             search = _Search()
             if self._has_way(search, start):
                 self._can.update(search.open)
             elif self._is_cut:
-                raise NotKnown
+                raise ViabilityUnknown
             else:
                 self._cannot |= search.closed
         return start in self._can
 
-    def _has_way(self, search: _Search, start: Packed) -> bool:
+    def _has_way(self, search: _Search, start: InternedState) -> bool:
         """Look depth first at the states on the way, until a way on has ended or goes round."""
         self._enter(search, start)
         while search.way:
@@ -123,32 +123,34 @@ class Onwards:
                     return True
                 search.moves.pop()
                 here.lowest = min(here.lowest, search.met[after].place)
-            elif _leave(search, here):
+            elif _backtrack(search, here):
                 return True
         return False
 
-    def _enter(self, search: _Search, state: Packed) -> None:
+    def _enter(self, search: _Search, state: InternedState) -> None:
         place = len(search.open)
         possible, steps = self._steps(state)
         left = sorted(steps, key=lambda each: self._last.get(each[0], -1), reverse=True)
-        search.met[state] = _Met(place, place, possible, steps, left)
+        search.met[state] = _DfsNode(place, place, possible, steps, left)
         search.open.append(state)
         search.way.append(state)
 
-    def _steps(self, state: Packed) -> tuple[frozenset[_Move], tuple[tuple[_Move, Packed], ...]]:
+    def _steps(
+        self, state: InternedState
+    ) -> tuple[frozenset[_ActionInstance], tuple[tuple[_ActionInstance, InternedState], ...]]:
         """Give what is possible in a state, and the steps that do not break the claim."""
         self.seen += 1
         if self.seen > self._most:
-            raise NotKnown
-        possible: set[_Move] = set()
-        ways: dict[Packed, _Move] = {}
+            raise ViabilityUnknown
+        possible: set[_ActionInstance] = set()
+        ways: dict[InternedState, _ActionInstance] = {}
         for taken in list(self._machine.steps(state)):
             at, arguments, _, after = taken
             if after == state or self._machine.is_fault(taken):
                 continue
             move = at, arguments
             possible.add(move)
-            if isinstance(after, Raised) or self._breaking.after(state, after) is not None:
+            if isinstance(after, StepError) or self._breaking.after(state, after) is not None:
                 continue
             if self._breaking.leaves(state, after):
                 self._is_cut = True
@@ -157,7 +159,7 @@ class Onwards:
         return frozenset(possible), tuple((move, after) for after, move in reversed(ways.items()))
 
 
-def _leave(search: _Search, here: _Met) -> bool:
+def _backtrack(search: _Search, here: _DfsNode) -> bool:
     """Go back from a state all of whose steps were taken.
 
     Tells whether a way on goes round for ever among the states that it closes.
@@ -170,18 +172,18 @@ def _leave(search: _Search, here: _Met) -> bool:
     if here.lowest < here.place:
         return False
     part = search.open[here.place :]
-    if len(part) > 1 and _is_fair_part(search, part):
+    if len(part) > 1 and _is_fair_scc(search, part):
         return True
     del search.open[here.place :]
     search.closed.update(part)
     return False
 
 
-def _is_fair_loop(search: _Search, first: Packed) -> bool:
+def _is_fair_loop(search: _Search, first: InternedState) -> bool:
     """Tell whether the way from a state back to it puts nothing off that stays possible."""
-    taken: set[_Move] = set()
-    always: frozenset[_Move] | None = None
-    pairs = zip(reversed(search.way[-_LONGEST:]), reversed(search.moves), strict=False)
+    taken: set[_ActionInstance] = set()
+    always: frozenset[_ActionInstance] | None = None
+    pairs = zip(reversed(search.way[-_MAX_EAGER_CYCLE:]), reversed(search.moves), strict=False)
     for state, move in pairs:
         possible = search.met[state].possible
         always = possible if always is None else always & possible
@@ -191,9 +193,9 @@ def _is_fair_loop(search: _Search, first: Packed) -> bool:
     return False  # it is beside the way, or too far back
 
 
-def _is_fair_part(search: _Search, part: list[Packed]) -> bool:
+def _is_fair_scc(search: _Search, part: list[InternedState]) -> bool:
     """Tell whether a way round these states puts nothing off that stays possible."""
     inside = set(part)
-    always = frozenset[_Move].intersection(*(search.met[each].possible for each in part))
+    always = frozenset[_ActionInstance].intersection(*(search.met[each].possible for each in part))
     taken = {move for each in part for move, after in search.met[each].steps if after in inside}
     return always <= taken

@@ -6,28 +6,28 @@ import time
 from collections import deque
 
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import Packed, running
-from modelcheck.explicit.reference.steps import Machine, Raised
+from modelcheck.explicit.reference.running import InternedState, use_context
+from modelcheck.explicit.reference.steps import StepError, TransitionSystem
 from modelcheck.semantics.trace import State
 
 
 def is_reachable(program: Program, state: State, *, most: int, seconds: float) -> bool | None:
     """Tell whether a run reaches `state`; `None` where `most` states or the time do not tell."""
-    machine = Machine(program)
+    machine = TransitionSystem(program)
     deadline = time.monotonic() + seconds
-    with running(machine.run):
+    with use_context(machine.run):
         wanted = machine.instances.packed(state)
-        seen: set[Packed] = set()
-        waiting: deque[Packed] = deque()
+        seen: set[InternedState] = set()
+        waiting: deque[InternedState] = deque()
         for *_, outcome in machine.initial():
-            if not isinstance(outcome, Raised) and outcome not in seen:
+            if not isinstance(outcome, StepError) and outcome not in seen:
                 seen.add(outcome)
                 waiting.append(outcome)
         while waiting and wanted not in seen:
             if len(seen) > most or time.monotonic() > deadline:
                 return None
             for *_, outcome in machine.steps(waiting.popleft()):
-                if not isinstance(outcome, Raised) and outcome not in seen:
+                if not isinstance(outcome, StepError) and outcome not in seen:
                     seen.add(outcome)
                     waiting.append(outcome)
         return wanted in seen

@@ -7,21 +7,21 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.ways import Ways
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.ways import ActionPredicates
 
 
-class Explored:
+class ReferenceStateGraph:
     """States by number: see `liveness.Reached`.  The steps from each are taken once."""
 
     def __init__(
         self,
-        states: Sequence[Packed],
-        numbers: Mapping[Packed, int],
+        states: Sequence[InternedState],
+        numbers: Mapping[InternedState, int],
         starts: Sequence[int],
         path: Callable[[int], list[int]],
-        ways: Ways,
-        cuts: Callable[[Packed, Packed], bool],
+        ways: ActionPredicates,
+        cuts: Callable[[InternedState, InternedState], bool],
     ) -> None:
         """Take the states with their numbers; `starts` are those that are initial.
 
@@ -39,7 +39,7 @@ class Explored:
         """Give how many there are."""
         return len(self._states)
 
-    def state(self, number: int) -> Packed:
+    def state(self, number: int) -> InternedState:
         """Give a state."""
         return self._states[number]
 

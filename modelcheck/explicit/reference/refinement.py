@@ -11,81 +11,88 @@ from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.explicit.reference.findings import Hit
-from modelcheck.explicit.reference.mirror import Live
+from modelcheck.explicit.reference.mirror import PyObject
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.raised import describe
-from modelcheck.explicit.reference.running import Instances, LeftBound, Packed, running
-from modelcheck.explicit.reference.steps import INIT, Machine, Raised, Taken
+from modelcheck.explicit.reference.raised import describe_exception
+from modelcheck.explicit.reference.running import (
+    InstanceFactory,
+    InternedState,
+    OutOfBounds,
+    use_context,
+)
+from modelcheck.explicit.reference.steps import INIT_ACTION, StepError, Transition, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
-from modelcheck.semantics.verdict import Matched, Unmatched
+from modelcheck.semantics.verdict import AbstractActionCoverage, RefinementViolation
 
-_MOST_IMAGES: Final = 1 << 17
+_IMAGE_CACHE_SIZE: Final = 1 << 17
 """Of how many states it is kept what they are mapped to: mostly they are met again soon."""
 
 
 @dataclass(frozen=True, slots=True)
-class NoImage:
+class MappingError:
     """A state to which the mapping gives no abstract state, since it raises."""
 
     message: str
 
 
-_Ways: TypeAlias = dict[Packed, list[int]]
+_AbstractSuccessors: TypeAlias = dict[InternedState, list[int]]
 """The abstract states after, and the places of the actions that lead to each; `INIT` of starts."""
 
 
-class Refined:
+class RefinementChecker:
     """The mapping of a program, and what of the abstract spec was seen through it.
 
     The abstract spec's constraints, claims and fairness are not looked at, and a step of it that
     is an evaluation error is none.
     """
 
-    def __init__(self, refinement: Refinement, program: Program, instances: Instances) -> None:
+    def __init__(
+        self, refinement: Refinement, program: Program, instances: InstanceFactory
+    ) -> None:
         """Prepare to map the states of `instances`, which are those of `program`.
 
         Requires: the `refinement` is one of `program`.
         """
         abstract = program.abstract[refinement.name]
         self.name = refinement.name
-        self._method: Live = program.method(refinement.name)
+        self._method: PyObject = program.method(refinement.name)
         self._over = instances.over
-        self.abstract = Machine(abstract)
-        self._images: dict[Packed, Packed | NoImage] = {}
-        self._ways: dict[Packed | None, _Ways] = {}
+        self.abstract = TransitionSystem(abstract)
+        self._images: dict[InternedState, InternedState | MappingError] = {}
+        self._ways: dict[InternedState | None, _AbstractSuccessors] = {}
         self._taken: set[int] = set()
 
-    def of_start(self, after: Packed) -> list[Hit]:
+    def of_start(self, after: InternedState) -> list[Hit]:
         """Give what there is to say of an initial state."""
         return self._of_image(None, after)
 
-    def of_step(self, before: Packed, after: Packed) -> list[Hit]:
+    def of_step(self, before: InternedState, after: InternedState) -> list[Hit]:
         """Give what there is to say of a step.
 
         Of a state that is not mapped to one, it was said when that was reached.
         """
         image = self.image(before)
-        return [] if isinstance(image, NoImage) else self._of_image(image, after)
+        return [] if isinstance(image, MappingError) else self._of_image(image, after)
 
-    def _of_image(self, image: Packed | None, after: Packed) -> list[Hit]:
+    def _of_image(self, image: InternedState | None, after: InternedState) -> list[Hit]:
         to = self.image(after)
-        if isinstance(to, NoImage):
+        if isinstance(to, MappingError):
             return [Hit("evaluation", ClaimKind.EVALUATION, (), to.message, self.name)]
         if self.allows(image, to):
             return []
         return [Hit(self.name, ClaimKind.REFINEMENT, unmatched=self.unmatched(image, to))]
 
-    def image(self, packed: Packed) -> Packed | NoImage:
+    def image(self, packed: InternedState) -> InternedState | MappingError:
         """Give the abstract state that a state is mapped to."""
         found = self._images.get(packed)
         if found is None:
-            if len(self._images) == _MOST_IMAGES:
+            if len(self._images) == _IMAGE_CACHE_SIZE:
                 self._images.clear()
             found = self._images[packed] = self._mapped(packed)
         return found
 
-    def _mapped(self, packed: Packed) -> Packed | NoImage:
+    def _mapped(self, packed: InternedState) -> InternedState | MappingError:
         instances = self.abstract.instances
         blank = instances.blank()
         try:
@@ -93,12 +100,12 @@ class Refined:
             return instances.begun(blank)
         except MemoryError:
             raise
-        except LeftBound as error:
-            return NoImage(f"{self.name} gives no abstract state: {error}")
+        except OutOfBounds as error:
+            return MappingError(f"{self.name} gives no abstract state: {error}")
         except Exception as error:  # noqa: BLE001  # whatever a mapping raises is a finding
-            return NoImage(f"{self.name} raises {describe(error, self._method)}")
+            return MappingError(f"{self.name} raises {describe_exception(error, self._method)}")
 
-    def allows(self, before: Packed | None, after: Packed) -> bool:
+    def allows(self, before: InternedState | None, after: InternedState) -> bool:
         """Tell whether an abstract state may follow `before`, or where that is `None` begin a run.
 
         Notes which actions lead there.
@@ -111,30 +118,30 @@ class Refined:
         self._taken.update(actions)
         return True
 
-    def _from(self, before: Packed | None) -> _Ways:
+    def _from(self, before: InternedState | None) -> _AbstractSuccessors:
         known = self._ways.get(before)
         if known is not None:
             return known
-        ways: _Ways = {}
-        with running(self.abstract.run):
+        ways: _AbstractSuccessors = {}
+        with use_context(self.abstract.run):
             for place, _, _, after in self._taken_from(before):
-                if not isinstance(after, Raised):
+                if not isinstance(after, StepError):
                     actions = ways.setdefault(after, [])
                     if place not in actions:
                         actions.append(place)
         self._ways[before] = ways  # complete: Ctrl-C may have come before
         return ways
 
-    def _taken_from(self, before: Packed | None) -> Iterator[Taken]:
+    def _taken_from(self, before: InternedState | None) -> Iterator[Transition]:
         return self.abstract.initial() if before is None else self.abstract.steps(before)
 
-    def unmatched(self, before: Packed | None, after: Packed) -> Unmatched:
+    def unmatched(self, before: InternedState | None, after: InternedState) -> RefinementViolation:
         """Tell what the abstract spec does instead of leading from `before` to `after`."""
         state = self.abstract.instances.state
         module = self.abstract.program.module
-        names = {INIT: module.init.name} if before is None else dict(self._names())
+        names = {INIT_ACTION: module.init.name} if before is None else dict(self._names())
         ways = self._from(before)
-        return Unmatched(
+        return RefinementViolation(
             None if before is None else state(before),
             state(after),
             tuple(
@@ -147,7 +154,7 @@ class Refined:
         for place, action in enumerate(self.abstract.program.module.actions):
             yield place, action.name
 
-    def matched(self, seen: Container[tuple[str, str]] = ()) -> Matched:
+    def matched(self, seen: Container[tuple[str, str]] = ()) -> AbstractActionCoverage:
         """Tell which actions of the abstract spec were seen, in the order of its source.
 
         Others have `seen` some, each with the name of the mapping.
@@ -156,4 +163,6 @@ class Refined:
         for place, name in self._names():
             is_taken = place in self._taken or (self.name, name) in seen
             (taken if is_taken else missed).append(name)
-        return Matched(self.name, self.abstract.program.module.name, tuple(taken), tuple(missed))
+        return AbstractActionCoverage(
+            self.name, self.abstract.program.module.name, tuple(taken), tuple(missed)
+        )

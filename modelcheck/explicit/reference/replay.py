@@ -5,11 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.explicit.reference.mirror import value_of
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import INIT, Machine, Outcome, Raised, Taken
-from modelcheck.ir.values import Value, show
-from modelcheck.semantics.trace import Binding, Step, Trace, differing
+from modelcheck.explicit.reference.mirror import to_value
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import (
+    INIT_ACTION,
+    Outcome,
+    StepError,
+    Transition,
+    TransitionSystem,
+)
+from modelcheck.ir.values import Value, format_value
+from modelcheck.semantics.trace import Binding, Step, Trace, state_diff
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.program import Program
@@ -44,7 +50,7 @@ class WrongArguments:
 
 
 @dataclass(frozen=True, slots=True)
-class Disallowed:
+class ActionDisabled:
     """The step does not exist in this state: a guard of the action is false for the arguments."""
 
     action: str
@@ -53,12 +59,12 @@ class Disallowed:
     @property
     def message(self) -> str:
         """Say so."""
-        inner = ", ".join(show(value) for _, value in self.arguments)
+        inner = ", ".join(format_value(value) for _, value in self.arguments)
         return f"{self.action}({inner}) is disabled here"
 
 
 @dataclass(frozen=True, slots=True)
-class NotOffered:
+class InvalidChoice:
     """The step exists, but with other choices."""
 
     choices: tuple[Value, ...]
@@ -67,13 +73,13 @@ class NotOffered:
     @property
     def message(self) -> str:
         """Say which choices there are."""
-        given = ", ".join(map(show, self.choices))
-        ways = " or ".join(f"({', '.join(map(show, each))})" for each in self.offered)
+        given = ", ".join(map(format_value, self.choices))
+        ways = " or ".join(f"({', '.join(map(format_value, each))})" for each in self.offered)
         return f"the choices ({given}) are not offered; there are {ways}"
 
 
 @dataclass(frozen=True, slots=True)
-class Differs:
+class StateMismatch:
     """The step leads to another state: the fields, what was given, and what they are."""
 
     fields: tuple[tuple[str, Value, Value], ...]
@@ -82,11 +88,11 @@ class Differs:
     def message(self) -> str:
         """Name the first field that differs."""
         name, given, actual = self.fields[0]
-        return f"{name} is {show(actual)} after it, not {show(given)}"
+        return f"{name} is {format_value(actual)} after it, not {format_value(given)}"
 
 
 @dataclass(frozen=True, slots=True)
-class Fails:
+class UnexpectedError:
     """The step is an evaluation error, and the trace does not say so."""
 
     error: str
@@ -98,7 +104,7 @@ class Fails:
 
 
 @dataclass(frozen=True, slots=True)
-class Completes:
+class MissingError:
     """The trace says that the step is an evaluation error, and it is none."""
 
     error: str
@@ -116,14 +122,14 @@ class Misplaced:
     message: str
 
 
-Why: TypeAlias = (
+RejectionReason: TypeAlias = (
     UnknownAction
     | WrongArguments
-    | Disallowed
-    | NotOffered
-    | Differs
-    | Fails
-    | Completes
+    | ActionDisabled
+    | InvalidChoice
+    | StateMismatch
+    | UnexpectedError
+    | MissingError
     | Misplaced
 )
 
@@ -145,21 +151,23 @@ class Refused:
 
     step: int
     action: str | None
-    why: Why
+    why: RejectionReason
 
 
-def replay(program: Program, trace: Trace, machine: Machine | None = None) -> Accepted | Refused:
+def replay(
+    program: Program, trace: Trace, machine: TransitionSystem | None = None
+) -> Accepted | Refused:
     """Take `trace` again by running the class, on a new machine if none is given.
 
     A step without a state leads wherever it leads; one without choices may make any that
     lead to its state.  Where several runs fit, the first in order is the one accepted.
     """
-    machine = machine or Machine(program)
-    with running(machine.run):
-        runs: list[tuple[Taken, ...]] = [()]
+    machine = machine or TransitionSystem(program)
+    with use_context(machine.run):
+        runs: list[tuple[Transition, ...]] = [()]
         for number, step in enumerate(trace.steps):
             fits = [(run, _fitting(machine, run, step)) for run in runs]
-            longer: dict[Outcome, tuple[Taken, ...]] = {}
+            longer: dict[Outcome, tuple[Transition, ...]] = {}
             for run, found in fits:
                 for taken in found if isinstance(found, list) else ():
                     longer.setdefault(taken[3], (*run, taken))
@@ -170,7 +178,9 @@ def replay(program: Program, trace: Trace, machine: Machine | None = None) -> Ac
         return Accepted(Trace(tuple(machine.step(each) for each in runs[0])))
 
 
-def _fitting(machine: Machine, run: tuple[Taken, ...], step: Step) -> list[Taken] | Why:
+def _fitting(
+    machine: TransitionSystem, run: tuple[Transition, ...], step: Step
+) -> list[Transition] | RejectionReason:
     """Give the ways to take `step` at the end of `run`, at least one, or why there is none."""
     followed = _followed(machine, run, step)
     if followed is not None:
@@ -179,52 +189,58 @@ def _fitting(machine: Machine, run: tuple[Taken, ...], step: Step) -> list[Taken
     if not isinstance(found, list):
         return found
     if step.choices:
-        offered = [tuple(map(value_of, each[2])) for each in found]
+        offered = [tuple(map(to_value, each[2])) for each in found]
         if step.choices not in offered:
-            return NotOffered(step.choices, tuple(dict.fromkeys(offered)))
+            return InvalidChoice(step.choices, tuple(dict.fromkeys(offered)))
         pairs = zip(found, offered, strict=True)
         found = [each for each, choices in pairs if choices == step.choices]
-    errors = [each[3] for each in found if isinstance(each[3], Raised)]
+    errors = [each[3] for each in found if isinstance(each[3], StepError)]
     if step.error is not None:
-        failing = [each for each in found if isinstance(each[3], Raised)]
-        return failing or Completes(step.error)
-    done = [each for each in found if not isinstance(each[3], Raised)]
+        failing = [each for each in found if isinstance(each[3], StepError)]
+        return failing or MissingError(step.error)
+    done = [each for each in found if not isinstance(each[3], StepError)]
     if not done:
-        return Fails(errors[0].message)
+        return UnexpectedError(errors[0].message)
     if step.state is None:
         return done
     outcomes = [each[3] for each in done]
-    states = [machine.instances.state(each) for each in outcomes if not isinstance(each, Raised)]
+    states = [machine.instances.state(each) for each in outcomes if not isinstance(each, StepError)]
     same = [each for each, state in zip(done, states, strict=True) if state == step.state]
     names = [each.name for each in machine.program.module.fields]
-    return same or Differs(min((differing(names, step.state, each) for each in states), key=len))
+    return same or StateMismatch(
+        min((state_diff(names, step.state, each) for each in states), key=len)
+    )
 
 
-def _followed(machine: Machine, run: tuple[Taken, ...], step: Step) -> Taken | None:
+def _followed(
+    machine: TransitionSystem, run: tuple[Transition, ...], step: Step
+) -> Transition | None:
     """Give the step by the choices that the trace names, without a look at any other.
 
     If it names none, and none are made, there is no other.
     """
     packed = run[-1][3] if run else None
     actions = machine.program.module.actions
-    at = next((at for at, each in enumerate(actions) if each.name == step.action), INIT)
+    at = next((at for at, each in enumerate(actions) if each.name == step.action), INIT_ACTION)
     is_start = step.action is None
-    if isinstance(packed, Raised) or is_start != (packed is None):
+    if isinstance(packed, StepError) or is_start != (packed is None):
         return None
-    if not is_start and at == INIT:
+    if not is_start and at == INIT_ACTION:
         return None
     wanted = tuple(value for _, value in step.arguments)
     taken = machine.following(at, wanted, step.choices, packed)
-    if taken is None or tuple(map(value_of, taken[2])) != step.choices:
+    if taken is None or tuple(map(to_value, taken[2])) != step.choices:
         return None
     outcome = taken[3]
-    if isinstance(outcome, Raised):
+    if isinstance(outcome, StepError):
         return taken if step.error is not None else None
     fits = step.state is None or machine.instances.state(outcome) == step.state
     return taken if fits and step.error is None else None
 
 
-def _taken(machine: Machine, run: tuple[Taken, ...], step: Step) -> list[Taken] | Why:
+def _taken(
+    machine: TransitionSystem, run: tuple[Transition, ...], step: Step
+) -> list[Transition] | RejectionReason:
     """Give the steps by this action with these arguments, whatever the choices."""
     if step.action is None:
         if run:
@@ -241,14 +257,14 @@ def _taken(machine: Machine, run: tuple[Taken, ...], step: Step) -> list[Taken] 
     packed = run[-1][3] if run else None
     if packed is None:
         return Misplaced("the trace begins with a step, not with an initial state")
-    if isinstance(packed, Raised):
+    if isinstance(packed, StepError):
         return Misplaced("the trace goes on after a step that did not complete")
     wanted = tuple(value for _, value in step.arguments)
     found = [
         each
         for each in machine.steps_by(place, packed)
-        if tuple(map(value_of, each[1])) == wanted[: len(each[1])]
+        if tuple(map(to_value, each[1])) == wanted[: len(each[1])]
     ]
     if not found and given != parameters:
         return WrongArguments(step.action, given, parameters)
-    return found or Disallowed(step.action, step.arguments)
+    return found or ActionDisabled(step.action, step.arguments)

@@ -25,26 +25,28 @@ from modelcheck.semantics.verdict import PropertyResult
 
 _S = TypeVar("_S", bound=Hashable)
 
-TOLD: Final = 64
+MAX_TRACKED_ACTIONS: Final = 64
 """The actions that can be found to be always possible: the first ones."""
 
 
-NEAR: Final = 4096
+CYCLE_SEARCH_LIMIT: Final = 4096
 """How many states, the first ones, are looked at for a way to go on for ever."""
 
 
 def may_be_hidden(properties: tuple[PropertyResult, ...], names: frozenset[str] | None) -> bool:
     """Tell whether to look for hidden deadlocks: they are asked for, and there is no other one."""
-    return all_go_on(properties) and (names is None or ClaimKind.DEADLOCK.value in names)
+    return is_deadlock_and_error_free(properties) and (
+        names is None or ClaimKind.DEADLOCK.value in names
+    )
 
 
-def all_go_on(properties: tuple[PropertyResult, ...]) -> bool:
+def is_deadlock_and_error_free(properties: tuple[PropertyResult, ...]) -> bool:
     """Tell whether no run ends in a deadlock or an evaluation error."""
     ends = {ClaimKind.DEADLOCK, ClaimKind.EVALUATION}
     return not any(each.kind in ends for each in properties)
 
 
-class Resting(Generic[_S]):
+class HiddenDeadlockDetector(Generic[_S]):
     """What a search has seen of states that may be at rest."""
 
     def __init__(self, hiding: AbstractSet[int], *, has_finals: bool) -> None:
@@ -85,10 +87,10 @@ class Resting(Generic[_S]):
             for state, ways in self._noted.items()
             if self._is_idle(state, ways) and not is_final(state)
         }
-        return at_rest(leads)
+        return closed_subset(leads)
 
 
-def goes_on(leads: Mapping[_S, AbstractSet[_S]]) -> bool:
+def has_cycle(leads: Mapping[_S, AbstractSet[_S]]) -> bool:
     """Tell whether there is a way through these states that never ends."""
     ended = {state for state in leads if not leads[state] & leads.keys()}
     left = {state: ways & leads.keys() for state, ways in leads.items()}
@@ -98,7 +100,7 @@ def goes_on(leads: Mapping[_S, AbstractSet[_S]]) -> bool:
     return bool(left)
 
 
-def at_rest(leads: Mapping[_S, AbstractSet[_S]]) -> set[_S]:
+def closed_subset(leads: Mapping[_S, AbstractSet[_S]]) -> set[_S]:
     """Give the states, of these, that lead to no other than those given.
 
     `leads` has where the steps from a state lead that may be at rest.

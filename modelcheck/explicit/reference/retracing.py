@@ -11,19 +11,19 @@ from itertools import chain, cycle
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.reference.replay import Accepted
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.steps import Machine, Raised
-from modelcheck.semantics.membership import fits
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.steps import StepError, TransitionSystem
+from modelcheck.semantics.membership import bounds_violation
 from modelcheck.semantics.trace import Step, Trace
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from modelcheck.explicit.reference.program import Program
-    from modelcheck.explicit.reference.steps import Outcome, Taken
+    from modelcheck.explicit.reference.steps import Outcome, Transition
     from modelcheck.ir.values import Value
 
-Known: TypeAlias = "Mapping[str, Value]"
+PartialState: TypeAlias = "Mapping[str, Value]"
 """The fields of a state that are known."""
 
 MAX_LOOP_ROUNDS: Final = 1000
@@ -31,7 +31,7 @@ MAX_LOOP_ROUNDS: Final = 1000
 
 
 @dataclass(frozen=True, slots=True)
-class Strayed:
+class NoMatchingStep:
     """No step leads to the state of this number; `before` is the run to the one before it.
 
     `nearest` is the step that comes nearest to it, if there is any, with the fields in which it
@@ -61,7 +61,9 @@ class _Path:
 
     __slots__ = ("is_stuttering", "parent", "taken")
 
-    def __init__(self, taken: Taken, parent: _Path | None, *, is_stuttering: bool = False) -> None:
+    def __init__(
+        self, taken: Transition, parent: _Path | None, *, is_stuttering: bool = False
+    ) -> None:
         self.taken = taken
         self.parent = parent
         self.is_stuttering = is_stuttering
@@ -78,9 +80,9 @@ class _Path:
             path = path.parent
 
 
-def retrace(
-    program: Program, states: Sequence[Known], loop: int | None = None
-) -> Accepted | Strayed | Undecided:
+def infer_actions(
+    program: Program, states: Sequence[PartialState], loop: int | None = None
+) -> Accepted | NoMatchingStep | Undecided:
     """Return an execution that matches `states`, or the first state that no execution reaches.
 
     Consecutive states are one step apart, or equal: TLA+ allows stuttering. If `loop` is given,
@@ -88,8 +90,8 @@ def retrace(
     Requires: `states` is not empty, and `loop` is one of its indexes.
     """
     numbers = chain(range(len(states)), () if loop is None else cycle(range(loop, len(states))))
-    machine = Machine(program)
-    with running(machine.run):
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
         candidates: list[_Path] = []
         loop_entries: dict[Outcome, set[_Path]] = {}
         rounds = 0
@@ -111,7 +113,9 @@ def retrace(
         return Accepted(_trace(machine, candidates[0]))
 
 
-def _advance(machine: Machine, candidates: Sequence[_Path], state: Known) -> list[_Path]:
+def _advance(
+    machine: TransitionSystem, candidates: Sequence[_Path], state: PartialState
+) -> list[_Path]:
     """Return one path to each state that matches `state`, one step or none after a candidate."""
     matching: dict[Outcome, _Path] = {}
     is_complete = len(state) == len(machine.program.module.fields)
@@ -124,52 +128,58 @@ def _advance(machine: Machine, candidates: Sequence[_Path], state: Known) -> lis
     return list(matching.values())
 
 
-def _extensions(machine: Machine, candidates: Sequence[_Path]) -> Iterator[_Path]:
+def _extensions(machine: TransitionSystem, candidates: Sequence[_Path]) -> Iterator[_Path]:
     """Yield each candidate extended by each step; without candidates, the initial states."""
     if not candidates:
         yield from (_Path(taken, None) for taken in machine.initial())
     for path in candidates:
         packed = path.outcome
-        if not isinstance(packed, Raised):
+        if not isinstance(packed, StepError):
             yield from [_Path(taken, path) for taken in machine.steps(packed)]
 
 
-def _matches(machine: Machine, taken: Taken, state: Known) -> bool:
+def _matches(machine: TransitionSystem, taken: Transition, state: PartialState) -> bool:
     """Check a step against an observation. One that leaves a bound must be seen to leave it."""
-    if _differing(machine, taken, state) != ():
+    if _mismatched_fields(machine, taken, state) != ():
         return False
-    return not isinstance(taken[3], Raised) or any(
-        fits(state[field.name], field.type, field.name) is not None
+    return not isinstance(taken[3], StepError) or any(
+        bounds_violation(state[field.name], field.type, field.name) is not None
         for field in machine.program.module.fields
         if field.name in state
     )
 
 
 def _mismatch(
-    machine: Machine, candidates: Sequence[_Path], state: Known, number: int, rounds: int
-) -> Strayed:
+    machine: TransitionSystem,
+    candidates: Sequence[_Path],
+    state: PartialState,
+    number: int,
+    rounds: int,
+) -> NoMatchingStep:
     """Return the rejection, with the step from any candidate that differs in the fewest fields."""
     misses = (
         (path, differing)
         for path in _extensions(machine, candidates)
-        if (differing := _differing(machine, path.taken, state)) is not None
+        if (differing := _mismatched_fields(machine, path.taken, state)) is not None
     )
     nearest = min(misses, key=lambda miss: len(miss[1]), default=None)
     if nearest is None:
-        return Strayed(number, _trace(machine, next(iter(candidates), None)), None, (), rounds)
+        return NoMatchingStep(
+            number, _trace(machine, next(iter(candidates), None)), None, (), rounds
+        )
     path, differing = nearest
     before = _trace(machine, path.parent)
-    return Strayed(number, before, machine.step(path.taken), differing, rounds)
+    return NoMatchingStep(number, before, machine.step(path.taken), differing, rounds)
 
 
-def _trace(machine: Machine, path: _Path | None) -> Trace:
+def _trace(machine: TransitionSystem, path: _Path | None) -> Trace:
     if path is None:
         return Trace(())
     steps = [machine.step(each.taken) for each in path.prefixes() if not each.is_stuttering]
     return Trace(tuple(reversed(steps)))
 
 
-def _lasso(machine: Machine, path: _Path, loop: int) -> Accepted:
+def _lasso(machine: TransitionSystem, path: _Path, loop: int) -> Accepted:
     """Return `path`, which ends in the state after step `loop`, with its stem made shortest."""
     steps = [*_trace(machine, path).steps]
     while 0 < loop < len(steps) - 1 and steps[loop - 1].state == steps[-2].state:
@@ -178,12 +188,12 @@ def _lasso(machine: Machine, path: _Path, loop: int) -> Accepted:
     return Accepted(Trace(tuple(steps)), loop)
 
 
-def _differing(
-    machine: Machine, taken: Taken, state: Known
+def _mismatched_fields(
+    machine: TransitionSystem, taken: Transition, state: PartialState
 ) -> tuple[tuple[str, Value, Value], ...] | None:
     """Give the fields in which a step leads to another state; `None` if it leads to none."""
     outcome = taken[3]
-    reached = outcome.state if isinstance(outcome, Raised) else machine.instances.state(outcome)
+    reached = outcome.state if isinstance(outcome, StepError) else machine.instances.state(outcome)
     if reached is None:
         return None
     names = [each.name for each in machine.program.module.fields]

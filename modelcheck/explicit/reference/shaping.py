@@ -13,7 +13,7 @@ from operator import attrgetter
 
 from modelcheck.explicit.reference.codec import Codec
 from modelcheck.explicit.reference.freezing import Frozen
-from modelcheck.explicit.reference.mirror import Live, shown, value_of
+from modelcheck.explicit.reference.mirror import PyObject, format_object, to_value
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
@@ -21,14 +21,14 @@ from modelcheck.lang.components import Component, Wiring
 _LINE = 100
 """How long an instance may be that is shown on one line."""
 
-HELD = "modelcheck_state"
+STATE_ATTRIBUTE = "modelcheck_state"
 """The attribute of an object that holds the state it is over."""
 
 PATH = "modelcheck_path"
 """The attribute of its class that tells where it is in the spec; empty for the spec itself."""
 
 
-class FieldStore:
+class InternTable:
     """The values of one field that were met, numbered as they came."""
 
     def __init__(self, name: str, type_: Type, codec: Codec) -> None:
@@ -40,7 +40,7 @@ class FieldStore:
         self.values: list[Frozen] = []
         self._told: dict[int, Value] = {}
 
-    def number(self, thing: Live) -> int:
+    def number(self, thing: PyObject) -> int:
         """Give the number of the value of `thing`.
 
         Raises: `Unfit` if it is not of the field's type.
@@ -56,27 +56,27 @@ class FieldStore:
     def value(self, number: int) -> Value:
         """Give the value that has this number."""
         if number not in self._told:
-            self._told[number] = value_of(self.codec.thaw(self.values[number]))
+            self._told[number] = to_value(self.codec.thaw(self.values[number]))
         return self._told[number]
 
 
 @dataclass(frozen=True)
-class Shape:
+class ObjectLayout:
     """What one object holds: its fields, with their places in a state, and its components."""
 
-    fields: dict[str, tuple[int, FieldStore]] = field(
-        default_factory=dict[str, tuple[int, FieldStore]]
+    fields: dict[str, tuple[int, InternTable]] = field(
+        default_factory=dict[str, tuple[int, InternTable]]
     )
-    parts: dict[str, Shape] = field(default_factory=dict[str, "Shape"])
+    parts: dict[str, ObjectLayout] = field(default_factory=dict[str, "ObjectLayout"])
 
-    def at(self, path: str) -> Shape:
+    def at(self, path: str) -> ObjectLayout:
         """Give the shape of the component that `path` leads to; empty if it is new."""
         shape = self
         for name in path.split(".") if path else ():
-            shape = shape.parts.setdefault(name, Shape())
+            shape = shape.parts.setdefault(name, ObjectLayout())
         return shape
 
-    def held(self, thing: Live) -> Iterator[tuple[int, FieldStore, Live]]:
+    def held(self, thing: PyObject) -> Iterator[tuple[int, InternTable, PyObject]]:
         """Give the fields in the `__dict__` of an object and its components, and their values."""
         for name, value in thing.__dict__.items():
             place = self.fields.get(name)
@@ -86,9 +86,9 @@ class Shape:
                 yield from self.parts[name].held(value)
 
 
-def shape_of(stores: list[FieldStore], components: tuple[Wiring, ...]) -> Shape:
+def shape_of(stores: list[InternTable], components: tuple[Wiring, ...]) -> ObjectLayout:
     """Give the shape of a spec whose fields, in the order of its states, are `stores`."""
-    root = Shape()
+    root = ObjectLayout()
     for each in components:
         root.at(each.path)
     for at, store in enumerate(stores):
@@ -97,7 +97,9 @@ def shape_of(stores: list[FieldStore], components: tuple[Wiring, ...]) -> Shape:
     return root
 
 
-def class_over(cls: type, shape: Shape, components: tuple[Wiring, ...], path: str = "") -> Live:
+def make_proxy_class(
+    cls: type, shape: ObjectLayout, components: tuple[Wiring, ...], path: str = ""
+) -> PyObject:
     """Make a subclass whose objects have their fields from the state that they hold.
 
     `shape` is that of its objects, to which `path` leads from the spec.
@@ -108,19 +110,19 @@ def class_over(cls: type, shape: Shape, components: tuple[Wiring, ...], path: st
     for each in components:
         owner, _, name = each.path.rpartition(".")
         if owner == path:
-            kind = class_over(each.cls, shape.parts[name], components, each.path)
-            contents[name] = _Reader(_made(name, kind, each))
-    return subclass(cls, {"__slots__": (HELD,), PATH: path, **contents, **told(shape)})
+            kind = make_proxy_class(each.cls, shape.parts[name], components, each.path)
+            contents[name] = _LazyField(_made(name, kind, each))
+    return subclass(cls, {"__slots__": (STATE_ATTRIBUTE,), PATH: path, **contents, **told(shape)})
 
 
-def told(shape: Shape) -> dict[str, object]:
+def told(shape: ObjectLayout) -> dict[str, object]:
     """Give what lets objects of a shape tell their fields."""
-    return {"__repr__": _teller((*shape.fields, *shape.parts))}
+    return {"__repr__": _make_repr((*shape.fields, *shape.parts))}
 
 
-def _made(name: str, kind: type[Component], wiring: Wiring) -> Callable[[Live], Live]:
-    def made(owner: Live) -> Live:
-        part: Live = object.__new__(kind)
+def _made(name: str, kind: type[Component], wiring: Wiring) -> Callable[[PyObject], PyObject]:
+    def made(owner: PyObject) -> PyObject:
+        part: PyObject = object.__new__(kind)
         part.modelcheck_state = owner.modelcheck_state
         part.__dict__.update(wiring.things)
         for given, known in wiring.handlers.items():
@@ -141,14 +143,14 @@ def subclass(spec_class: type, contents: dict[str, object]) -> type:
     )
 
 
-def _shown(thing: Live) -> str:
-    return repr(thing) if isinstance(thing, Component) else shown(thing)
+def _shown(thing: PyObject) -> str:
+    return repr(thing) if isinstance(thing, Component) else format_object(thing)
 
 
-def _teller(names: tuple[str, ...]) -> Callable[[Live], str]:
+def _make_repr(names: tuple[str, ...]) -> Callable[[PyObject], str]:
     """Give the `__repr__` of instances: the fields that have a value, as a person reads them."""
 
-    def tell(instance: Live) -> str:
+    def tell(instance: PyObject) -> str:
         parts = [
             f"{name}={_shown(getattr(instance, name))}" for name in names if hasattr(instance, name)
         ]
@@ -160,7 +162,7 @@ def _teller(names: tuple[str, ...]) -> Callable[[Live], str]:
     return tell
 
 
-class _Reader:
+class _LazyField:
     """Reads a field of an instance from the state that the instance is over.
 
     An attribute of the instance itself comes first: it has what was assigned, or thawed.
@@ -168,21 +170,21 @@ class _Reader:
 
     __slots__ = ("_read",)
 
-    def __init__(self, read: Callable[[Live], Live]) -> None:
+    def __init__(self, read: Callable[[PyObject], PyObject]) -> None:
         self._read = read
 
-    def __get__(self, instance: Live, owner: type) -> Live:  # Python's word
+    def __get__(self, instance: PyObject, owner: type) -> PyObject:  # Python's word
         return self._read(instance)
 
 
-def _reader(store: FieldStore, at: int, name: str) -> _Reader:
+def _reader(store: InternTable, at: int, name: str) -> _LazyField:
     values, thaw = store.values, store.codec.thaw
 
-    def look(instance: Live) -> Live:
+    def look(instance: PyObject) -> PyObject:
         return values[instance.modelcheck_state[at]]
 
-    def thawed(instance: Live) -> Live:
+    def thawed(instance: PyObject) -> PyObject:
         thing = instance.__dict__[name] = thaw(values[instance.modelcheck_state[at]])
         return thing
 
-    return _Reader(thawed if store.codec.mutable else look)
+    return _LazyField(thawed if store.codec.mutable else look)

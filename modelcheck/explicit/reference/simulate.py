@@ -12,40 +12,46 @@ from random import Random
 from typing import Final, Protocol, TypeAlias
 
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.claims import assumptions
-from modelcheck.explicit.reference.confirm import taken_by_class
-from modelcheck.explicit.reference.explore import explore, unexplored
-from modelcheck.explicit.reference.findings import Finding, Findings, Hit
-from modelcheck.explicit.reference.judge import Judge
-from modelcheck.explicit.reference.liveness import open_runs
-from modelcheck.explicit.reference.mirror import Live
+from modelcheck.explicit.reference.claims import check_assumptions
+from modelcheck.explicit.reference.confirm import complete_by_replay
+from modelcheck.explicit.reference.explore import empty_result, explore
+from modelcheck.explicit.reference.findings import Hit, HitLog, LocatedHit
+from modelcheck.explicit.reference.judge import ClaimEvaluator
+from modelcheck.explicit.reference.liveness import inconclusive_liveness
+from modelcheck.explicit.reference.mirror import PyObject
 from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import running
-from modelcheck.explicit.reference.shortened import Shortener
-from modelcheck.explicit.reference.steps import INIT, Machine, Raised, Taken
-from modelcheck.explicit.reference.watch import ENDS, Observer, Progress, Watch, reason_of
+from modelcheck.explicit.reference.running import use_context
+from modelcheck.explicit.reference.shortened import Shrinker
+from modelcheck.explicit.reference.steps import INIT_ACTION, StepError, Transition, TransitionSystem
+from modelcheck.explicit.reference.watch import (
+    STOP_EXCEPTIONS,
+    LimitMonitor,
+    Observer,
+    Progress,
+    reason_of,
+)
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
 from modelcheck.semantics.verdict import (
     NO_LIMITS,
     ActionCount,
-    Figures,
     Limits,
     Method,
     Reason,
     Result,
+    Statistics,
     Violated,
 )
 
-_NEARBY: Final = 1000
+_SHORTCUT_STATE_LIMIT: Final = 1000
 """Among how many states shorter runs are looked for."""
 
-Way: TypeAlias = tuple[int, Hashable | None]
+Successor: TypeAlias = tuple[int, Hashable | None]
 """The action of a step, and the state that it leads to; `None` where it does not complete."""
 
 
 @dataclass(frozen=True, slots=True)
-class Runs:
+class SimulationOptions:
     """How many runs, each of at most how many steps, from which seed.
 
     `properties` names the claims and covers that are asked for; `None` asks for all.  Of the
@@ -59,7 +65,7 @@ class Runs:
     properties: frozenset[str] | None = None
 
 
-class Walking(Protocol):
+class Stepper(Protocol):
     """Takes the steps of runs, and tells what they show.  States are whatever tells them apart."""
 
     @property
@@ -67,11 +73,11 @@ class Walking(Protocol):
         """Which engine it is."""
         ...
 
-    def starts(self) -> Sequence[Way]:
+    def starts(self) -> Sequence[Successor]:
         """Give the outcomes of `@init`, in order."""
         ...
 
-    def steps(self, state: Hashable, /) -> Sequence[Way]:
+    def steps(self, state: Hashable, /) -> Sequence[Successor]:
         """Give every step from a state, in order."""
         ...
 
@@ -87,25 +93,25 @@ class Walking(Protocol):
         ...
 
 
-class ByClass:
-    """Runs the class: see `Walking`."""
+class ReferenceStepper:
+    """Runs the class: see `Stepper`."""
 
     engine = "python"
 
-    def __init__(self, machine: Machine, names: frozenset[str] | None) -> None:
+    def __init__(self, machine: TransitionSystem, names: frozenset[str] | None) -> None:
         """Prepare to ask the claims in `names`, all if it is `None`."""
         self._machine = machine
-        self._judge = Judge(machine, names)
+        self._judge = ClaimEvaluator(machine, names)
 
-    def starts(self) -> Sequence[Way]:
+    def starts(self) -> Sequence[Successor]:
         """Give the outcomes of `@init`."""
         return [_way(each) for each in self._machine.initial()]
 
-    def steps(self, state: Live, /) -> Sequence[Way]:
+    def steps(self, state: PyObject, /) -> Sequence[Successor]:
         """Give every step from a state."""
         return [_way(each) for each in self._machine.steps(state)]
 
-    def look(self, before: Live, after: Live, /) -> tuple[Sequence[Hit], bool]:
+    def look(self, before: PyObject, after: PyObject, /) -> tuple[Sequence[Hit], bool]:
         """Give what a step and its state show."""
         judge, hits = self._judge, list[Hit]()
         if before is None:
@@ -115,21 +121,21 @@ class ByClass:
         raised = judge.outside(after)[1]
         return hits + raised + judge.of_state(after), judge.leaves(before, after)
 
-    def stuck(self, state: Live, /) -> Sequence[Hit]:
+    def stuck(self, state: PyObject, /) -> Sequence[Hit]:
         """Give what a state shows by having no step."""
         return self._judge.of_stuck(state)
 
 
-def _way(taken: Taken) -> Way:
+def _way(taken: Transition) -> Successor:
     place, _, _, after = taken
-    return place, None if isinstance(after, Raised) else after
+    return place, None if isinstance(after, StepError) else after
 
 
 def simulate(
     program: Program,
-    options: Runs,
+    options: SimulationOptions,
     observer: Observer | None = None,
-    walking: Callable[[Machine], Walking] | None = None,
+    walking: Callable[[TransitionSystem], Stepper] | None = None,
 ) -> Result:
     """Take random runs: each step is drawn evenly among all that lead to another state.
 
@@ -141,31 +147,37 @@ def simulate(
     Raises: `InternalError` if a run, replayed, does not show what it should.
     Cost: time in steps times the steps that each state has.
     """
-    watch = Watch(options.limits, observer)
+    watch = LimitMonitor(options.limits, observer)
     try:
-        machine = watch.bounded(lambda: Machine(program))
-        with running(machine.run):
-            making = walking or partial(ByClass, names=options.properties)
+        machine = watch.bounded(lambda: TransitionSystem(program))
+        with use_context(machine.run):
+            making = walking or partial(ReferenceStepper, names=options.properties)
             simulation = _Simulation(
                 machine, watch.bounded(lambda: making(machine)), options, watch
             )
             return simulation.result(simulation.run())
-    except ENDS as end:
+    except STOP_EXCEPTIONS as end:
         asked = Options(options.limits, properties=options.properties)
-        found = unexplored(program, asked, reason_of(end))
+        found = empty_result(program, asked, reason_of(end))
         return replace(found, method=Method.SIMULATION)
 
 
 class _Simulation:
     """The runs taken so far; a run is known by the place of each of its steps among all."""
 
-    def __init__(self, machine: Machine, walking: Walking, options: Runs, watch: Watch) -> None:
+    def __init__(
+        self,
+        machine: TransitionSystem,
+        walking: Stepper,
+        options: SimulationOptions,
+        watch: LimitMonitor,
+    ) -> None:
         self.machine = machine
         self._walking = walking
         self._options = options
         self._watch = watch
         self._random = Random(options.seed)  # noqa: S311  # to be repeatable, not secret
-        self._findings: Findings[tuple[int, ...]] = Findings()
+        self._findings: HitLog[tuple[int, ...]] = HitLog()
         self._shorter: dict[tuple[ClaimKind, str], tuple[Trace, Hit]] = {}
         self._seen: set[Hashable] = set()
         self._lengths: Counter[int] = Counter()
@@ -176,7 +188,7 @@ class _Simulation:
         """Take all runs; give the reason why nothing more is known."""
         try:
             return self._watch.bounded(self._all)
-        except ENDS as end:
+        except STOP_EXCEPTIONS as end:
             return reason_of(end)
 
     def _all(self) -> Reason:
@@ -187,7 +199,7 @@ class _Simulation:
                 return reason
         return Reason.SIMULATION
 
-    def _one(self, initial: list[tuple[int, Way]]) -> Reason | None:
+    def _one(self, initial: list[tuple[int, Successor]]) -> Reason | None:
         """Take one run; give the reason to take no more, if there is one."""
         run: list[int] = []
         ways, before = initial, None
@@ -208,7 +220,7 @@ class _Simulation:
         self._lengths[len(run) - 1] += 1
         return None
 
-    def _enter(self, run: list[int], before: Hashable | None, way: Way) -> Hashable | None:
+    def _enter(self, run: list[int], before: Hashable | None, way: Successor) -> Hashable | None:
         """Look at the last step of the run; give its state if the run goes on from there."""
         action, after = way
         if after is None:
@@ -216,11 +228,11 @@ class _Simulation:
             return None
         self._drawn += 1
         self._seen.add(after)
-        if action != INIT:
+        if action != INIT_ACTION:
             self._taken[action] += 1
         hits, is_outside = self._walking.look(before, after)
         self._note(hits, run)
-        goes_on = not is_outside and not any(each.kind.is_broken_by_runs for each in hits)
+        goes_on = not is_outside and not any(each.kind.has_counterexamples for each in hits)
         return after if goes_on else None
 
     def _note(self, hits: Sequence[Hit], run: list[int]) -> None:
@@ -237,7 +249,7 @@ class _Simulation:
         program = self.machine.program
         raisers = {each.hit.raiser for each in found.values() if each.hit.raiser is not None}
         names = frozenset(name for _, name in found) | raisers
-        nearby = Options(Limits(states=_NEARBY), keep_going=True, properties=names)
+        nearby = Options(Limits(states=_SHORTCUT_STATE_LIMIT), keep_going=True, properties=names)
         result = explore(program, nearby)
         for each in result.properties:
             if isinstance(each.verdict, Violated):
@@ -248,7 +260,7 @@ class _Simulation:
             if each.witness is not None:
                 hit = Hit(each.name, ClaimKind.COVER)
                 self._shorter[ClaimKind.COVER, each.name] = each.witness, hit
-        shortener = Shortener(self.machine)
+        shortener = Shrinker(self.machine)
         for key, finding in found.items():
             known = self._shorter.get(key)
             if known is None or known[0].depth > finding.depth:
@@ -258,46 +270,46 @@ class _Simulation:
     def result(self, stopped: Reason) -> Result:
         """Give what is known, with every run replayed; where that takes too long, the figures."""
         if self._findings.by_name:
-            with suppress(*ENDS):  # the runs are shown as they were taken
+            with suppress(*STOP_EXCEPTIONS):  # the runs are shown as they were taken
                 self._watch.bounded(self._shorten)
         try:
             return self._watch.telling(lambda: self._result(self._findings, stopped))
-        except ENDS as end:
-            return self._result(Findings(), reason_of(end))
+        except STOP_EXCEPTIONS as end:
+            return self._result(HitLog(), reason_of(end))
 
-    def _result(self, findings: Findings[tuple[int, ...]], stopped: Reason) -> Result:
+    def _result(self, findings: HitLog[tuple[int, ...]], stopped: Reason) -> Result:
         module, names = self.machine.program.module, self._options.properties
         counts = zip(module.actions, self._taken, strict=True)
         longest = max(self._lengths, default=0)
         return Result(
             method=Method.SIMULATION,
-            figures=Figures(len(self._seen), self._drawn, longest),
+            figures=Statistics(len(self._seen), self._drawn, longest),
             complete=False,
             stopped=stopped,
             properties=(
                 *findings.properties(module, names, stopped, self._shown),
-                *open_runs(module, names, stopped),
+                *inconclusive_liveness(module, names, stopped),
             ),
             covers=findings.covers(module, names, self._shown),
             actions=tuple(ActionCount(each.name, taken) for each, taken in counts),
-            assumptions=assumptions(self.machine.program),
+            assumptions=check_assumptions(self.machine.program),
             engine=self._walking.engine,
             lengths=tuple(sorted(self._lengths.items())),
         )
 
-    def _shown(self, finding: Finding[tuple[int, ...]]) -> tuple[Trace, Hit]:
+    def _shown(self, finding: LocatedHit[tuple[int, ...]]) -> tuple[Trace, Hit]:
         shown = self._shorter.get((finding.hit.kind, finding.hit.name))
         if shown is None:
             run = Trace(tuple(map(self.machine.step, self._run(finding.where))))
             shown = run, finding.hit
-        return taken_by_class(self.machine.program, *shown)
+        return complete_by_replay(self.machine.program, *shown)
 
-    def _run(self, places: tuple[int, ...]) -> tuple[Taken, ...]:
+    def _run(self, places: tuple[int, ...]) -> tuple[Transition, ...]:
         """Take the steps of a run again."""
-        run: list[Taken] = []
+        run: list[Transition] = []
         for place in places:
             before = run[-1][3] if run else None
-            if isinstance(before, Raised):
+            if isinstance(before, StepError):
                 break
             ways = self.machine.initial() if before is None else self.machine.steps(before)
             run.append(next(islice(ways, place, None)))

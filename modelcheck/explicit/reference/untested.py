@@ -4,26 +4,26 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.reference.resting import all_go_on
+from modelcheck.explicit.reference.resting import is_deadlock_and_error_free
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.free import free_locals
+from modelcheck.ir.free import free_variables
 from modelcheck.semantics.trace import Trace
-from modelcheck.semantics.untested import Hidden, NeverFinal, Unread, Untested
+from modelcheck.semantics.untested import MaskedDeadlock, NeverFinal, Unread, Untested
 from modelcheck.semantics.verdict import Holds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from collections.abc import Set as AbstractSet
 
-    from modelcheck.explicit.reference.steps import Machine, Taken
+    from modelcheck.explicit.reference.steps import Transition, TransitionSystem
     from modelcheck.ir.module import Claim, Module
-    from modelcheck.passes.marked import Marks
+    from modelcheck.passes.marked import InstrumentedClaims
     from modelcheck.semantics.verdict import PropertyResult
 
 
-def untested(
+def vacuity_diagnostics(
     module: Module,
-    marks: Marks,
+    marks: InstrumentedClaims,
     unasked: AbstractSet[int],
     never_final: Iterable[str],
     properties: tuple[PropertyResult, ...],
@@ -40,21 +40,23 @@ def untested(
     for claim in module.claims:
         if claim.name in holding:
             found += [each for each in clauses if each.name == claim.name]
-            found += [Untested(claim.name, Unread(each)) for each in _unread(claim)]
-    never = set(never_final) if all_go_on(properties) else set[str]()
+            found += [Untested(claim.name, Unread(each)) for each in _unused_parameters(claim)]
+    never = set(never_final) if is_deadlock_and_error_free(properties) else set[str]()
     finals = (each.name for each in module.of_kind(ClaimKind.FINAL))
     return *found, *(Untested(name, NeverFinal()) for name in finals if name in never)
 
 
-def hidden(machine: Machine, run: Iterable[Taken], left: Iterable[int]) -> Untested:
+def hidden_deadlock_diagnostic(
+    machine: TransitionSystem, run: Iterable[Transition], left: Iterable[int]
+) -> Untested:
     """Give a deadlock that is hidden by the actions of which there are steps `left` after a run."""
     names = tuple(machine.program.module.actions[at].name for at in dict.fromkeys(left))
-    return Untested("deadlock", Hidden(Trace(tuple(map(machine.step, run))), names))
+    return Untested("deadlock", MaskedDeadlock(Trace(tuple(map(machine.step, run))), names))
 
 
-def _unread(claim: Claim) -> Iterator[str]:
+def _unused_parameters(claim: Claim) -> Iterator[str]:
     """Give the parameters that the claim never reads, but for those that say so by a `_`."""
-    read = {node.name for each in claim.function.body for node in free_locals(each)}
+    read = {node.name for each in claim.function.body for node in free_variables(each)}
     for parameter in claim.function.parameters:
         if parameter.name not in read and not parameter.name.startswith("_"):
             yield parameter.name

@@ -7,16 +7,16 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, TypeAlias, TypeVar
 
-from modelcheck.explicit.machine import is_short
-from modelcheck.host.alarm import Halt, watched
-from modelcheck.host.interrupts import interrupts
-from modelcheck.host.machine import own_bytes
+from modelcheck.explicit.machine import is_memory_low
+from modelcheck.host.alarm import LimitExceeded, run_with_watchdog
+from modelcheck.host.interrupts import current_latch
+from modelcheck.host.machine import resident_bytes
 from modelcheck.semantics.verdict import Limits, Reason
 
 _BETWEEN_S = 0.2
-_SPARED_S: Final = 0.3
+_GRACE_S: Final = 0.3
 """How long a search that looks at the time itself may take to end."""
-_TELLING_S: Final = 0.6
+_REPORT_GRACE_S: Final = 0.6
 """How long it may take in any case to tell what was found."""
 
 
@@ -36,22 +36,22 @@ Observer: TypeAlias = Callable[[Progress], None]
 _T = TypeVar("_T")
 
 
-class TimeOver(Halt):
+class TimeLimitExceeded(LimitExceeded):
     """The time of the run is used up."""
 
 
-class MemoryOver(Halt):
+class MemoryLimitExceeded(LimitExceeded):
     """The memory that the run may take, or that the machine has, is used up."""
 
 
-ENDS: Final = (TimeOver, MemoryOver, KeyboardInterrupt, MemoryError)
+STOP_EXCEPTIONS: Final = (TimeLimitExceeded, MemoryLimitExceeded, KeyboardInterrupt, MemoryError)
 """What may end a run at any moment: none of these is an error, and what is known is told."""
 
 
 def reason_of(end: BaseException) -> Reason:
-    """Give the reason that one of `ENDS` is."""
+    """Give the reason that one of `STOP_EXCEPTIONS` is."""
     match end:
-        case TimeOver():
+        case TimeLimitExceeded():
             return Reason.TIME
         case KeyboardInterrupt():
             return Reason.INTERRUPTED
@@ -59,7 +59,7 @@ def reason_of(end: BaseException) -> Reason:
             return Reason.MEMORY
 
 
-class Watch:
+class LimitMonitor:
     """Looks at time, memory and Ctrl-C after each piece of work; the observer hears every 0.2 s.
 
     Without a limit it ends the work before the machine itself runs out of memory.  Work that
@@ -74,7 +74,7 @@ class Watch:
         self._next = self._start + _BETWEEN_S
         seconds = limits.seconds
         self._end = float("inf") if seconds is None else self._start + seconds
-        self._interrupts = interrupts()
+        self._interrupts = current_latch()
 
     def reached(self, progress: Callable[[float], Progress]) -> Reason | None:
         """Tell why to end, if there is a reason; now and then tell the observer how far it is.
@@ -87,12 +87,12 @@ class Watch:
         if now >= self._end:
             return Reason.TIME
         most = self._limits.memory_bytes
-        if most is not None and own_bytes() > most:
+        if most is not None and resident_bytes() > most:
             return Reason.MEMORY
         if now < self._next:
             return None
         self._next = now + _BETWEEN_S
-        if is_short():
+        if is_memory_low():
             return Reason.MEMORY
         if self._observer is not None:
             self._observer(progress(now - self._start))
@@ -101,26 +101,27 @@ class Watch:
     def bounded(self, work: Callable[[], _T]) -> _T:
         """Give what `work` gives, which need not look at any limit.
 
-        Raises: `TimeOver` or `MemoryOver`, shortly after the work should have ended.
+        Raises: `TimeLimitExceeded` or `MemoryLimitExceeded`, shortly after the work should have
+        ended.
         """
-        return watched(work, self._over)
+        return run_with_watchdog(work, self._over)
 
     def telling(self, work: Callable[[], _T]) -> _T:
         """Give what `work` gives, which tells what was found; it has a moment in any case.
 
-        It may take memory after a search that took too much.  Raises: `TimeOver`.
+        It may take memory after a search that took too much.  Raises: `TimeLimitExceeded`.
         """
-        self._end = max(self._end, time.monotonic() + _TELLING_S - _SPARED_S)
+        self._end = max(self._end, time.monotonic() + _REPORT_GRACE_S - _GRACE_S)
         return self.in_time(work)
 
     def in_time(self, work: Callable[[], _T]) -> _T:
-        """Give what `work` gives, whatever memory it takes.  Raises: `TimeOver`."""
-        return watched(work, self._late)
+        """Give what `work` gives, whatever memory it takes.  Raises: `TimeLimitExceeded`."""
+        return run_with_watchdog(work, self._late)
 
-    def _late(self) -> type[Halt] | None:
-        return TimeOver if time.monotonic() >= self._end + _SPARED_S else None
+    def _late(self) -> type[LimitExceeded] | None:
+        return TimeLimitExceeded if time.monotonic() >= self._end + _GRACE_S else None
 
-    def _over(self) -> type[Halt] | None:
+    def _over(self) -> type[LimitExceeded] | None:
         most = self._limits.memory_bytes
-        is_over = most is not None and own_bytes() > most
-        return self._late() or (MemoryOver if is_over or is_short() else None)
+        is_over = most is not None and resident_bytes() > most
+        return self._late() or (MemoryLimitExceeded if is_over or is_memory_low() else None)

@@ -4,52 +4,54 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.reference.mirror import Live
-from modelcheck.explicit.reference.shaping import HELD, PATH
+from modelcheck.explicit.reference.mirror import PyObject
+from modelcheck.explicit.reference.shaping import PATH, STATE_ATTRIBUTE
 from modelcheck.lang.running import OutsideRunError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.reference.domains import Arguments
     from modelcheck.explicit.reference.program import Program
-    from modelcheck.explicit.reference.running import Instances, Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.reference.running import InstanceFactory, InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
 
-_MOST: int = 4096
+_CACHE_SIZE: int = 4096
 """Of how many states the steps are remembered: claims ask again and again about the same."""
 
 
-class Ways:
+class ActionPredicates:
     """The steps from states of a program, by the names of their actions.
 
     They are taken by a machine of their own: the one that a claim is asked by may be in the
     middle of its steps.
     """
 
-    def __init__(self, program: Program, instances: Instances) -> None:
+    def __init__(self, program: Program, instances: InstanceFactory) -> None:
         """Prepare to take steps from states of `instances`; there is no machine before one is."""
         self._program = program
         self._instances = instances
-        self._machine: Machine | None = None
-        self._known: dict[Packed, dict[str, list[tuple[Arguments, Packed]]]] = {}
+        self._machine: TransitionSystem | None = None
+        self._known: dict[InternedState, dict[str, list[tuple[Arguments, InternedState]]]] = {}
 
-    def happened(self, before: Live, action: Live, first: Arguments) -> bool:
+    def happened(self, before: PyObject, action: PyObject, first: Arguments) -> bool:
         """Tell whether `action`, a method of the state after, leads there from `before`."""
         after = _state(action, "happened")
         return any(end == after for end in self._ends(_held(before), action, first))
 
-    def possible(self, action: Live, first: Arguments) -> bool:
+    def possible(self, action: PyObject, first: Arguments) -> bool:
         """Tell whether `action` leads from the state whose method it is to another one."""
         here = _state(action, "possible")
         return any(end != here for end in self._ends(here, action, first))
 
-    def _ends(self, packed: Packed, action: Live, first: Arguments) -> list[Packed]:
+    def _ends(
+        self, packed: InternedState, action: PyObject, first: Arguments
+    ) -> list[InternedState]:
         part: object = action.__self__
         path: str = getattr(type(part), PATH)
         name = f"{path}.{action.__name__}" if path else action.__name__
         found = self.of(packed).get(name, [])
         return [end for arguments, end in found if arguments[: len(first)] == first]
 
-    def of(self, packed: Packed) -> dict[str, list[tuple[Arguments, Packed]]]:
+    def of(self, packed: InternedState) -> dict[str, list[tuple[Arguments, InternedState]]]:
         """Give the steps from a state, the arguments and the state after of each, by action.
 
         What does not complete is not a step.
@@ -57,30 +59,30 @@ class Ways:
         known = self._known.get(packed)
         if known is not None:
             return known
-        from modelcheck.explicit.reference.running import running  # which ask here
-        from modelcheck.explicit.reference.steps import Machine, Raised
+        from modelcheck.explicit.reference.running import use_context  # which ask here
+        from modelcheck.explicit.reference.steps import StepError, TransitionSystem
 
         if self._machine is None:
-            self._machine = Machine(self._program, self._instances)
+            self._machine = TransitionSystem(self._program, self._instances)
         machine, actions = self._machine, self._program.module.actions
-        found: dict[str, list[tuple[Arguments, Packed]]] = {}
-        with running(machine.run):
+        found: dict[str, list[tuple[Arguments, InternedState]]] = {}
+        with use_context(machine.run):
             for at, arguments, _, after in machine.steps(packed):
-                if not isinstance(after, Raised):
+                if not isinstance(after, StepError):
                     found.setdefault(actions[at].name, []).append((arguments, after))
-        if len(self._known) >= _MOST:
+        if len(self._known) >= _CACHE_SIZE:
             self._known.clear()
         self._known[packed] = found
         return found
 
 
-def _state(action: Live, word: str) -> Packed:
+def _state(action: PyObject, word: str) -> InternedState:
     owner = getattr(action, "__self__", None)
-    if owner is None or not hasattr(owner, HELD):
+    if owner is None or not hasattr(owner, STATE_ATTRIBUTE):
         message = f"{word}(...) takes an action of the state that is looked at"
         raise OutsideRunError(message)
     return _held(owner)
 
 
-def _held(instance: Live) -> Packed:
-    return getattr(instance, HELD)
+def _held(instance: PyObject) -> InternedState:
+    return getattr(instance, STATE_ATTRIBUTE)

@@ -10,84 +10,92 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.reference.endless import broken_by
-from modelcheck.explicit.reference.given import breaks
-from modelcheck.explicit.reference.shortest import FOLLOWED, On, best_run
-from modelcheck.explicit.reference.steps import Raised
+from modelcheck.explicit.reference.endless import lasso_counterexample
+from modelcheck.explicit.reference.given import violates
+from modelcheck.explicit.reference.shortest import BEAM_WIDTH, NextStep, best_trace
+from modelcheck.explicit.reference.steps import StepError
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.lassos.graph import Run
-    from modelcheck.explicit.lassos.way_in import WayIn
-    from modelcheck.explicit.reference.formulas import Asked
-    from modelcheck.explicit.reference.looking import Looking, Reached
-    from modelcheck.explicit.reference.mirror import Live
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
+    from modelcheck.explicit.lassos.graph import StateLasso
+    from modelcheck.explicit.lassos.way_in import StemDag
+    from modelcheck.explicit.reference.formulas import TemporalInstance
+    from modelcheck.explicit.reference.looking import LivenessContext, StateGraph
+    from modelcheck.explicit.reference.mirror import PyObject
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
     from modelcheck.semantics.trace import Binding
     from modelcheck.semantics.verdict import Violated
 
 
 @dataclass(frozen=True)
-class Broken:
+class LivenessViolation:
     """A fair run that breaks what is asked, for this binding."""
 
-    asked: Asked
-    run: Run
+    asked: TemporalInstance
+    run: StateLasso
     binding: Binding
 
-    def told(self, looking: Looking) -> Violated:
+    def told(self, looking: LivenessContext) -> Violated:
         """Give it as it was found."""
         states = [looking.reached.state(each) for each in self.run.states]
-        return broken_by(looking.machine, looking.fairness, states, self.run.loop, self.binding)
+        return lasso_counterexample(
+            looking.machine, looking.fairness, states, self.run.loop, self.binding
+        )
 
-    def best(self, looking: Looking) -> Violated:
+    def best(self, looking: LivenessContext) -> Violated:
         """Give the best of the runs that go as short a way to the same loop, or to an end.
 
         Raises: `InternalError` if the definition says that it does not break the claim.
         """
         machine, fairness, loop = looking.machine, looking.fairness, self.run.loop
-        nearing = _Nearing(machine, looking.reached, self.run, looking.finder.way_in(self.run))
-        steps = best_run(machine, len(self.run.states) - self.run.has_ended, nearing)
+        nearing = _LassoPathOracle(
+            machine, looking.reached, self.run, looking.finder.way_in(self.run)
+        )
+        steps = best_trace(machine, len(self.run.states) - self.run.has_ended, nearing)
         if steps is None:  # such runs begin after many others only
             return self.told(looking)
         taken = steps[: len(self.run.states)]  # without the return
-        states = [each[3] for each in taken if not isinstance(each[3], Raised)]
-        is_shown = breaks(self.asked, states, loop, fairness)
+        states = [each[3] for each in taken if not isinstance(each[3], StepError)]
+        is_shown = violates(self.asked, states, loop, fairness)
         if not is_shown or fairness.objections(states, loop):
             message = f"the best run for {self.asked.name} does not show it when it is judged"
             raise InternalError(message)
-        return broken_by(machine, fairness, states, loop, self.binding, steps)
+        return lasso_counterexample(machine, fairness, states, loop, self.binding, steps)
 
 
-class _Nearing:
+class _LassoPathOracle:
     """Knows the ways into a loop, and once around it: see `Nearing`.
 
     On the way, a run stands at a node; then at the number of its last step.
     """
 
-    def __init__(self, machine: Machine, reached: Reached, run: Run, way_in: WayIn) -> None:
+    def __init__(
+        self, machine: TransitionSystem, reached: StateGraph, run: StateLasso, way_in: StemDag
+    ) -> None:
         self._machine, self._reached, self._way_in = machine, reached, way_in
         self._loop = run.loop
         self._states = [reached.state(each) for each in (*run.states, run.states[run.loop])]
 
-    def on(self, number: int, at: Live) -> Sequence[On]:
+    def on(self, number: int, at: PyObject) -> Sequence[NextStep]:
         if number > self._loop:
             before, after = self._states[number - 1 : number + 1]
             steps = enumerate(list(self._machine.steps(before)))
-            return [On(place, taken, number, 0) for place, taken in steps if taken[3] == after]
-        nodes: dict[Packed, list[int]] = {}
+            return [
+                NextStep(place, taken, number, 0) for place, taken in steps if taken[3] == after
+            ]
+        nodes: dict[InternedState, list[int]] = {}
         for node in self._way_in.on(number, at):
             nodes.setdefault(self._state(node), []).append(node)
         ways = self._machine.initial() if at is None else self._machine.steps(self._state(at))
         return [
-            On(place, taken, node, self._way_in.left(number, node) or 0)
-            for place, taken in enumerate(list(islice(ways, None if number else FOLLOWED)))
-            if not isinstance(taken[3], Raised)
+            NextStep(place, taken, node, self._way_in.left(number, node) or 0)
+            for place, taken in enumerate(list(islice(ways, None if number else BEAM_WIDTH)))
+            if not isinstance(taken[3], StepError)
             for node in nodes.get(taken[3], ())
         ]
 
-    def _state(self, node: int) -> Packed:
+    def _state(self, node: int) -> InternedState:
         return self._reached.state(self._way_in.nodes.state(node))

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.belonging import belongs
+from modelcheck.export.tla.belonging import type_constraints
 from modelcheck.export.tla.definitions import Definition, define
 from modelcheck.export.tla.encoding import overlapping_alternatives
 from modelcheck.export.tla.formulas import for_some_step
-from modelcheck.export.tla.pieces import Piece, applied, junction
-from modelcheck.export.tla.steps import action, initial
-from modelcheck.export.tla.world import unsayable
+from modelcheck.export.tla.pieces import Term, applied, junction
+from modelcheck.export.tla.steps import action, init_body
+from modelcheck.export.tla.world import unsupported_error
 from modelcheck.ir.expr import IsInstance, Local
 from modelcheck.ir.type_relations.parts import element_type
 from modelcheck.ir.types import UnionType, show_type
@@ -19,40 +19,40 @@ from modelcheck.source.diagnostic import SpecError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.export.tla.definitions import Source
+    from modelcheck.export.tla.definitions import ExportContext
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.stmt import Parameter
 
 
-def type_ok(source: Source) -> Definition:
+def type_ok(source: ExportContext) -> Definition:
     """Give what every value of a variable is like."""
-    rows: list[Piece] = []
+    rows: list[Term] = []
     for each in source.module.fields:
         if overlapping := overlapping_alternatives(each.type):
             what = f"the difference between {' and '.join(map(show_type, overlapping))}"
-            raise SpecError(unsayable(what, each.span, "use one field for each of them"))
-        variable = Piece(source.name(each.name))
-        rows += belongs(variable, each.type, source.scope.levels[each.name], source.scope)
+            raise SpecError(unsupported_error(what, each.span, "use one field for each of them"))
+        variable = Term(source.name(each.name))
+        rows += type_constraints(variable, each.type, source.scope.levels[each.name], source.scope)
     return define("TypeOK", junction("/\\", rows, always=True))
 
 
-def init(source: Source) -> Definition:
+def init(source: ExportContext) -> Definition:
     """Give the initial states."""
-    body = initial(source.normal.init, source.scope)
+    body = init_body(source.normal.init, source.scope)
     return define("Init", body, source.module.init.doc)
 
 
-def actions(source: Source) -> Iterator[Definition]:
+def actions(source: ExportContext) -> Iterator[Definition]:
     """Give the actions."""
     fields = [each.name for each in source.module.fields]
     for one, step in zip(source.module.actions, source.normal.actions, strict=True):
         scope = source.within(step.parameters)
-        kinds = [kind for each in step.parameters for kind in _kind(each, scope)]
+        kinds = [kind for each in step.parameters for kind in _type_guard(each, scope)]
         body, names = action(step, fields, scope, kinds), source.arguments(step.parameters)
         yield define(source.name(one.name), body, one.function.doc, one.function.span, names)
 
 
-def _kind(parameter: Parameter, scope: Scope) -> Iterator[Piece]:
+def _type_guard(parameter: Parameter, scope: Scope) -> Iterator[Term]:
     """Give the condition that a parameter is of its type, where its container has others."""
     if parameter.domain is not None:
         held = element_type(parameter.domain.type)
@@ -60,9 +60,9 @@ def _kind(parameter: Parameter, scope: Scope) -> Iterator[Piece]:
             yield scope(IsInstance(Local(parameter.name, held), (parameter.type,)))
 
 
-def next_(source: Source) -> Definition:
+def next_relation(source: ExportContext) -> Definition:
     """Give what may happen in a state."""
-    rows: list[Piece] = []
+    rows: list[Term] = []
     for one, step in zip(source.module.actions, source.normal.actions, strict=True):
         body = applied(source.name(one.name), *source.arguments(step.parameters))
         rows.append(for_some_step(step.parameters, source.within(step.parameters), body))

@@ -14,23 +14,22 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.export.tla.defining import Loop, define, loop_operator
 from modelcheck.export.tla.identifiers import unique
-from modelcheck.export.tla.layout import beside
+from modelcheck.export.tla.layout import concat
 from modelcheck.export.tla.pieces import (
-    Level,
-    Piece,
+    Precedence,
+    Term,
     applied,
-    bound,
+    binder,
     braces,
-    choice,
+    if_then_else,
     indexed,
     infix,
+    let_in,
     prefixed,
-    where,
 )
-from modelcheck.export.tla.rounds import elements, function, image, round_of, subset
+from modelcheck.export.tla.rounds import bind_generator, elements, function, image, subset
 from modelcheck.ir.expr import (
     And,
-    Component,
     Concat,
     Conditional,
     Convert,
@@ -38,12 +37,13 @@ from modelcheck.ir.expr import (
     Fold,
     Generator,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
-    MapDisplay,
-    MapOf,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     Merge,
     Narrow,
     OneOf,
@@ -51,11 +51,11 @@ from modelcheck.ir.expr import (
     Quantified,
     Quantifier,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     SetOp,
     Subsets,
-    TupleOf,
+    TupleItem,
 )
 from modelcheck.ir.types import BOOL, ListType, SetType, TupleType
 from modelcheck.ir.walk import is_expr, replace_children, walk
@@ -63,57 +63,59 @@ from modelcheck.passes.facts import locals_in
 from modelcheck.passes.simplify import FALSE, TRUE, conjunction, disjunction
 
 if TYPE_CHECKING:
-    from modelcheck.export.tla.rounds import Round
+    from modelcheck.export.tla.rounds import BoundVariable
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.types import Type
     from modelcheck.ir.walk import Node
 
-_Outcomes: TypeAlias = "Callable[[Expr, Scope], Piece]"
+_Outcomes: TypeAlias = "Callable[[Expr, Scope], Term]"
 
 
-def chooses(expr: Expr) -> bool:
+def contains_choice(expr: Expr) -> bool:
     """Tell whether there is a choice in `expr`."""
     return any(isinstance(node, OneOf) for node in walk(expr))
 
 
-def outcomes(expr: Expr, scope: Scope) -> Piece:
+def possible_values(expr: Expr, scope: Scope) -> Term:
     """Give the set of the values that `expr` may have."""
     match expr:
-        case OneOf(options) if not chooses(options):
+        case OneOf(options) if not contains_choice(options):
             return elements(options, scope)
         case Narrow(operand) | Convert(operand, SetType()) if isinstance(operand.type, SetType):
-            return outcomes(operand, scope)
-        case MapOf(Local() as key, value, (generator,)) if (
+            return possible_values(operand, scope)
+        case MapComprehension(Local() as key, value, (generator,)) if (
             key.name,
         ) == generator.targets and not _chooses_who(generator):
             return _functions(key, value, generator, scope)
-        case SetBinary() if (of := _any_part_of(expr)) is not None:
-            return prefixed("SUBSET ", elements(of, scope), Level.APPLIED)
-        case _ if not chooses(expr):
+        case SetBinary() if (of := _powerset_base(expr)) is not None:
+            return prefixed("SUBSET ", elements(of, scope), Precedence.APPLIED)
+        case _ if not contains_choice(expr):
             return braces(scope(expr).text)
-        case SetOf() | ListOf() | MapOf() | Quantified():
-            return outcomes(_as_loop(expr, scope), scope)
-        case Fold() if not any(map(chooses, (*expr.initial, expr.iterable))):
+        case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
+            return possible_values(_as_loop(expr, scope), scope)
+        case Fold() if not any(map(contains_choice, (*expr.initial, expr.iterable))):
             return loop_operator(expr, scope, None, _round_outcomes)
         case _:
-            return _branches(expr, scope, outcomes) or _image(expr, scope, outcomes)
+            return _branches(expr, scope, possible_values) or _image(expr, scope, possible_values)
 
 
-def _branches(expr: Expr, scope: Scope, write: _Outcomes) -> Piece | None:
+def _branches(expr: Expr, scope: Scope, write: _Outcomes) -> Term | None:
     """Return the outcomes of an expression that evaluates only some operands, or `None`.
 
     A choice in an operand that is skipped must not be made: it could disable the step.
     """
     match expr:
-        case Conditional(test, then, otherwise) if not chooses(test):
-            return choice(scope(test), write(then, scope.given(test)), write(otherwise, scope))
-        case Let(name, value, body) if not chooses(value):
+        case Conditional(test, then, otherwise) if not contains_choice(test):
+            return if_then_else(
+                scope(test), write(then, scope.given(test)), write(otherwise, scope)
+            )
+        case Let(name, value, body) if not contains_choice(value):
             found, inside = define(name, value, [body], scope)
-            return where(found, write(body, inside))
+            return let_in(found, write(body, inside))
         case Let(name, value, body):
             written, inside = scope.binding(name)
-            head = beside(rf"{written} \in ", outcomes(value, scope).at(Level.MERGE))
-            return prefixed("UNION ", image(write(body, inside), head), Level.APPLIED)
+            head = concat(rf"{written} \in ", possible_values(value, scope).at(Precedence.MERGE))
+            return prefixed("UNION ", image(write(body, inside), head), Precedence.APPLIED)
         case And((first, *rest)):
             return write(Conditional(first, conjunction(tuple(rest)), FALSE, BOOL), scope)
         case Or((first, *rest)):
@@ -122,15 +124,17 @@ def _branches(expr: Expr, scope: Scope, write: _Outcomes) -> Piece | None:
             return None
 
 
-def _round_outcomes(loop: Loop, step: Expr, scope: Scope) -> Piece:
+def _round_outcomes(loop: Loop, step: Expr, scope: Scope) -> Term:
     """Return the set of results that the loop may have from this round on."""
-    if not chooses(step):
+    if not contains_choice(step):
         return loop.step(step, scope)
     write = partial(_round_outcomes, loop)
     return _branches(step, scope, write) or _image(step, scope, write)
 
 
-def _as_loop(expr: SetOf | ListOf | MapOf | Quantified, scope: Scope) -> Expr:
+def _as_loop(
+    expr: SetComprehension | ListComprehension | MapComprehension | Quantified, scope: Scope
+) -> Expr:
     """Return a comprehension as a loop over its first generator, which accumulates the result."""
     first, *rest = expr.generators
     inner = replace(expr, generators=tuple(rest)) if rest else None
@@ -138,16 +142,16 @@ def _as_loop(expr: SetOf | ListOf | MapOf | Quantified, scope: Scope) -> Expr:
     start: Expr
     added: Expr
     match expr:
-        case SetOf(element, _, type_):
-            start = SetDisplay((), type_)
-            added = SetBinary(SetOp.UNION, so_far, inner or SetDisplay((element,), type_), type_)
-        case ListOf(element):
+        case SetComprehension(element, _, type_):
+            start = SetLiteral((), type_)
+            added = SetBinary(SetOp.UNION, so_far, inner or SetLiteral((element,), type_), type_)
+        case ListComprehension(element):
             list_type = ListType(element.type)
-            start = ListDisplay((), list_type)
-            added = Concat(so_far, inner or ListDisplay((element,), list_type), list_type)
-        case MapOf(key, value, _, type_):
-            start = MapDisplay((), type_)
-            added = Merge(so_far, inner or MapDisplay(((key, value),), type_), type_)
+            start = ListLiteral((), list_type)
+            added = Concat(so_far, inner or ListLiteral((element,), list_type), list_type)
+        case MapComprehension(key, value, _, type_):
+            start = MapLiteral((), type_)
+            added = Merge(so_far, inner or MapLiteral(((key, value),), type_), type_)
         case Quantified(quantifier, body):
             is_all = quantifier is Quantifier.ALL
             start = TRUE if is_all else FALSE
@@ -155,7 +159,7 @@ def _as_loop(expr: SetOf | ListOf | MapOf | Quantified, scope: Scope) -> Expr:
     if first.conditions:
         added = Conditional(conjunction(first.conditions), added, so_far, expr.type)
     held = TupleType((expr.type,))
-    step = TupleOf((added,), held)
+    step = MakeTuple((added,), held)
     fold = Fold(
         (so_far.name,),
         (start,),
@@ -167,63 +171,63 @@ def _as_loop(expr: SetOf | ListOf | MapOf | Quantified, scope: Scope) -> Expr:
         unpack=first.unpack,
         span=expr.span,
     )
-    return Component(fold, 0, expr.type)
+    return TupleItem(fold, 0, expr.type)
 
 
 def _chooses_who(generator: Generator) -> bool:
-    return any(map(chooses, (generator.iterable, *generator.conditions)))
+    return any(map(contains_choice, (generator.iterable, *generator.conditions)))
 
 
-def _functions(key: Local, value: Expr, generator: Generator, scope: Scope) -> Piece:
+def _functions(key: Local, value: Expr, generator: Generator, scope: Scope) -> Term:
     """Give the functions whose values are each chosen on their own."""
-    one = round_of(generator, scope)
+    one = bind_generator(generator, scope)
     inside = one.scope.given(*one.conditions)
-    of = _any_part_of(value)
+    of = _powerset_base(value)
     if of is not None:
-        return _parts(one, of, value.type, scope)
-    options = outcomes(value, inside)
+        return _subset_valued_functions(one, of, value.type, scope)
+    options = possible_values(value, inside)
     if any(isinstance(node, Local) and node.name == key.name for node in walk(value)):
         return applied("Product", function(one.head, options))
-    return Piece(beside("[", one.within.text, " -> ", options.text, "]"))
+    return Term(concat("[", one.within.text, " -> ", options.text, "]"))
 
 
-def _any_part_of(value: Expr) -> Expr | None:
+def _powerset_base(value: Expr) -> Expr | None:
     """Give the set of which a value may be any subset, if that is what it may be."""
     match value:
         case SetBinary(SetOp.DIFFERENCE, of, OneOf(Subsets(taken, Literal(0), None))):
             return of if taken == of else None
         case Narrow(operand) | Convert(operand, SetType()) if isinstance(operand.type, SetType):
-            return _any_part_of(operand)
+            return _powerset_base(operand)
         case OneOf(Subsets(of, Literal(0), None)):
             return of
         case _:
             return None
 
 
-def _parts(one: Round, of: Expr, type_: Type, scope: Scope) -> Piece:
+def _subset_valued_functions(one: BoundVariable, of: Expr, type_: Type, scope: Scope) -> Term:
     r"""Give `{f \in [S -> SUBSET T] : \A x \in S : f[x] \subseteq of}`."""
     name, _ = one.scope.free("f")
-    every = beside("[", one.within.text, " -> ", scope.world.set_of(type_).text, "]")
-    part = indexed(Piece(name), Piece(one.name))
-    within = infix(part, r"\subseteq", elements(of, one.scope), Level.COMPARE)
-    head = beside(rf"\A {one.name} \in ", one.within.at(Level.MERGE), " :")
-    return subset(name, Piece(every), bound(head, within))
+    every = concat("[", one.within.text, " -> ", scope.world.set_of(type_).text, "]")
+    part = indexed(Term(name), Term(one.name))
+    within = infix(part, r"\subseteq", elements(of, one.scope), Precedence.COMPARE)
+    head = concat(rf"\A {one.name} \in ", one.within.at(Precedence.MERGE), " :")
+    return subset(name, Term(every), binder(head, within))
 
 
-def _image(expr: Expr, scope: Scope, write: _Outcomes) -> Piece:
+def _image(expr: Expr, scope: Scope, write: _Outcomes) -> Term:
     """Give what `expr` is for each outcome of the first of its parts that has a choice."""
     found: list[Expr] = []
     name = unique("chosen", scope.names, scope.aliases, set(locals_in(expr)))
 
     def put(node: Node) -> Node:
-        if not found and is_expr(node) and chooses(node):
+        if not found and is_expr(node) and contains_choice(node):
             found.append(node)
             return Local(name, node.type, span=node.span)
         return node
 
     rest = replace_children(expr, put)
     written, inside = scope.binding(name)
-    heads = beside(rf"{written} \in ", outcomes(found[0], scope).at(Level.MERGE))
-    if chooses(rest) or write is not outcomes:
-        return prefixed("UNION ", image(write(rest, inside), heads), Level.APPLIED)
+    heads = concat(rf"{written} \in ", possible_values(found[0], scope).at(Precedence.MERGE))
+    if contains_choice(rest) or write is not possible_values:
+        return prefixed("UNION ", image(write(rest, inside), heads), Precedence.APPLIED)
     return image(inside(rest), heads)

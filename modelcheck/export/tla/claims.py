@@ -6,13 +6,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define
-from modelcheck.export.tla.formulas import for_each, temporal_property
-from modelcheck.export.tla.layout import beside
+from modelcheck.export.tla.formulas import quantify_parameters, temporal_property
+from modelcheck.export.tla.layout import concat
 from modelcheck.export.tla.pieces import (
-    Level,
-    Piece,
+    Precedence,
+    Term,
     applied,
-    bound,
+    binder,
     infix,
     junction,
     prefixed,
@@ -32,36 +32,36 @@ from modelcheck.ir.expr import (
     Relation,
 )
 from modelcheck.ir.module import Claim, Guard
-from modelcheck.passes.normalise import value_of
+from modelcheck.passes.normalise import function_as_expression
 from modelcheck.passes.still import reads_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.export.tla.definitions import Source
+    from modelcheck.export.tla.definitions import ExportContext
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.expr import Expr
-    from modelcheck.ir.module import NormalStep
+    from modelcheck.ir.module import GuardedCommand
 
-_SOME = {ClaimKind.COVER, ClaimKind.FINAL}
+_EXISTENTIAL_KINDS = {ClaimKind.COVER, ClaimKind.FINAL}
 """The kinds of claims that are true where some values of their parameters are."""
 
 
-def helpers(source: Source) -> Iterator[Definition]:
+def helpers(source: ExportContext) -> Iterator[Definition]:
     """Give the helpers."""
     for name, function in source.helpers():
-        body = source.within(function.parameters)(value_of(source.module, function))
+        body = source.within(function.parameters)(function_as_expression(source.module, function))
         names = source.arguments(function.parameters)
         yield define(source.name(name), body, function.doc, function.span, names)
 
 
-def claims(source: Source) -> Iterator[Definition]:
+def claims(source: ExportContext) -> Iterator[Definition]:
     """Give the claims about states and steps, and the assumptions."""
     for claim, normal in zip(source.module.claims, source.normal.claims, strict=True):
         name = source.name(claim.name)
         scope = replace(source.within(claim.function.parameters), primed=claim.over_steps)
-        sign = r"\E" if claim.kind in _SOME else r"\A"
-        body = for_each(sign, normal.parameters, scope, scope(normal.condition))
+        sign = r"\E" if claim.kind in _EXISTENTIAL_KINDS else r"\A"
+        body = quantify_parameters(sign, normal.parameters, scope, scope(normal.condition))
         if claim.kind is ClaimKind.STEP_INVARIANT:
             yield from _step_invariant(claim, body, normal.condition, source)
             continue
@@ -77,7 +77,7 @@ def step_name(claim: Claim) -> str:
 
 
 def _step_invariant(
-    claim: Claim, body: Piece, condition: Expr, source: Source
+    claim: Claim, body: Term, condition: Expr, source: ExportContext
 ) -> Iterator[Definition]:
     """Yield the definitions for the property that every step satisfies `body`.
 
@@ -86,19 +86,19 @@ def _step_invariant(
     """
     name, doc, span = source.name(claim.name), claim.function.doc, claim.function.span
     if holds_when_unchanged(condition):
-        yield define(name, Piece(beside("[][", body.text, "]_vars")), doc, span)
+        yield define(name, Term(concat("[][", body.text, "]_vars")), doc, span)
         return
     step = source.scope.world.reference(step_name(claim))
     yield define(source.name(step_name(claim)), body, doc, span)
     # With `UNCHANGED vars`, TLC warns of each step of `Next` that changes a variable.
-    violation = [applied("Next"), Piece("vars' = vars"), prefixed("~", step, Level.APPLIED)]
-    none = Piece(beside("~ENABLED (", junction("/\\", violation).text, ")"), Level.NOT)
-    rows = [Piece(beside("[][", step.text, "]_vars")), *_in_explored_states(none, source)]
+    violation = [applied("Next"), Term("vars' = vars"), prefixed("~", step, Precedence.APPLIED)]
+    none = Term(concat("~ENABLED (", junction("/\\", violation).text, ")"), Precedence.NOT)
+    rows = [Term(concat("[][", step.text, "]_vars")), *_in_explored_states(none, source)]
     doc = "Also of an action that changes nothing."
     yield define(name, junction("/\\", rows, always=True), doc, span)
 
 
-def _in_explored_states(condition: Piece, source: Source) -> list[Piece]:
+def _in_explored_states(condition: Term, source: ExportContext) -> list[Term]:
     """Return the conjuncts of a property: `condition` holds wherever the search takes steps.
 
     TLC also evaluates invariants in the states at which a constraint stops the search.
@@ -106,23 +106,25 @@ def _in_explored_states(condition: Piece, source: Source) -> list[Piece]:
     condition = _within_constraints(condition, source)
     of_steps = _constraints(source, over_steps=True)
     if not of_steps:
-        return [Piece(beside("[](", condition.text, ")"))]
-    after = Piece(beside("(", condition.text, ")'"))
-    step = infix(junction("/\\", of_steps), "=>", after, Level.IMPLIES)
-    return [condition, Piece(beside("[][", step.text, "]_vars"))]
+        return [Term(concat("[](", condition.text, ")"))]
+    after = Term(concat("(", condition.text, ")'"))
+    step = infix(junction("/\\", of_steps), "=>", after, Precedence.IMPLIES)
+    return [condition, Term(concat("[][", step.text, "]_vars"))]
 
 
-def _within_constraints(condition: Piece, source: Source) -> Piece:
+def _within_constraints(condition: Term, source: ExportContext) -> Term:
     tests = _constraints(source, over_steps=False)
-    return infix(junction("/\\", tests), "=>", condition, Level.IMPLIES) if tests else condition
+    return (
+        infix(junction("/\\", tests), "=>", condition, Precedence.IMPLIES) if tests else condition
+    )
 
 
-def _constraints(source: Source, *, over_steps: bool) -> list[Piece]:
+def _constraints(source: ExportContext, *, over_steps: bool) -> list[Term]:
     every = source.module.of_kind(ClaimKind.CONSTRAINT)
     return [applied(source.name(each.name)) for each in every if each.over_steps == over_steps]
 
 
-def no_deadlock(source: Source) -> Iterator[Definition]:
+def deadlock_invariant(source: ExportContext) -> Iterator[Definition]:
     """Give the claim that runs end only where that is fine, if the spec says where it is.
 
     It is an invariant, or a property if the spec has a constraint on steps.
@@ -130,7 +132,7 @@ def no_deadlock(source: Source) -> Iterator[Definition]:
     finals = source.module.of_kind(ClaimKind.FINAL)
     if finals:
         rows = [applied(source.name(each.name)) for each in finals]
-        body = junction("\\/", [*rows, Piece("ENABLED Next", Level.APPLIED)])
+        body = junction("\\/", [*rows, Term("ENABLED Next", Precedence.APPLIED)])
         if _constraints(source, over_steps=True):
             body = junction("/\\", _in_explored_states(body, source))
         else:
@@ -138,32 +140,32 @@ def no_deadlock(source: Source) -> Iterator[Definition]:
         yield define("NoDeadlock", body, "A run ends only where that is fine.")
 
 
-def of_runs(source: Source) -> Iterator[Definition]:
+def temporal_definitions(source: ExportContext) -> Iterator[Definition]:
     """Give the claims about whole runs."""
     for claim in source.module.temporal:
         body = temporal_property(claim, source.module, source.within(claim.parameters))
         yield define(source.name(claim.name), body, claim.doc, claim.span)
 
 
-def fairness(source: Source) -> Iterator[Definition]:
+def fairness(source: ExportContext) -> Iterator[Definition]:
     """Give the steps that are not put off for ever, if there are any."""
-    rows: list[Piece] = []
+    rows: list[Term] = []
     for one, step in zip(source.module.actions, source.normal.actions, strict=True):
         if one.fair is not None:
             sign = "WF" if one.fair == "weak" else "SF"
             names = source.arguments(step.parameters)
             body = applied(f"{sign}_vars", applied(source.name(one.name), *names))
-            rows.append(_each_step(step, 0, source.within(step.parameters), body))
+            rows.append(_for_all_bindings(step, 0, source.within(step.parameters), body))
     for steps in source.module.fair:
         parameters = steps.function.parameters
         scope = replace(source.within(parameters), primed=True)
-        condition = value_of(source.module, steps.function)
+        condition = function_as_expression(source.module, steps.function)
         of = [scope(condition)]
         if not _starts_with_action(condition):
             of.insert(0, applied("Next"))
         sign = "WF" if steps.kind == "weak" else "SF"
         step = applied(f"{sign}_vars", junction("/\\", of))
-        rows.append(for_each(r"\A", parameters, scope, step))
+        rows.append(quantify_parameters(r"\A", parameters, scope, step))
     if rows:
         yield define("Fairness", junction("/\\", rows, always=True))
 
@@ -185,7 +187,7 @@ def _starts_with_action(condition: Expr) -> bool:
             return False
 
 
-def _each_step(step: NormalStep, start: int, scope: Scope, body: Piece) -> Piece:
+def _for_all_bindings(step: GuardedCommand, start: int, scope: Scope, body: Term) -> Term:
     r"""Give `body` for all steps of an action that are ever possible, from parameter `start` on.
 
     Of the messages to somebody, that are those which name them:
@@ -195,16 +197,20 @@ def _each_step(step: NormalStep, start: int, scope: Scope, body: Piece) -> Piece
         if one.domain is None:
             continue
         first, name = step.parameters[start:number], scope.names[one.name].shown
-        tests = [scope(each) for each in _meetings(step, one.name, {each.name for each in first})]
+        tests = [
+            scope(each) for each in _equality_guards(step, one.name, {each.name for each in first})
+        ]
         of = scope.world.set_of(one.type, one.span)
         if tests:
             of = subset(name, of, junction("/\\", tests))
-        head = beside(rf"\A {name} \in ", of.at(Level.MERGE), " :")
-        return for_each(r"\A", first, scope, bound(head, _each_step(step, number + 1, scope, body)))
-    return for_each(r"\A", step.parameters[start:], scope, body)
+        head = concat(rf"\A {name} \in ", of.at(Precedence.MERGE), " :")
+        return quantify_parameters(
+            r"\A", first, scope, binder(head, _for_all_bindings(step, number + 1, scope, body))
+        )
+    return quantify_parameters(r"\A", step.parameters[start:], scope, body)
 
 
-def _meetings(step: NormalStep, name: str, others: set[str]) -> Iterator[Expr]:
+def _equality_guards(step: GuardedCommand, name: str, others: set[str]) -> Iterator[Expr]:
     """Give the guards by which a field of one parameter is another one."""
     for clause in step.clauses:
         if not isinstance(clause, Guard):

@@ -7,33 +7,33 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.export.tla.layout import hung
 from modelcheck.export.tla.ordering import comparator, is_numeric
 from modelcheck.export.tla.pieces import (
-    NOTHING,
-    Level,
-    Piece,
+    EMPTY_SET,
+    Precedence,
+    Term,
     applied,
-    choice,
+    if_then_else,
     indexed,
     infix,
+    let_in,
     prefixed,
-    where,
 )
 from modelcheck.export.tla.rounds import (
     as_sequence,
     elements,
+    index_set,
     is_distinct,
-    place,
-    places,
+    one_based_index,
     plus,
     subset,
     unnarrowed,
 )
 from modelcheck.ir.expr import (
     Expr,
-    Extreme,
     Extremum,
-    ListOf,
+    ListComprehension,
     Literal,
     MapValues,
+    MinMax,
     SetOp,
     Size,
     Slice,
@@ -52,11 +52,11 @@ _SETS: Final = {
 }
 
 
-def size(operand: Expr, scope: Scope) -> Piece:
+def size(operand: Expr, scope: Scope) -> Term:
     """Give how many elements there are."""
     operand = unnarrowed(operand)
-    if isinstance(operand, ListOf):
-        counted = places(operand, scope)
+    if isinstance(operand, ListComprehension):
+        counted = index_set(operand, scope)
         if counted is not None:
             return applied("Cardinality", counted)
     if isinstance(operand, MapValues):
@@ -66,28 +66,30 @@ def size(operand: Expr, scope: Scope) -> Piece:
     return applied("Len", as_sequence(operand, scope))
 
 
-def count(operand: Expr, element: Expr, scope: Scope) -> Piece:
+def count(operand: Expr, element: Expr, scope: Scope) -> Term:
     """Give how often an element is in a list or a bag."""
     if isinstance(operand.type, BagType):
         return applied("CopiesIn", scope(element), scope(operand))
     name, inside = scope.free("i")
     listed_ = inside(operand)
-    same = infix(indexed(listed_, Piece(name)), "=", inside(element), Level.COMPARE)
-    return applied("Cardinality", subset(name, prefixed("DOMAIN ", listed_, Level.APPLIED), same))
+    same = infix(indexed(listed_, Term(name)), "=", inside(element), Precedence.COMPARE)
+    return applied(
+        "Cardinality", subset(name, prefixed("DOMAIN ", listed_, Precedence.APPLIED), same)
+    )
 
 
-def end(expr: Extreme, scope: Scope) -> Piece:
+def min_or_max(expr: MinMax, scope: Scope) -> Term:
     """Give the least or largest element; where there may be none, the set gets a name."""
     of = elements(expr.operand, scope)
     if expr.default is None:
         return _end_of(of, expr, scope)
     name, inside = scope.free("found")
-    empty = infix(Piece(name), "=", NOTHING, Level.COMPARE)
-    body = choice(empty, inside(expr.default), _end_of(Piece(name), expr, inside))
-    return where([hung(f"{name} ==", of.text)], body)
+    empty = infix(Term(name), "=", EMPTY_SET, Precedence.COMPARE)
+    body = if_then_else(empty, inside(expr.default), _end_of(Term(name), expr, inside))
+    return let_in([hung(f"{name} ==", of.text)], body)
 
 
-def _end_of(of: Piece, expr: Extreme, scope: Scope) -> Piece:
+def _end_of(of: Term, expr: MinMax, scope: Scope) -> Term:
     is_least = expr.extremum is Extremum.MIN
     type_ = element_type(expr.operand.type)
     if not is_numeric(type_, scope):
@@ -96,7 +98,7 @@ def _end_of(of: Piece, expr: Extreme, scope: Scope) -> Piece:
     return applied("Min" if is_least else "Max", of)
 
 
-def at(operand: Expr, index: Expr, scope: Scope) -> Piece:
+def index_into(operand: Expr, index: Expr, scope: Scope) -> Term:
     """Give an element of a sequence, counted from 0 or, below that, from the end."""
     held = scope(operand)
     match index:
@@ -105,13 +107,13 @@ def at(operand: Expr, index: Expr, scope: Scope) -> Piece:
         case Literal(int() as value) if value < 0:
             last = applied("Len", held)
             if value < -1:
-                last = infix(last, "-", Piece(str(-value - 1)), Level.SUM)
+                last = infix(last, "-", Term(str(-value - 1)), Precedence.SUM)
             return indexed(held, last)
         case _:
-            return indexed(held, place(operand, index, scope))
+            return indexed(held, one_based_index(operand, index, scope))
 
 
-def part(expr: Slice, scope: Scope) -> Piece:
+def slice_of(expr: Slice, scope: Scope) -> Term:
     """Give a part of a sequence, of which the bounds may lie outside."""
     held, start, stop = scope(expr.operand), expr.start, expr.stop
     if start is not None and not scope.is_from(0, start):
@@ -124,7 +126,7 @@ def part(expr: Slice, scope: Scope) -> Piece:
     return applied("SubSeq", held, scope(plus(start, 1)), applied("Len", held))
 
 
-def in_order(expr: Sorted, scope: Scope) -> Piece:
+def sorted_sequence(expr: Sorted, scope: Scope) -> Term:
     """Give the elements of a collection as a sequence, sorted."""
     type_ = element_type(expr.operand.type)
     order = comparator(type_, scope, expr.span, descending=expr.descending)
@@ -133,18 +135,20 @@ def in_order(expr: Sorted, scope: Scope) -> Piece:
     return applied("Ascending", elements(expr.operand, scope), order)
 
 
-def of_sets(op: SetOp, left: Expr, right: Expr, scope: Scope) -> Piece:
+def set_operation(op: SetOp, left: Expr, right: Expr, scope: Scope) -> Term:
     """Give what is made of two sets."""
     sets = elements(left, scope), elements(right, scope)
     if op is SetOp.SYMMETRIC:
-        only = [infix(a, "\\", b, Level.SET) for a, b in (sets, sets[::-1])]
-        return infix(only[0], r"\union", only[1], Level.SET)
+        only = [infix(a, "\\", b, Precedence.SET) for a, b in (sets, sets[::-1])]
+        return infix(only[0], r"\union", only[1], Precedence.SET)
     if op is SetOp.DIFFERENCE:
-        return infix(sets[0], "\\", sets[1], Level.SET)
-    return infix(sets[0], _SETS[op], sets[1], Level.SET, chains=True)
+        return infix(sets[0], "\\", sets[1], Precedence.SET)
+    return infix(sets[0], _SETS[op], sets[1], Precedence.SET, chains=True)
 
 
-def converted(operand: Expr, type_: SetType | ListType | MapType | BagType, scope: Scope) -> Piece:
+def convert_collection(
+    operand: Expr, type_: SetType | ListType | MapType | BagType, scope: Scope
+) -> Term:
     """Give a collection as one of another type."""
     match type_:
         case SetType():

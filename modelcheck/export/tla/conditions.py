@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.pieces import Level, Piece, infix, junction
-from modelcheck.export.tla.whole import levels
+from modelcheck.export.tla.pieces import Precedence, Term, infix, junction
+from modelcheck.export.tla.whole import total_depth
 from modelcheck.ir.expr import (
-    At,
     Compare,
     Expr,
+    Index,
+    IndexOf,
     Lookup,
     Narrow,
     Not,
-    PositionOf,
     Relation,
     Removed,
-    The,
+    UniqueElement,
 )
 from modelcheck.ir.types import UnionType
 from modelcheck.ir.walk import walk
@@ -26,18 +26,18 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
 
 
-def conjunction(operands: tuple[Expr, ...], scope: Scope) -> Piece:
+def conjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
     """Give a conjunction: what is true of the first is known in the others."""
     if any(negation(each) in operands for each in operands):
-        return Piece("FALSE")
-    found: list[Piece] = []
+        return Term("FALSE")
+    found: list[Term] = []
     for each in operands:
         found.append(scope(each))
         scope = scope.given(each)
     return junction("/\\", found)
 
 
-def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Piece:
+def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
     r"""Give a disjunction; what begins with `not` reads as an implication.
 
     So does one of which the rest has no value unless the first is false: in a guard, TLC looks at
@@ -50,28 +50,28 @@ def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Piece:
     number = min(number, len(operands) - 1)
     if _is_negative(last):
         number = 0
-    if number == 0 and any(_needs_more(each, scope) for each in operands[1:]):
+    if number == 0 and any(_may_be_undefined(each, scope) for each in operands[1:]):
         number = 1
     if number == 0:
-        found: list[Piece] = []
+        found: list[Term] = []
         for each in operands:
             found.append(scope(each))
             scope = scope.given(negation(each))
         return junction("\\/", found)
     tests = tuple(map(negation, operands[:number]))
     rest = disjunction(operands[number:], scope.given(*tests))
-    return infix(conjunction(tests, scope), "=>", rest, Level.IMPLIES)
+    return infix(conjunction(tests, scope), "=>", rest, Precedence.IMPLIES)
 
 
-def _needs_more(expr: Expr, scope: Scope) -> bool:
+def _may_be_undefined(expr: Expr, scope: Scope) -> bool:
     """Tell whether something in a condition may have no value, or not the type that it needs."""
     for node in walk(expr):
         match node:
             case Narrow(operand) if isinstance(operand.type, UnionType):
                 return True
-            case Lookup(operand) if not levels(operand, scope.levels):
+            case Lookup(operand) if not total_depth(operand, scope.levels):
                 return True
-            case At() | PositionOf() | Removed() | The(default=None):
+            case Index() | IndexOf() | Removed() | UniqueElement(default=None):
                 return True
             case _:
                 pass

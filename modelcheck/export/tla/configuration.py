@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from modelcheck.export.tla.constants import Constant
 
-MADE: Final = "Written by `mc export`, which replaces this file."
+GENERATED_MARKER: Final = "Written by `mc export`, which replaces this file."
 """Stands in every file, after the end of a module."""
 
 
 @dataclass(frozen=True, slots=True)
-class Configuration:
+class TlcConfig:
     """Constants and claims, by the names that they have in the module."""
 
     constants: tuple[Constant, ...]
@@ -24,7 +24,7 @@ class Configuration:
     step_constraints: tuple[str, ...] = ()
     has_symmetry: bool = False
 
-    def only(self, claims: Collection[str]) -> Configuration:
+    def only(self, claims: Collection[str]) -> TlcConfig:
         """Give the configuration that checks these claims, and no other."""
         return replace(
             self,
@@ -50,7 +50,7 @@ class Configuration:
             blocks.append([why, r"\* SYMMETRY Symmetry"])
         elif self.has_symmetry:
             blocks.append(["SYMMETRY Symmetry"])
-        blocks.append([rf"\* {MADE}"])
+        blocks.append([rf"\* {GENERATED_MARKER}"])
         return "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
 
 

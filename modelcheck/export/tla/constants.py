@@ -13,19 +13,19 @@ from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define
 from modelcheck.export.tla.encoding import element_names
-from modelcheck.export.tla.layout import beside, listed, one_line
+from modelcheck.export.tla.layout import concat, listed, one_line
 from modelcheck.export.tla.ordering import is_numeric, lexicographic
-from modelcheck.export.tla.pieces import Level, Piece, applied, indexed, infix, junction
+from modelcheck.export.tla.pieces import Precedence, Term, applied, indexed, infix, junction
 from modelcheck.export.tla.rounds import function, subset
 from modelcheck.export.tla.world import sequence, union
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Value
-from modelcheck.source.span import NOWHERE
+from modelcheck.source.span import NO_SPAN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.export.tla.definitions import Source
+    from modelcheck.export.tla.definitions import ExportContext
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class Constant:
     doc: str = ""
 
 
-def types(source: Source) -> Iterator[Definition]:
+def type_definitions(source: ExportContext) -> Iterator[Definition]:
     """Give the sets of records and of the members of enums, and the orders of records."""
     world = source.scope.world
     for each in source.module.named:
@@ -48,27 +48,27 @@ def types(source: Source) -> Iterator[Definition]:
             yield define(name, world.fields_of(type_), each.doc)
         elif isinstance(type_, EnumType):
             members = [world.member(type_.name, member).text for member in type_.members]
-            yield define(name, Piece(one_line(listed("{", members, "}"))), each.doc)
+            yield define(name, Term(one_line(listed("{", members, "}"))), each.doc)
         if type_.name in world.orders and not is_numeric(type_, source.scope):
             yield _order(type_, source)
 
 
-def _order(type_: SortType | EnumType | RecordType, source: Source) -> Definition:
+def _order(type_: SortType | EnumType | RecordType, source: ExportContext) -> Definition:
     """Return the `<` operator of a record, or of an ordered sort of model values."""
     world = source.scope.world
     a, scope = source.scope.free("a")
     b, scope = scope.free("b")
-    first, second = Piece(a), Piece(b)
+    first, second = Term(a), Term(b)
     if isinstance(type_, RecordType):
-        body = lexicographic(type_, first, second, scope, NOWHERE)
+        body = lexicographic(type_, first, second, scope, NO_SPAN)
     else:
         order = sequence([world.member(type_.name, each) for each in element_names(type_)])
         left, right = (applied("Position", order, each) for each in (first, second))
-        body = infix(left, "<", right, Level.COMPARE)
+        body = infix(left, "<", right, Precedence.COMPARE)
     return define(world.orders[type_.name], body, parameters=(first, second))
 
 
-def tables(source: Source) -> Iterator[Definition]:
+def constant_tables(source: ExportContext) -> Iterator[Definition]:
     """Give the constants whose values no configuration can say."""
     for each in source.module.constants:
         if not _fits_configuration(each.value):
@@ -83,7 +83,7 @@ def _fits_configuration(value: Value) -> bool:
     return value >= 0 if isinstance(value, int) else value is None or isinstance(value, Atom)
 
 
-def _table(value: Value, source: Source) -> Piece:
+def _table(value: Value, source: ExportContext) -> Term:
     world = source.scope.world
     if not isinstance(value, MapValue):
         return world.literal(value)
@@ -92,19 +92,19 @@ def _table(value: Value, source: Source) -> Piece:
     if not isinstance(sort, SortType) or len(atoms) != sort.size:
         return world.literal(value)
     if len({held for _, held in atoms}) == 1:
-        head = beside(rf"{world.local('x')} \in ", world.reference(sort.name).text)
-        return Piece(one_line(function(head, world.literal(atoms[0][1])).text))
+        head = concat(rf"{world.local('x')} \in ", world.reference(sort.name).text)
+        return Term(one_line(function(head, world.literal(atoms[0][1])).text))
     if is_numeric(sort, source.scope):
         return world.literal(tuple(held for _, held in atoms))
     return world.literal(value)
 
 
-def constants(source: Source, symbols: frozenset[str]) -> list[Constant]:
+def constants(source: ExportContext, symbols: frozenset[str]) -> list[Constant]:
     """Return the constants that are among `symbols`."""
     return [each for each in _constants(source) if each.name in symbols]
 
 
-def _constants(source: Source) -> Iterator[Constant]:
+def _constants(source: ExportContext) -> Iterator[Constant]:
     world, module = source.scope.world, source.module
     for each in module.named:
         if isinstance(each.type, SortType):
@@ -123,7 +123,7 @@ def _constants(source: Source) -> Iterator[Constant]:
     yield Constant("None", None, "None", "no value")
 
 
-def symmetry(source: Source) -> Definition | None:
+def symmetry(source: ExportContext) -> Definition | None:
     """Give the permutations of elements that nothing tells apart, if there are any."""
     sorts = [each.type for each in source.module.named if isinstance(each.type, SortType)]
     found = [_permutations(each, source) for each in sorts if each.symmetric and each.size > 1]
@@ -133,25 +133,25 @@ def symmetry(source: Source) -> Definition | None:
     return define("Symmetry", union(found), doc)
 
 
-def _permutations(sort: SortType, source: Source) -> Piece:
+def _permutations(sort: SortType, source: ExportContext) -> Term:
     """Give those permutations of a sort that leave every constant as it is."""
     world = source.scope.world
     elements = world.reference(sort.name)
     every = applied("Permutations", elements)
-    p, x = Piece(world.local("p")), Piece(world.local("x"))
-    tests: list[Piece] = []
+    p, x = Term(world.local("p")), Term(world.local("x"))
+    tests: list[Term] = []
     for each in source.module.constants:
         constant = world.reference(each.name)
         match each.value:
             case Atom(type_name) if type_name == sort.name:
-                tests.append(infix(indexed(p, constant), "=", constant, Level.COMPARE))
+                tests.append(infix(indexed(p, constant), "=", constant, Precedence.COMPARE))
             case MapValue(items) if any(
                 isinstance(key, Atom) and key.type_name == sort.name for key, _ in items
             ):
                 if len({value for _, value in items}) > 1:
                     moved, kept = indexed(constant, indexed(p, x)), indexed(constant, x)
-                    head = beside(r"\A ", x.text, r" \in ", elements.text, " : ")
-                    tests.append(Piece(beside(head, moved.text, " = ", kept.text), Level.OPEN))
+                    head = concat(r"\A ", x.text, r" \in ", elements.text, " : ")
+                    tests.append(Term(concat(head, moved.text, " = ", kept.text), Precedence.OPEN))
             case _:
                 pass
     return subset(p.shown, every, junction("/\\", tests)) if tests else every

@@ -14,21 +14,21 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.gathering import gathered
+from modelcheck.export.tla.gathering import loop_as_function
 from modelcheck.export.tla.identifiers import identifier, unique
-from modelcheck.export.tla.layout import Text, beside, hung, listed, stacked
+from modelcheck.export.tla.layout import Doc, concat, group, hung, listed
 from modelcheck.export.tla.library import KEYWORDS
 from modelcheck.export.tla.ordering import is_numeric
 from modelcheck.export.tla.pieces import (
-    Level,
-    Piece,
+    Precedence,
+    Term,
     applied,
     braces,
-    choice,
+    if_then_else,
     indexed,
     infix,
     junction,
-    where,
+    let_in,
 )
 from modelcheck.export.tla.rounds import (
     as_sequence,
@@ -38,34 +38,34 @@ from modelcheck.export.tla.rounds import (
     unnarrowed,
 )
 from modelcheck.export.tla.whole import carried_levels
-from modelcheck.export.tla.world import sequence, unsayable
+from modelcheck.export.tla.world import sequence, unsupported_error
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
     Compare,
-    Component,
     Conditional,
     Domain,
     Expr,
-    Extreme,
     Fold,
     Generator,
     Let,
-    ListOf,
+    ListComprehension,
     Literal,
     Local,
+    MakeTuple,
     Membership,
+    MinMax,
     Narrow,
     OneOf,
     Range,
     Relation,
-    SetOf,
-    The,
-    TupleOf,
+    SetComprehension,
+    TupleItem,
+    UniqueElement,
 )
-from modelcheck.ir.type_relations.order import iterates_in_order
+from modelcheck.ir.type_relations.order import has_iteration_order
 from modelcheck.ir.walk import walk
-from modelcheck.passes.facts import uses
+from modelcheck.passes.facts import use_count
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
@@ -77,13 +77,13 @@ if TYPE_CHECKING:
 _LOOP: Final = "Loop"
 
 
-def let(expr: Let, scope: Scope) -> Piece:
+def let(expr: Let, scope: Scope) -> Term:
     """Give names and what is said with them; several in a row stand in one `LET`."""
-    definitions: list[Text] = []
+    definitions: list[Doc] = []
     body: Expr = expr
     scope = scope.holding(None)
     while isinstance(body, Let):
-        if not uses(body.body, body.name):
+        if not use_count(body.body, body.name):
             body = body.body
             continue
         if isinstance(body.body, Local) and body.body.name == body.name:
@@ -92,10 +92,10 @@ def let(expr: Let, scope: Scope) -> Piece:
         found, scope = define(body.name, body.value, [body.body], scope)
         definitions += found
         body = body.body
-    return where(definitions, scope(body))
+    return let_in(definitions, scope(body))
 
 
-def define(name: str, value: Expr, rest: Sequence[Node], scope: Scope) -> tuple[list[Text], Scope]:
+def define(name: str, value: Expr, rest: Sequence[Node], scope: Scope) -> tuple[list[Doc], Scope]:
     """Give the definition of a name that stands in `rest`, and the place where it is known.
 
     That of a loop stands before it.
@@ -103,32 +103,34 @@ def define(name: str, value: Expr, rest: Sequence[Node], scope: Scope) -> tuple[
     value = _where_used(name, value, rest)
     plain = scope.holding(None)
     written, inside = plain.defining(name, value)
-    inside = inside.given(*origin(Local(name, value.type), value))
+    inside = inside.given(*membership_facts(Local(name, value.type), value))
     if not isinstance(value, Fold):
         return [hung(f"{written} ==", plain(value).text)], inside
-    used = _used(name, rest)
+    used = _used_results(name, rest)
     piece = loop_operator(value, plain, used)
     _, inside = inside.free(_LOOP)
     for index in used or ():
         part = f"{written}.{_field(value, index)}" if len(used or ()) > 1 else written
-        inside = inside.where(f"{name}[{index}]", Piece(part))
+        inside = inside.where(f"{name}[{index}]", Term(part))
     return [*piece.definitions, hung(f"{written} ==", (piece.body or piece).text)], inside
 
 
-def origin(name: Local, value: Expr) -> Iterator[Expr]:
+def membership_facts(name: Local, value: Expr) -> Iterator[Expr]:
     """Give what is known of a name from how its value was found: of what it is an element."""
     match value:
-        case OneOf(options) | The(options, None) | Extreme(_, options, None):
+        case OneOf(options) | UniqueElement(options, None) | MinMax(_, options, None):
             yield Membership(name, options)
-            if isinstance(options, ListOf | SetOf):
+            if isinstance(options, ListComprehension | SetComprehension):
                 yield from _picked(name, options)
-        case SetOf(Local(element), (Generator((target,), _, iterable),)) if element == target:
+        case SetComprehension(Local(element), (Generator((target,), _, iterable),)) if (
+            element == target
+        ):
             yield Compare(Relation.LE, name, iterable)
         case _:
             pass
 
 
-def _picked(name: Local, options: ListOf | SetOf) -> Iterator[Expr]:
+def _picked(name: Local, options: ListComprehension | SetComprehension) -> Iterator[Expr]:
     match options.element, options.generators:
         case Local(element), (Generator((target,), _, iterable),) if element == target:
             yield Membership(name, iterable)
@@ -154,10 +156,10 @@ def _is(node: Node, name: str) -> bool:
     return isinstance(node, Local) and node.name == name
 
 
-def _used(name: str, rest: Sequence[Node]) -> list[int] | None:
+def _used_results(name: str, rest: Sequence[Node]) -> list[int] | None:
     """Give the places of a loop's results that are asked for; `None` if the whole tuple is."""
     nodes = [node for each in rest for node in walk(each)]
-    found = [n.index for n in nodes if isinstance(n, Component) and _is(_bare(n.operand), name)]
+    found = [n.index for n in nodes if isinstance(n, TupleItem) and _is(_bare(n.operand), name)]
     return sorted(set(found)) if 0 < len(found) == sum(_is(n, name) for n in nodes) else None
 
 
@@ -167,17 +169,17 @@ def _bare(expr: Expr) -> Expr:
     return expr
 
 
-def component(expr: Component, scope: Scope) -> Piece:
+def loop_result(expr: TupleItem, scope: Scope) -> Term:
     """Give one of the results of a loop."""
     operand = _bare(expr.operand)
     match operand:
         case Fold():
-            simple = gathered(operand, scope)
+            simple = loop_as_function(operand, scope)
             return scope(simple) if simple else loop_operator(operand, scope, [expr.index])
         case Local(name) if f"{name}[{expr.index}]" in scope.names:
             return scope.names[f"{name}[{expr.index}]"]
         case _:
-            return indexed(scope(operand), Piece(str(expr.index + 1)))
+            return indexed(scope(operand), Term(str(expr.index + 1)))
 
 
 def _field(fold: Fold, index: int) -> str:
@@ -200,28 +202,28 @@ class Loop:
     """The places of the results, or `None` for a tuple of all."""
     is_set: bool
     """Whether the operator returns the set of possible results."""
-    onwards: Piece
+    onwards: Term
     """What is left to go through after a round."""
 
-    def step(self, step: Expr, scope: Scope) -> Piece:
+    def step(self, step: Expr, scope: Scope) -> Term:
         """Give what a round without choices comes to: the next one, or the end."""
         match step:
             case Conditional(test, then, otherwise):
                 yes = self.step(then, scope.given(test))
-                return choice(scope(test), yes, self.step(otherwise, scope))
+                return if_then_else(scope(test), yes, self.step(otherwise, scope))
             case Let(name, value, body):
                 found, inside = define(name, value, [body], scope)
-                return where(found, self.step(body, inside))
-            case TupleOf(items):
+                return let_in(found, self.step(body, inside))
+            case MakeTuple(items):
                 if self._goes_on(items):
                     return applied(
                         self.name, self.onwards, *(scope(items[n]) for n in self.carried)
                     )
                 return self.result(items, scope)
             case _:
-                raise SpecError(unsayable("a loop like this one", self.fold.span))
+                raise SpecError(unsupported_error("a loop like this one", self.fold.span))
 
-    def result(self, values: Sequence[Expr], scope: Scope) -> Piece:
+    def result(self, values: Sequence[Expr], scope: Scope) -> Term:
         """Give what the loop gives: what is used of it."""
         if self.used is None:
             found = sequence([scope(each) for each in values])
@@ -229,21 +231,21 @@ class Loop:
             found = scope(values[self.used[0]])
         else:
             parts = [
-                beside(f"{_field(self.fold, n)} |-> ", scope(values[n]).text) for n in self.used
+                concat(f"{_field(self.fold, n)} |-> ", scope(values[n]).text) for n in self.used
             ]
-            found = Piece(listed("[", parts, "]"))
+            found = Term(listed("[", parts, "]"))
         return braces(found.text) if self.is_set else found
 
     def ends_with(self, step: Expr, values: Sequence[Expr]) -> bool:
         """Check whether `step` leaves the loop with these `values` as its used results."""
-        if not isinstance(step, TupleOf) or self.used is None or self._goes_on(step.items):
+        if not isinstance(step, MakeTuple) or self.used is None or self._goes_on(step.items):
             return False
         return all(step.items[n] == values[n] for n in self.used)
 
     def _goes_on(self, items: tuple[Expr, ...]) -> bool:
         status = next((n for n in range(len(items)) if n not in self.carried), None)
         if status is not None and not isinstance(items[status], Literal):
-            raise SpecError(unsayable("a loop that ends like this one", self.fold.span))
+            raise SpecError(unsupported_error("a loop that ends like this one", self.fold.span))
         return status is None or items[status] == self.fold.initial[status]
 
 
@@ -251,23 +253,23 @@ def loop_operator(
     fold: Fold,
     scope: Scope,
     used: Sequence[int] | None = None,
-    choosing: Callable[[Loop, Expr, Scope], Piece] | None = None,
-) -> Piece:
+    choosing: Callable[[Loop, Expr, Scope], Term] | None = None,
+) -> Term:
     """Return a loop as a recursive operator, applied to the initial values.
 
     Its value has the results at the places `used`, or is the tuple of all. For a loop with choices,
     `choosing` writes a round, and the value is the set of possible results.
     """
-    is_status = [fold.until is not None and uses(fold.until, each) > 0 for each in fold.names]
+    is_status = [fold.until is not None and use_count(fold.until, each) > 0 for each in fold.names]
     carried = tuple(n for n, each in enumerate(is_status) if not each)
     name, scope = scope.holding(None).free(_LOOP)
     inside, parameters, known = scope, list[str](), dict(scope.levels)
     for n in carried:
         written, inside = inside.free(fold.names[n])
-        inside = inside.where(fold.names[n], Piece(written))
+        inside = inside.where(fold.names[n], Term(written))
         parameters.append(written)
     known |= zip(fold.names, carried_levels(fold, scope.levels), strict=True)
-    rest, end, head, next_, start, inside = _going(fold, scope, replace(inside, levels=known))
+    rest, end, head, next_, start, inside = _iteration(fold, scope, replace(inside, levels=known))
     loop = Loop(fold, name, carried, used, choosing is not None, next_)
     final = [
         Local(each, type_) if n in carried else fold.initial[n]
@@ -281,19 +283,19 @@ def loop_operator(
     ):
         end, step = junction("\\/", [end, inside(step.test)]), step.otherwise
     round_ = (choosing or Loop.step)(loop, step, inside)
-    body = choice(end, loop.result(final, inside), where(head, round_))
+    body = if_then_else(end, loop.result(final, inside), let_in(head, round_))
     operator = f"{name}({', '.join([rest, *parameters])})"
     blanks = ", ".join("_" * (1 + len(parameters)))
-    declared = stacked(
-        f"RECURSIVE {name}({blanks})", stacked(f"{operator} ==", body.text, by=4), always=True
+    declared = group(
+        f"RECURSIVE {name}({blanks})", group(f"{operator} ==", body.text, by=4), always=True
     )
     initial = [scope(fold.initial[n]) for n in carried]
-    return where([declared], applied(name, start, *initial))
+    return let_in([declared], applied(name, start, *initial))
 
 
-def _going(
+def _iteration(
     fold: Fold, scope: Scope, inside: Scope
-) -> tuple[str, Piece, list[Text], Piece, Piece, Scope]:
+) -> tuple[str, Term, list[Doc], Term, Term, Scope]:
     """Give how a loop goes through its elements.
 
     These are the parameter for what is left, whether that is nothing, the definition of the
@@ -303,33 +305,33 @@ def _going(
     generator = Generator(fold.targets, fold.unpack, iterable, ())
     if isinstance(iterable, Range) and iterable.step == Literal(1, iterable.step.type):
         (target,) = fold.targets
-        if not uses(fold.step, target):
+        if not use_count(fold.step, target):
             name, inside = inside.free("n")
             number = Arith(ArithOp.SUB, iterable.stop, iterable.start)
             count = iterable.stop if iterable.start == Literal(0, iterable.start.type) else number
             end = infix(
-                Piece(name), "=" if scope.is_from(0, count) else "<=", Piece("0"), Level.COMPARE
+                Term(name), "=" if scope.is_from(0, count) else "<=", Term("0"), Precedence.COMPARE
             )
-            return name, end, [], Piece(f"{name} - 1", Level.SUM), scope(count), inside
+            return name, end, [], Term(f"{name} - 1", Precedence.SUM), scope(count), inside
         name, inside = inside.free(target)
         stop = replace(scope, taken=inside.taken)(iterable.stop)
         end, inside = (
-            infix(Piece(name), ">=", stop, Level.COMPARE),
-            inside.where(target, Piece(name)),
+            infix(Term(name), ">=", stop, Precedence.COMPARE),
+            inside.where(target, Term(name)),
         )
-        return name, end, [], Piece(f"{name} + 1", Level.SUM), scope(iterable.start), inside
+        return name, end, [], Term(f"{name} + 1", Precedence.SUM), scope(iterable.start), inside
     rest, inside = inside.free("rest")
     name, inside = inside.free("_".join(fold.targets))
-    inside = bind_targets(generator, lambda _: Piece(name), inside)
-    left = Piece(rest)
+    inside = bind_targets(generator, lambda _: Term(name), inside)
+    left = Term(rest)
     if isinstance(iterable, Domain) and is_numeric(iterable.of, scope):
         first = applied("Min", left).text
-    elif is_distinct(iterable) and not iterates_in_order(iterable.type):
+    elif is_distinct(iterable) and not has_iteration_order(iterable.type):
         first = rf"CHOOSE {inside.free(f'{name}_')[0]} \in {rest} : TRUE"
     else:
-        end = infix(left, "=", Piece("<<>>"), Level.COMPARE)
-        head = [beside(f"{name} == ", applied("Head", left).text)]
+        end = infix(left, "=", Term("<<>>"), Precedence.COMPARE)
+        head = [concat(f"{name} == ", applied("Head", left).text)]
         return rest, end, head, applied("Tail", left), as_sequence(iterable, scope), inside
-    end = infix(left, "=", Piece("{}"), Level.COMPARE)
-    onwards = Piece(rf"{rest} \ {{{name}}}", Level.SET)
-    return rest, end, [beside(f"{name} == ", first)], onwards, elements(iterable, scope), inside
+    end = infix(left, "=", Term("{}"), Precedence.COMPARE)
+    onwards = Term(rf"{rest} \ {{{name}}}", Precedence.SET)
+    return rest, end, [concat(f"{name} == ", first)], onwards, elements(iterable, scope), inside

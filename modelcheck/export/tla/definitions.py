@@ -8,13 +8,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla.identifiers import comment_text
-from modelcheck.export.tla.layout import filled, lines_of, stacked, symbols_in
-from modelcheck.export.tla.pieces import Piece, applied
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.export.tla.layout import filled, group, render_lines, symbols_in
+from modelcheck.export.tla.pieces import Term, applied
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
-    from modelcheck.ir.module import Normal, Typed
+    from modelcheck.ir.module import NormalModule, Typed
     from modelcheck.ir.stmt import Function, Parameter
 
 COLUMNS: Final = 79
@@ -28,16 +28,16 @@ class Definition:
     text: str
     symbols: frozenset[str] = frozenset()
     """What it refers to."""
-    span: Span = NOWHERE
+    span: Span = NO_SPAN
     """Where the source has it: the order of definitions, as far as they need no others."""
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class ExportContext:
     """What a module is made from."""
 
     module: Typed
-    normal: Normal
+    normal: NormalModule
     scope: Scope
     """The place of a definition without parameters."""
     helpers: Callable[[], Iterable[tuple[str, Function]]]
@@ -54,17 +54,17 @@ class Source:
         """Give the place of a definition with these parameters."""
         return self.scope.with_parameters(parameters)
 
-    def arguments(self, parameters: Sequence[Parameter]) -> list[Piece]:
+    def arguments(self, parameters: Sequence[Parameter]) -> list[Term]:
         """Return the names that `within` gives to these parameters."""
         return [self.within(parameters).names[each.name] for each in parameters]
 
 
 def define(
-    name: str, body: Piece, doc: str = "", span: Span = NOWHERE, parameters: Sequence[Piece] = ()
+    name: str, body: Term, doc: str = "", span: Span = NO_SPAN, parameters: Sequence[Term] = ()
 ) -> Definition:
     """Return the definition of an operator, below its documentation."""
     head = applied(name, *parameters).shown
-    lines = lines_of(stacked(f"{head} ==", body.text, by=4), COLUMNS)
+    lines = render_lines(group(f"{head} ==", body.text, by=4), COLUMNS)
     return Definition(name, "\n".join([*comment(doc), *lines]), symbols_in(body.text), span)
 
 
@@ -73,7 +73,7 @@ def comment(doc: str) -> list[str]:
     return [f"\\* {line}".rstrip() for line in _wrapped(doc, COLUMNS - 3)]
 
 
-def box(text: str) -> list[str]:
+def boxed_comment(text: str) -> list[str]:
     """Give a comment in a box, as modules of TLA+ begin."""
     border = f"({'*' * (COLUMNS - 2)})"
     lines = _wrapped(text, COLUMNS - 6)
@@ -94,7 +94,7 @@ def _wrapped(text: str, width: int) -> list[str]:
     return found[:-1]
 
 
-def declared(word: str, rows: Sequence[tuple[str, str]]) -> list[str]:
+def declaration_lines(word: str, rows: Sequence[tuple[str, str]]) -> list[str]:
     """Give a declaration of names, each with what is said of it."""
     if not rows:
         return []
@@ -102,7 +102,7 @@ def declared(word: str, rows: Sequence[tuple[str, str]]) -> list[str]:
         names = [*(f"{name}," for name, _ in rows[:-1]), rows[-1][0]]
         return [
             f"{word} {line}" if not n else f"{' ' * len(word)} {line}"
-            for n, line in enumerate(lines_of(filled(names), COLUMNS - len(word) - 1))
+            for n, line in enumerate(render_lines(filled(names), COLUMNS - len(word) - 1))
         ]
     wide = max(len(name) for name, _ in rows) + 1
     lines = [word]
@@ -115,7 +115,7 @@ def declared(word: str, rows: Sequence[tuple[str, str]]) -> list[str]:
     return lines
 
 
-def in_order(definitions: Iterable[Definition], path: str) -> list[Definition]:
+def sort_by_dependency(definitions: Iterable[Definition], path: str) -> list[Definition]:
     """Give definitions in the order of the source, each after those that it needs.
 
     Those of the file `path` come first.
@@ -135,7 +135,7 @@ def in_order(definitions: Iterable[Definition], path: str) -> list[Definition]:
     return list(done.values())
 
 
-def needing(names: Iterable[str], definitions: Iterable[Definition]) -> set[str]:
+def dependency_closure(names: Iterable[str], definitions: Iterable[Definition]) -> set[str]:
     """Give those of the definitions that these names need, themselves included."""
     by_name = {each.name: each.symbols for each in definitions}
     pending, found = set(names) & by_name.keys(), set[str]()

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING
 from modelcheck.export.tla.identifiers import ascii_text, identifier, unique
 from modelcheck.export.tla.library import KEYWORDS, RESERVED
 from modelcheck.ir.expr import BagBinary, Call, Compare, Membership, SetBinary
-from modelcheck.ir.type_relations.parts import element_type, options_of
+from modelcheck.ir.type_relations.parts import element_type, union_members
 from modelcheck.ir.types import (
     BagType,
     EnumType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -24,7 +25,6 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
 )
@@ -178,7 +178,11 @@ def _field_spellings(types: Iterable[Type]) -> dict[str, str]:
 def _type_groups(module: Module) -> Iterator[tuple[Type, ...]]:
     """Yield each type that the spec uses alone, and the types of compared operands together."""
     yield from ((each.type,) for each in (*module.named, *module.fields))
-    pending = [module.init, *(each.function for each in module.actions), *module.judged().values()]
+    pending = [
+        module.init,
+        *(each.function for each in module.actions),
+        *module.evaluated_claims().values(),
+    ]
     pending += [body for each in module.temporal for body in each.bodies]
     seen: set[int] = set()
     while pending:
@@ -210,7 +214,7 @@ def _alternatives(groups: Iterable[tuple[Type, ...]]) -> Iterator[tuple[Type, ..
     pending = list(dict.fromkeys(groups))
     seen = set(pending)
     for group in pending:
-        options = tuple(dict.fromkeys(each for type_ in group for each in options_of(type_)))
+        options = tuple(dict.fromkeys(each for type_ in group for each in union_members(type_)))
         yield options
         by_position: dict[str, list[Type]] = {}
         for position, part in (part for each in options for part in _parts(each)):
@@ -226,7 +230,7 @@ def _parts(type_: Type) -> Iterable[tuple[str, Type]]:
     match type_:
         case RecordType(fields=fields):
             return fields
-        case SetType(element) | ListType(element) | BagType(element) | StreamType(element):
+        case SetType(element) | ListType(element) | BagType(element) | IterableType(element):
             return [("[element]", element)]
         case MapType(key, value):
             return [("[element]", key), ("[value]", value)]

@@ -7,7 +7,7 @@ from typing import ClassVar, Final
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class Unsayable(Diagnostic):
+class UnsupportedInTla(Diagnostic):
     """The spec has a construct that TLA+, or TLC, cannot say."""
 
     code: ClassVar[str] = "MC610"
@@ -18,4 +18,4 @@ class Unsayable(Diagnostic):
     advice: str
 
 
-EXPORTING: Final = (Unsayable,)
+EXPORT_DIAGNOSTICS: Final = (UnsupportedInTla,)

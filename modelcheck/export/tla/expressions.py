@@ -5,19 +5,28 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, assert_never
 
-from modelcheck.export.tla.collected import at, converted, count, end, in_order, of_sets, part, size
-from modelcheck.export.tla.comparing import compared, instance, member
+from modelcheck.export.tla.collected import (
+    convert_collection,
+    count,
+    index_into,
+    min_or_max,
+    set_operation,
+    size,
+    slice_of,
+    sorted_sequence,
+)
+from modelcheck.export.tla.comparing import instance, member, translate_comparison
 from modelcheck.export.tla.conditions import conjunction, disjunction
-from modelcheck.export.tla.defining import component, let, loop_operator
-from modelcheck.export.tla.formulas import for_each
-from modelcheck.export.tla.layout import beside, listed
+from modelcheck.export.tla.defining import let, loop_operator, loop_result
+from modelcheck.export.tla.formulas import quantify_parameters
+from modelcheck.export.tla.layout import concat, listed
 from modelcheck.export.tla.pieces import (
-    NOTHING,
-    Level,
-    Piece,
+    EMPTY_SET,
+    Precedence,
+    Term,
     applied,
     braces,
-    choice,
+    if_then_else,
     indexed,
     infix,
     junction,
@@ -28,81 +37,86 @@ from modelcheck.export.tla.rounds import (
     comprehension,
     elements,
     image,
-    place,
+    one_based_index,
     quantified,
-    summed,
+    translate_sum,
 )
-from modelcheck.export.tla.updating import is_there, merged, removed, updated
-from modelcheck.export.tla.world import pairs_of, sequence, unsayable
+from modelcheck.export.tla.updating import (
+    is_known_member,
+    translate_merge,
+    translate_removal,
+    translate_update,
+)
+from modelcheck.export.tla.world import function_literal, sequence, unsupported_error
 from modelcheck.ir.expr import (
     And,
     Arith,
     ArithOp,
-    At,
     Attribute,
     BagBinary,
     BagOp,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
+    FieldRead,
     Fold,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Quantifier,
     Range,
-    Read,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
-from modelcheck.ir.free import free_locals
-from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.free import free_variables
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import RecordType, SetType
 from modelcheck.ir.walk import walk
-from modelcheck.passes.kept import nodes_of
+from modelcheck.passes.kept import transitive_nodes
 from modelcheck.passes.ranges import bounds_of
 from modelcheck.passes.simplify import negation
 from modelcheck.source.diagnostic import SpecError
@@ -110,44 +124,44 @@ from modelcheck.source.diagnostic import SpecError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.export.tla.layout import Text
+    from modelcheck.export.tla.layout import Doc
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.types import Type
 
 _BAGS: Final = {BagOp.SUM: "(+)", BagOp.UPDATE: "(+)", BagOp.DIFFERENCE: "(-)"}
 
 
-def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per node
+def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per node
     """Give an expression.
 
     Raises: `SpecError` (MC610) where TLA+ has no words for it.
     """
     if scope.held is not None and expr == scope.held:
-        return Piece("@")
+        return Term("@")
     match expr:
         # Names and parts
         case Literal(value):
             if value == () and isinstance(expr.type, SetType):
-                return NOTHING
+                return EMPTY_SET
             return scope.world.literal(value, expr.span)
         case Constant(name):
             return scope.world.reference(name)
-        case Read(name, old):
+        case FieldRead(name, old):
             prime = "'" if scope.primed and not old else ""
-            return Piece(scope.world.names[name] + prime)
+            return Term(scope.world.names[name] + prime)
         case Local(name):
             return scope.lookup(name)
-        case Construct(values, RecordType(name, fields)):
+        case MakeRecord(values, RecordType(name, fields)):
             names = [each for each, _ in fields]
             return scope.world.record(name, names, [scope(each) for each in values])
         case Attribute(operand, name):
             return scope.world.attribute(scope(operand), name)
-        case Narrow(operand) | Marked(operand):
+        case Narrow(operand) | CoverageProbe(operand):
             return scope(operand)
-        case TupleOf(items):
+        case MakeTuple(items):
             return sequence([scope(each) for each in items])
-        case Component():
-            return component(expr, scope)
+        case TupleItem():
+            return loop_result(expr, scope)
         case Let():
             return let(expr, scope)
         case Fold():
@@ -158,41 +172,41 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
         case Not(Quantified(Quantifier.ANY, body, generators)):
             return quantified(Quantifier.ALL, negation(body), generators, scope)
         case Not(operand):
-            return prefixed("~", scope(operand), Level.APPLIED)
+            return prefixed("~", scope(operand), Precedence.APPLIED)
         case And(operands):
             return conjunction(operands, scope)
         case Or(operands):
             return disjunction(operands, scope)
         case Conditional(test, then, otherwise):
-            return choice(
+            return if_then_else(
                 scope(test), scope.given(test)(then), scope.given(negation(test))(otherwise)
             )
         case Compare():
-            return compared(expr, scope)
+            return translate_comparison(expr, scope)
         case Membership():
             return member(expr, scope)
         case IsInstance():
             return instance(expr, scope)
-        case Quantified() | SetOf() | ListOf() | MapOf():
+        case Quantified() | SetComprehension() | ListComprehension() | MapComprehension():
             return comprehension(expr, scope)
         # Numbers
         case Arith():
             return _arith(expr, scope)
         case Negate(operand):
-            return prefixed("-", scope(operand), Level.SUM)
+            return prefixed("-", scope(operand), Precedence.SUM)
         case Size(operand):
             return size(operand, scope)
         case Total(operand):
             return applied("BagCardinality", scope(operand))
         case Sum(operand):
-            return summed(operand, scope)
+            return translate_sum(operand, scope)
         case CountOf(operand, element):
             return count(operand, element, scope)
-        case PositionOf():
-            return infix(place(expr.operand, expr, scope), "-", Piece("1"), Level.SUM)
-        case Extreme():
-            return end(expr, scope)
-        case The(operand, default):
+        case IndexOf():
+            return infix(one_based_index(expr.operand, expr, scope), "-", Term("1"), Precedence.SUM)
+        case MinMax():
+            return min_or_max(expr, scope)
+        case UniqueElement(operand, default):
             found = elements(operand, scope)
             if default is None:
                 return applied("The", found)
@@ -200,53 +214,55 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
         # Parts of collections
         case Lookup(operand, key):
             return indexed(scope(operand), scope(key))
-        case GetOr(operand, key) if is_there(key, operand, scope):
+        case GetOr(operand, key) if is_known_member(key, operand, scope):
             return indexed(scope(operand), scope(key))
         case GetOr(operand, key, default):
             return applied("Given", scope(operand), scope(key), scope(default))
-        case At(operand, index):
-            return at(operand, index, scope)
+        case Index(operand, index):
+            return index_into(operand, index, scope)
         case Slice():
-            return part(expr, scope)
+            return slice_of(expr, scope)
         # Collections
         case SetBinary(op, left, right):
-            return of_sets(op, left, right, scope)
+            return set_operation(op, left, right, scope)
         case BagBinary(op, left, right):
             if op not in _BAGS:
                 name = "BagMax" if op is BagOp.MAXIMUM else "BagMin"
                 return applied(name, scope(left), scope(right))
-            return infix(scope(left), _BAGS[op], scope(right), Level.SET, chains=True)
+            return infix(scope(left), _BAGS[op], scope(right), Precedence.SET, chains=True)
         case Merge():
-            return merged(expr, scope)
-        case Concat(left, ListDisplay((item,))):
+            return translate_merge(expr, scope)
+        case Concat(left, ListLiteral((item,))):
             return applied("Append", scope(left), scope(item))
         case Concat(left, right):
-            return infix(scope(left), r"\o", scope(right), Level.PRODUCT, chains=True)
-        case SetDisplay(items):
+            return infix(scope(left), r"\o", scope(right), Precedence.PRODUCT, chains=True)
+        case SetLiteral(items):
             parts = [scope(each).text for each in items]
-            return Piece(listed("{", parts, "}")) if parts else NOTHING
-        case ListDisplay(items):
+            return Term(listed("{", parts, "}")) if parts else EMPTY_SET
+        case ListLiteral(items):
             return sequence([scope(each) for each in items])
-        case MapDisplay(items):
+        case MapLiteral(items):
             # Of equal keys, Python keeps the last and `@@` the first.
             literals = {key.value for key, _ in items if isinstance(key, Literal)}
             pairs = items if len(literals) == len(items) else items[::-1]
-            return pairs_of([(scope(key), scope(value)) for key, value in pairs])
-        case Updated():
-            return updated(expr, scope)
+            return function_literal([(scope(key), scope(value)) for key, value in pairs])
+        case Store():
+            return translate_update(expr, scope)
         case Removed():
-            return removed(expr, scope)
+            return translate_removal(expr, scope)
         case Domain() | Keys() | MapValues() | Items() | Range() | Subsets() | Reversed():
             return as_sequence(expr, scope)
         case Convert(operand, type_):
-            return converted(operand, type_, scope)
+            return convert_collection(operand, type_, scope)
         case Sorted():
-            return in_order(expr, scope)
+            return sorted_sequence(expr, scope)
         # Helpers and choices
         case Call():
             return _call(expr, scope)
         case OneOf():
-            raise SpecError(unsayable("a choice in this place", expr.span, "give it a name first"))
+            raise SpecError(
+                unsupported_error("a choice in this place", expr.span, "give it a name first")
+            )
         case Happened():
             return _happened(expr, scope)
         case Possible():
@@ -255,17 +271,17 @@ def write(expr: Expr, scope: Scope) -> Piece:  # noqa: PLR0915  # a case per nod
             assert_never(expr)
 
 
-def _happened(expr: Happened, scope: Scope) -> Piece:
+def _happened(expr: Happened, scope: Scope) -> Term:
     if expr.action is None:
         return applied("Next")
     return _some_step(expr.action, expr.arguments, scope, lambda step: step)
 
 
-def _possible(expr: Possible, scope: Scope) -> Piece:
-    def enabled(step: Piece) -> Piece:
-        return Piece(beside("ENABLED <<", step.text, ">>_vars"), Level.NOT)
+def _possible(expr: Possible, scope: Scope) -> Term:
+    def enabled(step: Term) -> Term:
+        return Term(concat("ENABLED <<", step.text, ">>_vars"), Precedence.NOT)
 
-    def write_(arguments: tuple[Expr, ...], at: Scope) -> Piece:
+    def write_(arguments: tuple[Expr, ...], at: Scope) -> Term:
         return _some_step(expr.action, arguments, at, enabled)
 
     if not scope.primed:
@@ -274,8 +290,8 @@ def _possible(expr: Possible, scope: Scope) -> Piece:
 
 
 def _some_step(
-    action: str, arguments: tuple[Expr, ...], scope: Scope, wrap: Callable[[Piece], Piece]
-) -> Piece:
+    action: str, arguments: tuple[Expr, ...], scope: Scope, wrap: Callable[[Term], Term]
+) -> Term:
     """Return `wrap` of the action on `arguments`, for some values of its other parameters."""
     parameters = scope.actions[action]
     rest = parameters[len(arguments) :]
@@ -285,31 +301,36 @@ def _some_step(
     given = [outer(each) for each in arguments]
     step = applied(scope.world.names[action], *given, *(inside.names[each.name] for each in rest))
     in_range = [
-        infix(scope(argument), r"\in", scope.world.set_of(each.type, argument.span), Level.COMPARE)
+        infix(
+            scope(argument),
+            r"\in",
+            scope.world.set_of(each.type, argument.span),
+            Precedence.COMPARE,
+        )
         for each, argument in zip(parameters, arguments, strict=False)
         if not _is_within(argument, each.type, scope)
     ]
-    return junction("/\\", [*in_range, for_each(r"\E", rest, inside, wrap(step))])
+    return junction("/\\", [*in_range, quantify_parameters(r"\E", rest, inside, wrap(step))])
 
 
 def _is_within(argument: Expr, type_: Type, scope: Scope) -> bool:
     """Check whether every value of `argument` is evidently of `type_`."""
-    return hull(type_, bounds_of(argument, scope.bounds)) == type_
+    return interval_join(type_, bounds_of(argument, scope.bounds)) == type_
 
 
 def _in_one_state(
-    write_: Callable[[tuple[Expr, ...], Scope], Piece],
+    write_: Callable[[tuple[Expr, ...], Scope], Term],
     arguments: tuple[Expr, ...],
     scope: Scope,
     *,
     is_next: bool,
-) -> Piece:
+) -> Term:
     """Return a state function inside an action, in the next state if `is_next`.
 
     TLA+ substitutes arguments, so a prime would apply to them too. One that does not belong to
     the same state is bound to its value first.
     """
-    heads: list[Text] = []
+    heads: list[Doc] = []
     given: list[Expr] = []
     inside = scope
     for number, each in enumerate(arguments):
@@ -319,48 +340,48 @@ def _in_one_state(
         local = Local(f"argument.{number + 1}", each.type)
         value = braces(inside(each).text)
         name, inside = inside.binding(local.name)
-        heads.append(beside(rf"{name} \in ", value.text))
+        heads.append(concat(rf"{name} \in ", value.text))
         given.append(local)
     piece = write_(tuple(given), replace(inside, primed=False, held=None))
     if is_next:
-        piece = Piece(beside(piece.at(Level.APPLIED), "'"))
+        piece = Term(concat(piece.at(Precedence.APPLIED), "'"))
     return applied("The", image(piece, *heads)) if heads else piece
 
 
 def _is_of_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
     """Check whether `expr` reads nothing but rigid names and the next (or the current) state."""
-    return all(each.name in scope.rigid for each in free_locals(expr)) and not any(
+    return all(each.name in scope.rigid for each in free_variables(expr)) and not any(
         isinstance(node, Happened)
-        or (isinstance(node, Read | Call | Possible) and node.old == is_next)
+        or (isinstance(node, FieldRead | Call | Possible) and node.old == is_next)
         for node in walk(expr)
     )
 
 
-def _arith(expr: Arith, scope: Scope) -> Piece:
+def _arith(expr: Arith, scope: Scope) -> Term:
     left, right = scope(expr.left), scope(expr.right)
     match expr.op:
         case ArithOp.ADD:
-            return infix(left, "+", right, Level.SUM, chains=True)
+            return infix(left, "+", right, Precedence.SUM, chains=True)
         case ArithOp.SUB:
-            return infix(left, "-", right, Level.SUM, chains=True)
+            return infix(left, "-", right, Precedence.SUM, chains=True)
         case ArithOp.MUL:
-            return infix(left, "*", right, Level.PRODUCT, chains=True)
+            return infix(left, "*", right, Precedence.PRODUCT, chains=True)
         case ArithOp.FLOORDIV:
             if scope.is_from(1, expr.right):
-                return infix(left, r"\div", right, Level.PRODUCT)
+                return infix(left, r"\div", right, Precedence.PRODUCT)
             return applied("Quotient", left, right)
         case ArithOp.MOD:
             if scope.is_from(1, expr.right):
-                return infix(left, "%", right, Level.SUM)  # no tighter than `+`
+                return infix(left, "%", right, Precedence.SUM)  # no tighter than `+`
             return applied("Remainder", left, right)
         case _:
             assert_never(expr.op)
 
 
-def _call(expr: Call, scope: Scope) -> Piece:
+def _call(expr: Call, scope: Scope) -> Term:
     """Give a helper on its arguments; of the state after a step it has a prime."""
     name = scope.helper(expr.function)
-    if scope.primed and not expr.old and _reads(expr):
+    if scope.primed and not expr.old and _reads_state(expr):
         return _in_one_state(
             lambda arguments, at: applied(name, *map(at, arguments)),
             expr.arguments,
@@ -370,6 +391,6 @@ def _call(expr: Call, scope: Scope) -> Piece:
     return applied(name, *map(scope, expr.arguments))
 
 
-def _reads(call: Call) -> bool:
+def _reads_state(call: Call) -> bool:
     """Tell whether a helper asks the state, or its arguments do."""
-    return any(isinstance(node, Read) for node in nodes_of(call.function))
+    return any(isinstance(node, FieldRead) for node in transitive_nodes(call.function))

@@ -14,34 +14,34 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.whole import levels
-from modelcheck.ir.expr import Conditional, Expr, Fold, Local, Lookup, TupleOf, Updated
+from modelcheck.export.tla.whole import total_depth
+from modelcheck.ir.expr import Conditional, Expr, Fold, Local, Lookup, MakeTuple, Store
 from modelcheck.ir.types import MapType, TupleType
 from modelcheck.ir.walk import rewrite, walk
-from modelcheck.passes.comprehend import comprehensions
-from modelcheck.passes.facts import uses
+from modelcheck.passes.comprehend import folds_to_comprehensions
+from modelcheck.passes.facts import use_count
 from modelcheck.passes.simplify import substitute
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
 
 
-def gathered(fold: Fold, scope: Scope) -> Expr | None:
+def loop_as_function(fold: Fold, scope: Scope) -> Expr | None:
     """Give the only result of a loop without a loop; `None` where rounds depend on each other."""
     if fold.until is not None or len(fold.names) != 1:
         return None
-    found = comprehensions(fold)
+    found = folds_to_comprehensions(fold)
     return found[0] if found is not None else _within(fold, scope)
 
 
 def _within(fold: Fold, scope: Scope) -> Expr | None:
     """Give the dict in which the loop changes what is under one key, the same in each round."""
     (name,), (start,) = fold.names, fold.initial
-    changed = _changed(fold.step, name)
-    if changed is None or not levels(start, scope.levels):
+    changed = _iteration_update(fold.step, name)
+    if changed is None or not total_depth(start, scope.levels):
         return None
     key, type_ = changed.key, changed.value.type
-    if uses(key, name) or any(_is_target(each, fold) for each in walk(key)):
+    if use_count(key, name) or any(_is_target(each, fold) for each in walk(key)):
         return None
     entry = Local(f"{name}[]", type_)
 
@@ -49,13 +49,13 @@ def _within(fold: Fold, scope: Scope) -> Expr | None:
         match expr:
             case Lookup(Local(own), at) if own == name and at == key:
                 return entry
-            case Updated(Local(own), at, value) if own == name and at == key:
+            case Store(Local(own), at, value) if own == name and at == key:
                 return value
             case _:
                 return expr
 
     step = _replaced_own(rewrite(fold.step, rule), name, entry)
-    if uses(step, name):
+    if use_count(step, name):
         return None
     held = TupleType((type_,))
     before = Local(f"{name}[0]", type_)  # as only a name is short enough to be repeated
@@ -63,28 +63,28 @@ def _within(fold: Fold, scope: Scope) -> Expr | None:
         fold,
         names=(entry.name,),
         initial=(before,),
-        step=replace(step, type=held) if isinstance(step, TupleOf) else step,
+        step=replace(step, type=held) if isinstance(step, MakeTuple) else step,
         type=held,
     )
-    value = gathered(inner, scope)
+    value = loop_as_function(inner, scope)
     if value is None or not isinstance(start.type, MapType):
         return None
     value = substitute(value, {before.name: Lookup(start, key, type_)})
-    return Updated(start, key, value, start.type, span=fold.span)
+    return Store(start, key, value, start.type, span=fold.span)
 
 
 def _is_target(node: object, fold: Fold) -> bool:
     return isinstance(node, Local) and node.name in fold.targets
 
 
-def _changed(step: Expr, name: str) -> Updated | None:
+def _iteration_update(step: Expr, name: str) -> Store | None:
     """Give the change that a round makes, perhaps under conditions."""
     match step:
-        case TupleOf((item,)):
-            return _changed(item, name)
+        case MakeTuple((item,)):
+            return _iteration_update(item, name)
         case Conditional(_, then, otherwise):
-            return _changed(then, name) or _changed(otherwise, name)
-        case Updated(Local(own)) if own == name:
+            return _iteration_update(then, name) or _iteration_update(otherwise, name)
+        case Store(Local(own)) if own == name:
             return step
         case _:
             return None
@@ -93,7 +93,7 @@ def _changed(step: Expr, name: str) -> Updated | None:
 def _replaced_own(step: Expr, name: str, entry: Local) -> Expr:
     """Give the step with the entry where it leaves the dict as it is."""
     match step:
-        case TupleOf((item,)):
+        case MakeTuple((item,)):
             return replace(step, items=(_replaced_own(item, name, entry),))
         case Conditional(_, then, otherwise):
             return replace(

@@ -9,20 +9,20 @@ from modelcheck.export.tla.refining import mapped_fields
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call
 from modelcheck.ir.walk import walk
-from modelcheck.passes.normalise import value_of
+from modelcheck.passes.normalise import function_as_expression
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.ir.module import Normal, Typed
+    from modelcheck.ir.module import NormalModule, Typed
     from modelcheck.ir.stmt import Function
     from modelcheck.ir.walk import Node
 
 
-class Helpers:
+class HelperNames:
     """The helpers whose calls stay, and their names."""
 
-    def __init__(self, module: Typed, normal: Normal) -> None:
+    def __init__(self, module: Typed, normal: NormalModule) -> None:
         """Find them in what is written of a spec."""
         self._claims = {each.name: each.function for each in module.claims}
         self._predicates = {
@@ -35,7 +35,7 @@ class Helpers:
         self._by_identity: dict[int, str] = {}
         self._kept: list[Function] = []
         taken = {each.name for each in (*module.actions, *module.fields, *module.temporal)}
-        for function in _called(module, normal):
+        for function in _callees(module, normal):
             self._name(function, taken)
 
     @property
@@ -76,7 +76,7 @@ class Helpers:
         return name not in self._named or self._named[name] == function
 
 
-def _called(module: Typed, normal: Normal) -> Iterator[Function]:
+def _callees(module: Typed, normal: NormalModule) -> Iterator[Function]:
     """Give what is called, each before what it calls itself, with repeats."""
     roots: list[Node] = []
     for step in (normal.init, *normal.actions):
@@ -84,7 +84,7 @@ def _called(module: Typed, normal: Normal) -> Iterator[Function]:
         roots += [each.domain for each in step.parameters if each.domain is not None]
     roots += [each.condition for each in normal.claims]
     roots += [x for each in module.temporal for x in expressions_in(each.formula, module)]
-    roots += [value_of(module, each.function) for each in module.fair]
+    roots += [function_as_expression(module, each.function) for each in module.fair]
     roots += [value for each in module.refinements for _, value in mapped_fields(each, module)]
     seen: set[int] = set()
     pending = list(reversed(roots))
@@ -94,4 +94,4 @@ def _called(module: Typed, normal: Normal) -> Iterator[Function]:
                 yield node.function
                 if id(node.function) not in seen:
                     seen.add(id(node.function))
-                    pending.append(value_of(module, node.function))
+                    pending.append(function_as_expression(module, node.function))

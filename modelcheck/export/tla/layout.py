@@ -28,18 +28,18 @@ class Word:
 
 
 @dataclass(frozen=True, slots=True)
-class Beside:
+class Concat:
     """Parts on one line; of parts that break, the next one goes on where the last line ends."""
 
-    parts: tuple[Text, ...]
+    parts: tuple[Doc, ...]
     flat: str
 
 
 @dataclass(frozen=True, slots=True)
-class Stacked:
+class Group:
     """Parts with a space between them, or each on a line of its own, `by` columns further in."""
 
-    parts: tuple[Text, ...]
+    parts: tuple[Doc, ...]
     flat: str
     by: int = field(default=0, kw_only=True)
     always: bool = field(default=False, kw_only=True)
@@ -50,8 +50,8 @@ class Stacked:
 class Hung:
     """A text behind its head if all of its lines fit there, else below it, `by` columns in."""
 
-    head: Text
-    text: Text
+    head: Doc
+    text: Doc
     flat: str
     by: int
 
@@ -64,20 +64,20 @@ class Filled:
     flat: str
 
 
-Text: TypeAlias = str | Word | Beside | Stacked | Hung | Filled
+Doc: TypeAlias = str | Word | Concat | Group | Hung | Filled
 
 
-def flat(text: Text) -> str:
+def flat(text: Doc) -> str:
     """Give the text on one line."""
     return text if isinstance(text, str) else text.flat
 
 
-def beside(*parts: Text) -> Text:
+def concat(*parts: Doc) -> Doc:
     """Give parts without anything between them."""
     whole = "".join(map(flat, parts))
     if all(isinstance(each, str | Word) for each in parts):
         return Word(whole, symbols_in(*parts))
-    return Beside(parts, whole)
+    return Concat(parts, whole)
 
 
 def symbol(name: str) -> Word:
@@ -85,7 +85,7 @@ def symbol(name: str) -> Word:
     return Word(name, frozenset({name}))
 
 
-def symbols_in(*texts: Text) -> frozenset[str]:
+def symbols_in(*texts: Doc) -> frozenset[str]:
     """Return the symbols that `texts` refer to."""
     found: set[str] = set()
     pending = list(texts)
@@ -93,7 +93,7 @@ def symbols_in(*texts: Text) -> frozenset[str]:
         match pending.pop():
             case Word(symbols=symbols):
                 found |= symbols
-            case Beside(parts) | Stacked(parts):
+            case Concat(parts) | Group(parts):
                 pending += parts
             case Hung(head, inner):
                 pending += (head, inner)
@@ -102,37 +102,37 @@ def symbols_in(*texts: Text) -> frozenset[str]:
     return frozenset(found)
 
 
-def one_line(text: Text) -> Word:
+def one_line(text: Doc) -> Word:
     """Return `text` made unbreakable."""
     return Word(flat(text), symbols_in(text))
 
 
-def stacked(*parts: Text, by: int = 0, always: bool = False) -> Text:
+def group(*parts: Doc, by: int = 0, always: bool = False) -> Doc:
     """Give parts with spaces, or each on a line; all but the first are `by` further in."""
     if len(parts) == 1:
         return parts[0]
-    return Stacked(parts, " ".join(map(flat, parts)), by=by, always=always)
+    return Group(parts, " ".join(map(flat, parts)), by=by, always=always)
 
 
-def hung(head: Text, text: Text, by: int = 4) -> Text:
+def hung(head: Doc, text: Doc, by: int = 4) -> Doc:
     """Give a head and what follows it."""
     return Hung(head, text, f"{flat(head)} {flat(text)}", by)
 
 
-def filled(words: Iterable[str]) -> Text:
+def filled(words: Iterable[str]) -> Doc:
     """Give words with spaces, in lines that are as full as can be."""
     every = tuple(words)
     return Filled(every, " ".join(every))
 
 
-def listed(left: Text, items: Iterable[Text], right: str) -> Text:
+def listed(left: Doc, items: Iterable[Doc], right: str) -> Doc:
     """Give items with commas, in brackets; where they break, a line has one."""
     *others, last = items
-    within = [beside(each, ",") for each in others]
-    return beside(left, stacked(*within, last), right)
+    within = [concat(each, ",") for each in others]
+    return concat(left, group(*within, last), right)
 
 
-def lines_of(text: Text, width: int = WIDTH) -> list[str]:
+def render_lines(text: Doc, width: int = WIDTH) -> list[str]:
     """Give the lines of the text, none wider than `width` where that is possible."""
     return _Layout().lines(text, width)
 
@@ -144,7 +144,7 @@ class _Layout:
         self._known: dict[tuple[int, int], list[str]] = {}
         self._broken: dict[int, bool] = {}
 
-    def lines(self, text: Text, width: int) -> list[str]:
+    def lines(self, text: Doc, width: int) -> list[str]:
         if isinstance(text, str | Word):
             return [flat(text)]
         at = id(text), width
@@ -153,17 +153,17 @@ class _Layout:
             self._known[at] = [text.flat] if fits else self._apart(text, width)
         return self._known[at]
 
-    def _is_broken(self, text: Text) -> bool:
+    def _is_broken(self, text: Doc) -> bool:
         """Tell whether something in the text is never on one line."""
         if isinstance(text, str | Word | Filled):
             return False
         if id(text) not in self._broken:
             parts = (text.head, text.text) if isinstance(text, Hung) else text.parts
-            always = isinstance(text, Stacked) and text.always
+            always = isinstance(text, Group) and text.always
             self._broken[id(text)] = always or any(map(self._is_broken, parts))
         return self._broken[id(text)]
 
-    def _apart(self, text: Beside | Stacked | Hung | Filled, width: int) -> list[str]:
+    def _apart(self, text: Concat | Group | Hung | Filled, width: int) -> list[str]:
         match text:
             case Filled(words):
                 return _filled(words, width)
@@ -174,16 +174,16 @@ class _Layout:
                 if fits and len(behind) <= len(below) + (1 if len(below) > 1 else 0):
                     return behind
                 return [*self.lines(head, width), *below]
-            case Stacked(parts, by=by):
+            case Group(parts, by=by):
                 first, *others = parts
                 found = list(self.lines(first, width))
                 for part in others:
                     found += _indented(self.lines(part, width - by), by)
                 return found
-            case Beside(parts):
+            case Concat(parts):
                 return self._beside(parts, width)
 
-    def _beside(self, parts: tuple[Text, ...], width: int) -> list[str]:
+    def _beside(self, parts: tuple[Doc, ...], width: int) -> list[str]:
         lines = [""]
         for number, part in enumerate(parts):
             column = len(lines[-1])

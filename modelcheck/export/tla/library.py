@@ -282,7 +282,7 @@ def with_dependencies(symbols: Iterable[str]) -> frozenset[str]:
     return frozenset(found)
 
 
-def modules(symbols: Iterable[str]) -> list[str]:
+def required_modules(symbols: Iterable[str]) -> list[str]:
     """Return the standard modules to extend: `Integers`, and those that define `symbols`."""
     used = set(symbols)
     return ["Integers", *(name for name, having in _MODULES.items() if having & used)]

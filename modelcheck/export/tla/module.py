@@ -7,38 +7,49 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla import behaviour, claims
-from modelcheck.export.tla.configuration import MADE, Configuration
-from modelcheck.export.tla.constants import Constant, constants, symmetry, tables, types
+from modelcheck.export.tla.configuration import GENERATED_MARKER, TlcConfig
+from modelcheck.export.tla.constants import (
+    Constant,
+    constant_tables,
+    constants,
+    symmetry,
+    type_definitions,
+)
 from modelcheck.export.tla.definitions import (
     COLUMNS,
     Definition,
-    Source,
-    box,
-    declared,
-    in_order,
-    needing,
+    ExportContext,
+    boxed_comment,
+    declaration_lines,
+    dependency_closure,
+    sort_by_dependency,
 )
 from modelcheck.export.tla.encoding import Encoding, encoding_of
-from modelcheck.export.tla.expressions import write
-from modelcheck.export.tla.helpers import Helpers
+from modelcheck.export.tla.expressions import translate
+from modelcheck.export.tla.helpers import HelperNames
 from modelcheck.export.tla.identifiers import module_name
-from modelcheck.export.tla.layout import filled, lines_of
-from modelcheck.export.tla.library import BOUND_NAMES, DEFINITIONS, modules, with_dependencies
-from modelcheck.export.tla.refining import instance_of, refinement
+from modelcheck.export.tla.layout import filled, render_lines
+from modelcheck.export.tla.library import (
+    BOUND_NAMES,
+    DEFINITIONS,
+    required_modules,
+    with_dependencies,
+)
+from modelcheck.export.tla.refining import instance_name, refinement
 from modelcheck.export.tla.scope import Scope
-from modelcheck.export.tla.whole import levels_of
-from modelcheck.export.tla.world import world_of
+from modelcheck.export.tla.whole import field_total_depths
+from modelcheck.export.tla.world import build_encoding
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.normalise import normalise
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed
 
-_RULE: Final = "-" * COLUMNS
+_SEPARATOR: Final = "-" * COLUMNS
 
 
 @dataclass(frozen=True, slots=True)
-class Exported:
+class TlaModule:
     """A module of TLA+, its configuration, and the modules that it has instances of."""
 
     name: str
@@ -47,14 +58,16 @@ class Exported:
     body: str
     definitions: Mapping[str, str] = field(repr=False)
     """What is defined, by name."""
-    config: Configuration
-    abstract: tuple[Exported, ...] = ()
+    config: TlcConfig
+    abstract: tuple[TlaModule, ...] = ()
 
     @property
     def text(self) -> str:
         """The module."""
         title = f" MODULE {self.name} ".center(COLUMNS, "-")
-        return "\n".join([title, *box(self.about), self.body, "=" * COLUMNS, MADE, ""])
+        return "\n".join(
+            [title, *boxed_comment(self.about), self.body, "=" * COLUMNS, GENERATED_MARKER, ""]
+        )
 
 
 def export(
@@ -65,7 +78,7 @@ def export(
     false: Iterable[str] = (),
     with_symmetry: bool = True,
     encoding: Encoding | None = None,
-) -> Exported:
+) -> TlaModule:
     """Give a spec as TLA+.
 
     `about` heads it, `texts` say what constants and fields are; the assumptions `false` are not
@@ -82,14 +95,17 @@ def export(
     if symmetric is not None:
         last = [*last, symmetric]
     symbols = _symbols([*first, *steps, *last])
-    given, kinds = list(tables(source)), in_order(types(source), module.path)
-    used = needing(symbols, [*given, *kinds])
+    given, kinds = (
+        list(constant_tables(source)),
+        sort_by_dependency(type_definitions(source), module.path),
+    )
+    used = dependency_closure(symbols, [*given, *kinds])
     given, kinds = ([each for each in some if each.name in used] for some in (given, kinds))
     symbols = with_dependencies(symbols | _symbols([*given, *kinds]))
     library = [[text.strip("\n")] for name, text in DEFINITIONS.items() if name in symbols]
     open_ = constants(source, symbols)
     declarations = [
-        declared("CONSTANTS", [(each.name, each.doc) for each in open_]),
+        declaration_lines("CONSTANTS", [(each.name, each.doc) for each in open_]),
         *([each.text] for each in given),
     ]
     is_shadowed = any(each.name in BOUND_NAMES for each in (*open_, *given))
@@ -97,18 +113,18 @@ def export(
         (source.name(each.name), source.texts.get(each.name, "")) for each in module.fields
     ]
     blocks = [
-        [f"EXTENDS {', '.join(modules(symbols))}"],
+        [f"EXTENDS {', '.join(required_modules(symbols))}"],
         *(library + declarations if is_shadowed else declarations + library),
         *([each.text] for each in kinds),
-        declared("VARIABLES", variables),
+        declaration_lines("VARIABLES", variables),
         *([each.text] for each in (*first, *steps)),
-        [_RULE],
+        [_SEPARATOR],
         *([each.text] for each in last),
     ]
     body = "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
-    return Exported(
+    return TlaModule(
         module_name(module.name),
-        _about(about or module.doc, source),
+        _header_comment(about or module.doc, source),
         body,
         {each.name: each.text for each in (*given, *kinds, *first, *steps, *last)},
         _configuration(source, tuple(open_), {each.name for each in last}),
@@ -122,48 +138,50 @@ def _symbols(definitions: Iterable[Definition]) -> frozenset[str]:
 
 def _source(
     module: Typed, texts: Mapping[str, str], false: frozenset[str], encoding: Encoding
-) -> Source:
+) -> ExportContext:
     normal = normalise(module, keeps=True)
-    helpers = Helpers(module, normal)
+    helpers = HelperNames(module, normal)
     others = [each.name for each in (*module.actions, *module.claims, *module.temporal)]
-    others += [each for one in module.refinements for each in (instance_of(one, module), one.name)]
+    others += [
+        each for one in module.refinements for each in (instance_name(one, module), one.name)
+    ]
     steps = map(claims.step_name, module.of_kind(ClaimKind.STEP_INVARIANT))
-    world = world_of(module, [*others, *helpers.names, *steps], encoding)
+    world = build_encoding(module, [*others, *helpers.names, *steps], encoding)
     scope = Scope(
-        write,
+        translate,
         world,
         lambda each: world.names[helpers.name_of(each)],
         {each.name: each.function.parameters for each in module.actions},
-        levels_of(normal),
+        field_total_depths(normal),
     )
-    return Source(module, normal, scope, helpers.own, texts, false)
+    return ExportContext(module, normal, scope, helpers.own, texts, false)
 
 
 def _parts(
-    source: Source, abstract: tuple[Exported, ...]
+    source: ExportContext, abstract: tuple[TlaModule, ...]
 ) -> tuple[list[Definition], list[Definition], list[Definition]]:
     """Give the definitions: of the state, of the steps with what they need, and the claims."""
     init = behaviour.init(source)
     of_steps = list(behaviour.actions(source))
-    others = in_order(
+    others = sort_by_dependency(
         [*claims.helpers(source), *of_steps, *claims.claims(source)], source.module.init.span.path
     )
     fair = list(claims.fairness(source))
-    next_ = behaviour.next_(source)
-    early = needing(_symbols([init, next_, *fair]), others)
+    next_ = behaviour.next_relation(source)
+    early = dependency_closure(_symbols([init, next_, *fair]), others)
     names = [source.name(each.name) for each in source.module.fields]
     variables = f"vars == <<{', '.join(names)}>>"
     if len(variables) > COLUMNS:
         variables = "vars ==\n    <<" + _wrapped(names) + ">>"
     spec = r"Spec == Init /\ [][Next]_vars" + (r" /\ Fairness" if fair else "")
     steps = [each for each in others if each.name in early]
-    before = needing(init.symbols, others)
+    before = dependency_closure(init.symbols, others)
     first = [Definition("vars", variables), behaviour.type_ok(source)]
     first += [*(each for each in steps if each.name in before), init]
     steps = [each for each in steps if each.name not in before]
     steps += [next_, *fair, Definition("Spec", spec)]
     last = [each for each in others if each.name not in early]
-    last += [*claims.no_deadlock(source), *claims.of_runs(source)]
+    last += [*claims.deadlock_invariant(source), *claims.temporal_definitions(source)]
     for mapping, of in zip(source.module.refinements, abstract, strict=True):
         last += refinement(mapping, source, of.config.constants)
     return first, steps, last
@@ -172,10 +190,10 @@ def _parts(
 def _wrapped(names: list[str]) -> str:
 
     words = [*(f"{each}," for each in names[:-1]), names[-1]]
-    return "\n      ".join(lines_of(filled(words), COLUMNS - 8))
+    return "\n      ".join(render_lines(filled(words), COLUMNS - 8))
 
 
-def _about(text: str, source: Source) -> str:
+def _header_comment(text: str, source: ExportContext) -> str:
     """Give the heading: what the spec is, and which of its names are others here."""
     world = source.scope.world
     names = [(source.module.name, module_name(source.module.name)), *world.names.items()]
@@ -190,7 +208,9 @@ def _about(text: str, source: Source) -> str:
     return "\n".join([text.strip(), "", "Names that are others here:", *rows])
 
 
-def _configuration(source: Source, given: tuple[Constant, ...], defined: set[str]) -> Configuration:
+def _configuration(
+    source: ExportContext, given: tuple[Constant, ...], defined: set[str]
+) -> TlcConfig:
     module = source.module
     bounds = module.of_kind(ClaimKind.CONSTRAINT)
     invariants, properties = ["TypeOK"], list[str]()
@@ -199,7 +219,7 @@ def _configuration(source: Source, given: tuple[Constant, ...], defined: set[str
     invariants += [source.name(each.name) for each in module.of_kind(ClaimKind.INVARIANT)]
     of_runs = [each.name for each in (*module.of_kind(ClaimKind.STEP_INVARIANT), *module.temporal)]
     of_runs += [each.name for each in module.refinements]
-    return Configuration(
+    return TlcConfig(
         given,
         tuple(invariants),
         (*properties, *map(source.name, of_runs)),
@@ -209,7 +229,7 @@ def _configuration(source: Source, given: tuple[Constant, ...], defined: set[str
     )
 
 
-def twin_of(twin: Exported, base: Exported) -> Exported:
+def variant_module(twin: TlaModule, base: TlaModule) -> TlaModule:
     """Give the module of a broken twin, which says how it differs from that of the spec.
 
     It extends that one where only the constants have other values.

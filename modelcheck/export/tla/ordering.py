@@ -5,11 +5,11 @@ from __future__ import annotations
 from functools import reduce
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.layout import beside, symbol
-from modelcheck.export.tla.pieces import Level, Piece, applied, infix, junction, prefixed
-from modelcheck.export.tla.world import unsayable
-from modelcheck.ir.type_relations.joins import hull
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.export.tla.layout import concat, symbol
+from modelcheck.export.tla.pieces import Precedence, Term, applied, infix, junction, prefixed
+from modelcheck.export.tla.world import unsupported_error
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     BoolType,
     IntType,
@@ -32,49 +32,49 @@ def is_numeric(type_: Type, scope: Scope) -> bool:
     """Check whether the values of `type_` are numbers in TLA+."""
     if isinstance(type_, SortType):
         return type_.name not in scope.world.encoding.model_values
-    return all(isinstance(each, IntType | NeverType) for each in options_of(type_))
+    return all(isinstance(each, IntType | NeverType) for each in union_members(type_))
 
 
-def less(type_: Type, a: Piece, b: Piece, scope: Scope, span: Span) -> Piece:
+def less(type_: Type, a: Term, b: Term, scope: Scope, span: Span) -> Term:
     """Return the condition `a < b`. Raises: `SpecError` (MC610) if the order is not total."""
-    type_ = reduce(hull, options_of(type_))
+    type_ = reduce(interval_join, union_members(type_))
     if is_numeric(type_, scope):
-        return infix(a, "<", b, Level.COMPARE)
+        return infix(a, "<", b, Precedence.COMPARE)
     if (operator := _named_order(type_, scope)) is not None:
         return applied(operator, a, b)
     match type_:
         case BoolType():
-            return junction("/\\", [prefixed("~", a, Level.APPLIED), b])
+            return junction("/\\", [prefixed("~", a, Precedence.APPLIED), b])
         case RecordType() if is_tuple(type_.name):
             return lexicographic(type_, a, b, scope, span)
         case ListType(element):
             return applied("Precedes", a, b, comparator(element, scope, span))
         case _:
-            raise SpecError(unsayable(f"which {show_type(type_)} comes first", span))
+            raise SpecError(unsupported_error(f"which {show_type(type_)} comes first", span))
 
 
-def comparator(type_: Type, scope: Scope, span: Span, *, descending: bool = False) -> Piece:
+def comparator(type_: Type, scope: Scope, span: Span, *, descending: bool = False) -> Term:
     """Return the order of `type_` as an operator argument."""
     if not descending and (operator := _named_order(type_, scope)) is not None:
-        return Piece(symbol(operator))
+        return Term(symbol(operator))
     a, scope = scope.free("a")
     b, scope = scope.free("b")
     first, second = (b, a) if descending else (a, b)
-    body = less(type_, Piece(first), Piece(second), scope, span)
-    return Piece(beside(f"LAMBDA {a}, {b} : ", body.text), Level.OPEN)
+    body = less(type_, Term(first), Term(second), scope, span)
+    return Term(concat(f"LAMBDA {a}, {b} : ", body.text), Precedence.OPEN)
 
 
-def lexicographic(type_: RecordType, a: Piece, b: Piece, scope: Scope, span: Span) -> Piece:
+def lexicographic(type_: RecordType, a: Term, b: Term, scope: Scope, span: Span) -> Term:
     """Return the condition `a < b` for records or tuples: the first differing field decides."""
-    found: Piece | None = None
+    found: Term | None = None
     for name, part in reversed(type_.fields):
         one, other = (scope.world.attribute(each, name) for each in (a, b))
         before = less(part, one, other, scope, span)
         if found is not None:
-            same = infix(one, "=", other, Level.COMPARE)
+            same = infix(one, "=", other, Precedence.COMPARE)
             before = junction("\\/", [before, junction("/\\", [same, found])])
         found = before
-    return found or Piece("FALSE")
+    return found or Term("FALSE")
 
 
 def _named_order(type_: Type, scope: Scope) -> str | None:

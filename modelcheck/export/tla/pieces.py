@@ -10,13 +10,13 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.layout import Stacked, Text, Word, beside, flat, listed, stacked, symbol
+from modelcheck.export.tla.layout import Doc, Group, Word, concat, flat, group, listed, symbol
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 
-class Level(IntEnum):
+class Precedence(IntEnum):
     """How tightly a piece holds together, the loosest first."""
 
     OPEN = 0
@@ -39,22 +39,22 @@ _SHORT = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Piece:
+class Term:
     """A text and how tightly it holds together; `sign` is the operator of one that has several.
 
     A `LET` has its `definitions` and its `body`: one around it takes them in.
     """
 
-    text: Text
-    level: Level = Level.ATOM
+    text: Doc
+    level: Precedence = Precedence.ATOM
     sign: str = ""
-    definitions: tuple[Text, ...] = ()
-    body: Piece | None = None
+    definitions: tuple[Doc, ...] = ()
+    body: Term | None = None
 
-    def at(self, level: Level, sign: str = "") -> Text:
+    def at(self, level: Precedence, sign: str = "") -> Doc:
         """Give the text, in parentheses where it is looser than `level`, or of another `sign`."""
         fits = self.level > level or (self.level == level and self.sign == sign != "")
-        return self.text if fits else beside("(", self.text, ")")
+        return self.text if fits else concat("(", self.text, ")")
 
     @property
     def shown(self) -> str:
@@ -62,78 +62,78 @@ class Piece:
         return flat(self.text)
 
 
-def junction(sign: str, pieces: Iterable[Piece], *, always: bool = False) -> Piece:
+def junction(sign: str, pieces: Iterable[Term], *, always: bool = False) -> Term:
     """Give conjuncts or disjuncts; broken into a list, they need no parentheses."""
     parts = tuple(pieces)
     if len(parts) == 1:
         return parts[0]
-    whole = f" {sign} ".join(flat(each.at(Level.JUNCTION, sign)) for each in parts)
-    rows = tuple(beside(f"{sign} ", each.text) for each in parts)
-    return Piece(Stacked(rows, whole, always=always), Level.JUNCTION, sign)
+    whole = f" {sign} ".join(flat(each.at(Precedence.JUNCTION, sign)) for each in parts)
+    rows = tuple(concat(f"{sign} ", each.text) for each in parts)
+    return Term(Group(rows, whole, always=always), Precedence.JUNCTION, sign)
 
 
-def infix(left: Piece, sign: str, right: Piece, level: Level, *, chains: bool = False) -> Piece:
+def infix(left: Term, sign: str, right: Term, level: Precedence, *, chains: bool = False) -> Term:
     """Give a binary operation; one that `chains` goes on to the left without parentheses."""
     first, second = left.at(level, sign if chains else ""), right.at(level)
-    if level is Level.RANGE:
-        return Piece(beside(first, sign, second), level)
+    if level is Precedence.RANGE:
+        return Term(concat(first, sign, second), level)
     if sign == ":>":
-        return Piece(beside(first, " ", symbol(sign), " ", second), level)
+        return Term(concat(first, " ", symbol(sign), " ", second), level)
     is_short = len(flat(first)) <= _SHORT and isinstance(first, str | Word)
     whole = (
-        beside(first, " ", symbol(sign), " ", second)
+        concat(first, " ", symbol(sign), " ", second)
         if is_short
-        else stacked(first, beside(symbol(sign), " ", second))
+        else group(first, concat(symbol(sign), " ", second))
     )
-    return Piece(whole, level, sign if chains else "")
+    return Term(whole, level, sign if chains else "")
 
 
-def applied(name: str, *arguments: Piece) -> Piece:
+def applied(name: str, *arguments: Term) -> Term:
     """Give an operator on its arguments."""
     if not arguments:
-        return Piece(symbol(name))
-    return Piece(listed(beside(symbol(name), "("), [each.text for each in arguments], ")"))
+        return Term(symbol(name))
+    return Term(listed(concat(symbol(name), "("), [each.text for each in arguments], ")"))
 
 
-def indexed(function: Piece, index: Piece) -> Piece:
+def indexed(function: Term, index: Term) -> Term:
     """Give `function[index]`."""
-    return Piece(beside(function.at(Level.APPLIED), "[", index.text, "]"))
+    return Term(concat(function.at(Precedence.APPLIED), "[", index.text, "]"))
 
 
-def prefixed(sign: str, operand: Piece, level: Level) -> Piece:
+def prefixed(sign: str, operand: Term, level: Precedence) -> Term:
     """Give an operator before its operand."""
-    return Piece(beside(sign, operand.at(level)), level)
+    return Term(concat(sign, operand.at(level)), level)
 
 
-def bound(head: Text, body: Piece) -> Piece:
+def binder(head: Doc, body: Term) -> Term:
     r"""Give `\A x \in S : body`, and whatever else goes on as far as it can."""
-    return Piece(stacked(head, body.text, by=4), Level.OPEN)
+    return Term(group(head, body.text, by=4), Precedence.OPEN)
 
 
-def choice(test: Piece, then: Piece, otherwise: Piece) -> Piece:
+def if_then_else(test: Term, then: Term, otherwise: Term) -> Term:
     """Give `IF test THEN then ELSE otherwise`."""
     parts = (
-        beside("IF ", test.text),
-        beside("THEN ", then.text),
-        beside("ELSE ", otherwise.text),
+        concat("IF ", test.text),
+        concat("THEN ", then.text),
+        concat("ELSE ", otherwise.text),
     )
-    return Piece(stacked(*parts), Level.OPEN)
+    return Term(group(*parts), Precedence.OPEN)
 
 
-def where(definitions: Iterable[Text], body: Piece) -> Piece:
+def let_in(definitions: Iterable[Doc], body: Term) -> Term:
     """Give `LET definitions IN body`."""
     found = tuple(definitions)
     if not found:
         return body
     while body.body is not None:
         found, body = (*found, *body.definitions), body.body
-    text = stacked(beside("LET ", stacked(*found, always=True)), beside("IN  ", body.text))
-    return Piece(text, Level.OPEN, definitions=found, body=body)
+    text = group(concat("LET ", group(*found, always=True)), concat("IN  ", body.text))
+    return Term(text, Precedence.OPEN, definitions=found, body=body)
 
 
-def braces(*parts: Text) -> Piece:
+def braces(*parts: Doc) -> Term:
     """Give parts in braces."""
-    return Piece(beside("{", *parts, "}"))
+    return Term(concat("{", *parts, "}"))
 
 
-NOTHING = Piece("{}")
+EMPTY_SET = Term("{}")

@@ -8,24 +8,24 @@ from typing import TYPE_CHECKING
 from modelcheck.export.tla.constants import constants
 from modelcheck.export.tla.definitions import Definition, comment
 from modelcheck.export.tla.identifiers import module_name
-from modelcheck.export.tla.layout import beside, lines_of, stacked, symbols_in
-from modelcheck.export.tla.world import unsayable, world_of
+from modelcheck.export.tla.layout import concat, group, render_lines, symbols_in
+from modelcheck.export.tla.world import build_encoding, unsupported_error
 from modelcheck.ir.expr import Expr, Local
 from modelcheck.ir.stmt import Return
-from modelcheck.passes.normalise import value_of
+from modelcheck.passes.normalise import function_as_expression
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from modelcheck.export.tla.constants import Constant
-    from modelcheck.export.tla.definitions import Source
-    from modelcheck.export.tla.layout import Text
+    from modelcheck.export.tla.definitions import ExportContext
+    from modelcheck.export.tla.layout import Doc
     from modelcheck.ir.module import Module, Refinement, Typed
 
 
 def refinement(
-    mapping: Refinement, source: Source, given: Iterable[Constant]
+    mapping: Refinement, source: ExportContext, given: Iterable[Constant]
 ) -> Iterator[Definition]:
     """Give the instance, and the claim that every step is one of its steps.
 
@@ -35,20 +35,20 @@ def refinement(
     world, given = source.scope.world, tuple(given)
     own = {each.name: each.value for each in constants(source, world.taken)}
     shared = {each.name for each in given if own.get(each.name) == each.value}
-    rows: list[Text] = [
-        beside(f"{each.name} <- ", world.literal(each.value).text)
+    rows: list[Doc] = [
+        concat(f"{each.name} <- ", world.literal(each.value).text)
         for each in given
         if each.name not in shared
     ]
-    variables = world_of(mapping.abstract, (), world.encoding).names
+    variables = build_encoding(mapping.abstract, (), world.encoding).names
     for name, value in mapped_fields(mapping, source.module):
-        rows.append(stacked(f"{variables[name]} <-", source.scope(value).text, by=4))
+        rows.append(group(f"{variables[name]} <-", source.scope(value).text, by=4))
     if not rows:
-        raise SpecError(unsayable("a refinement of nothing", mapping.function.span))
+        raise SpecError(unsupported_error("a refinement of nothing", mapping.function.span))
     *others, last = rows
-    whole = stacked(*(beside(each, ",") for each in others), last, always=True)
-    lines = lines_of(beside("    ", whole))
-    of = source.name(instance_of(mapping, source.module))
+    whole = group(*(concat(each, ",") for each in others), last, always=True)
+    lines = render_lines(concat("    ", whole))
+    of = source.name(instance_name(mapping, source.module))
     instance = "\n".join([f"{of} == INSTANCE {module_name(mapping.abstract.name)} WITH", *lines])
     yield Definition(of, instance, symbols_in(whole) | shared, mapping.function.span)
     name = source.name(mapping.name)
@@ -64,10 +64,13 @@ def mapped_fields(mapping: Refinement, module: Typed) -> Iterator[tuple[str, Exp
     for each in mapping.abstract.fields:
         told = Local(f"{mapping.mapped}.{each.name}", each.type, span=each.span)
         body = (*mapping.function.body, Return(told, span=each.span))
-        yield each.name, value_of(module, replace(mapping.function, body=body, result=each.type))
+        yield (
+            each.name,
+            function_as_expression(module, replace(mapping.function, body=body, result=each.type)),
+        )
 
 
-def instance_of(mapping: Refinement, module: Module) -> str:
+def instance_name(mapping: Refinement, module: Module) -> str:
     """Give the name of the instance: of several, each has that of its mapping."""
     # The dot keeps it apart from the spec's own names, and is dropped from the identifier.
     return ".Abstract" if len(module.refinements) == 1 else f".Abstract_{mapping.name}"

@@ -6,38 +6,38 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.export.tla.pieces import Piece
-from modelcheck.export.tla.whole import Levels, named
+from modelcheck.export.tla.pieces import Term
+from modelcheck.export.tla.whole import TotalDepths, bind_total_depth
 from modelcheck.ir.expr import And, Compare, Expr, Literal, Local, Relation
 from modelcheck.ir.types import IntType, Type
-from modelcheck.passes.facts import uses
+from modelcheck.passes.facts import use_count
 from modelcheck.passes.ranges import bounds_of
 
 if TYPE_CHECKING:
-    from modelcheck.export.tla.world import World
+    from modelcheck.export.tla.world import ValueEncoding
     from modelcheck.ir.stmt import Function, Parameter
 
-Write: TypeAlias = "Callable[[Expr, Scope], Piece]"
+Translator: TypeAlias = "Callable[[Expr, Scope], Term]"
 
 
 @dataclass(frozen=True, slots=True)
 class Scope:
     """A place in a module; called with an expression, it gives what that is there."""
 
-    write: Write = field(repr=False)
-    world: World = field(repr=False)
+    write: Translator = field(repr=False)
+    world: ValueEncoding = field(repr=False)
     helper: Callable[[Function], str] = field(repr=False)
     """Gives the name of the operator that a helper has become."""
     actions: Mapping[str, tuple[Parameter, ...]]
     """The parameters of each action."""
-    levels: Levels
+    levels: TotalDepths
     """How many levels of the dicts in fields and names have every key."""
     bounds: Mapping[str, Type] = field(default_factory=dict[str, Type])
     """Between which numbers names lie."""
-    names: Mapping[str, Piece] = field(default_factory=dict[str, Piece])
+    names: Mapping[str, Term] = field(default_factory=dict[str, Term])
     """What stands for parameters, local names and bound variables."""
-    aliases: Mapping[str, Callable[[frozenset[str]], Piece]] = field(
-        default_factory=dict[str, Callable[[frozenset[str]], Piece]], repr=False
+    aliases: Mapping[str, Callable[[frozenset[str]], Term]] = field(
+        default_factory=dict[str, Callable[[frozenset[str]], Term]], repr=False
     )
     """Names that stand for an expression, written anew around the variables bound at each use."""
     taken: frozenset[str] = frozenset()
@@ -51,14 +51,14 @@ class Scope:
     held: Expr | None = None
     """What `@` stands for."""
 
-    def __call__(self, expr: Expr) -> Piece:
+    def __call__(self, expr: Expr) -> Term:
         """Give the expression as TLA+."""
         return self.write(expr, self)
 
     def binding(self, name: str) -> tuple[str, Scope]:
         """Give what a bound name is called in TLA+, and the place where it is known."""
         written, inside = self.free(name)
-        return written, inside.where(name, Piece(written), is_rigid=True)
+        return written, inside.where(name, Term(written), is_rigid=True)
 
     def with_parameters(self, parameters: Iterable[Parameter]) -> Scope:
         """Return the scope in which `parameters` are bound."""
@@ -76,17 +76,17 @@ class Scope:
             written = f"{plain}{number}"
         return written, replace(self, taken=self.taken | {written})
 
-    def where(self, name: str, piece: Piece, *, is_rigid: bool = False) -> Scope:
+    def where(self, name: str, piece: Term, *, is_rigid: bool = False) -> Scope:
         """Give the place where `piece` stands for a name."""
         rigid = self.rigid | {name} if is_rigid else self.rigid - {name}
         aliases = {each: write for each, write in self.aliases.items() if each != name}
         names = {**self.names, name: piece}
         return replace(self._forgetting(name), names=names, aliases=aliases, rigid=rigid)
 
-    def aliasing(self, name: str, write: Callable[[Scope], Piece], origin: Scope) -> Scope:
+    def aliasing(self, name: str, write: Callable[[Scope], Term], origin: Scope) -> Scope:
         """Return the scope in which `name` stands for what `write` returns in `origin`."""
 
-        def alias(taken: frozenset[str]) -> Piece:
+        def alias(taken: frozenset[str]) -> Term:
             return write(replace(origin, taken=taken, held=None))
 
         aliases = {**self.aliases, name: alias}
@@ -99,19 +99,19 @@ class Scope:
         return replace(
             self,
             bounds={each: type_ for each, type_ in self.bounds.items() if each != name},
-            known=frozenset(each for each in self.known if not uses(each, name)),
-            held=None if self.held is not None and uses(self.held, name) else self.held,
+            known=frozenset(each for each in self.known if not use_count(each, name)),
+            held=None if self.held is not None and use_count(self.held, name) else self.held,
         )
 
-    def lookup(self, name: str) -> Piece:
+    def lookup(self, name: str) -> Term:
         """Return what stands for a local name."""
         return self.aliases[name](self.taken) if name in self.aliases else self.names[name]
 
     def defining(self, name: str, value: Expr) -> tuple[str, Scope]:
         """Give what a name is called that stands for `value`, and the place where it does."""
         written, inside = self.free(name)
-        inside = inside.where(name, Piece(written)).within(name, bounds_of(value, self.bounds))
-        return written, replace(inside, levels=named(name, value, self.levels))
+        inside = inside.where(name, Term(written)).within(name, bounds_of(value, self.bounds))
+        return written, replace(inside, levels=bind_total_depth(name, value, self.levels))
 
     def within(self, name: str, type_: Type) -> Scope:
         """Give the place where the values of a name are of a type with these bounds."""

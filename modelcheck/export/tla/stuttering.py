@@ -10,11 +10,11 @@ from modelcheck.ir.expr import (
     Compare,
     Conditional,
     Expr,
+    FieldRead,
     Let,
     Or,
     Quantified,
     Quantifier,
-    Read,
     Relation,
 )
 from modelcheck.ir.walk import rewrite
@@ -27,7 +27,7 @@ def holds_when_unchanged(condition: Expr) -> bool:
     """Check whether `condition` is evidently true if `old(self)` is `self`. May miss cases."""
 
     def rule(expr: Expr) -> Expr:
-        return replace(expr, old=False) if isinstance(expr, Read | Call) else expr
+        return replace(expr, old=False) if isinstance(expr, FieldRead | Call) else expr
 
     return _is_tautology(rewrite(condition, rule))
 

@@ -9,38 +9,38 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.layout import Text, beside, hung, listed
+from modelcheck.export.tla.layout import Doc, concat, hung, listed
 from modelcheck.export.tla.pieces import (
-    Level,
-    Piece,
+    Precedence,
+    Term,
     applied,
     braces,
-    choice,
+    if_then_else,
     indexed,
     infix,
     junction,
     prefixed,
 )
-from modelcheck.export.tla.rounds import function, place, round_of
-from modelcheck.export.tla.whole import levels
+from modelcheck.export.tla.rounds import bind_generator, function, one_based_index
+from modelcheck.export.tla.whole import total_depth
 from modelcheck.ir.expr import (
-    At,
     Compare,
     Domain,
     Expr,
     GetOr,
+    Index,
     IsInstance,
     Keys,
     Literal,
     Local,
     Lookup,
-    MapOf,
+    MapComprehension,
     Membership,
     Merge,
     Narrow,
     Relation,
     Removed,
-    Updated,
+    Store,
 )
 from modelcheck.ir.types import NONE, BagType, ListType, MapType
 
@@ -48,103 +48,107 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
 
 
-def updated(expr: Updated, scope: Scope) -> Piece:
+def translate_update(expr: Store, scope: Scope) -> Term:
     """Give a function or sequence with another value in one place."""
     if isinstance(expr.type, BagType):
         value, key = scope(expr.value), scope(expr.key)
         return applied("WithCount", scope(expr.operand), key, value)
-    if isinstance(expr.type, MapType) and not levels(expr.operand, scope.levels):
+    if isinstance(expr.type, MapType) and not total_depth(expr.operand, scope.levels):
         inner = scope.holding(None)
-        one = infix(inner(expr.key), ":>", inner(expr.value), Level.SET)
-        return infix(Piece(beside("(", one.text, ")")), "@@", scope(expr.operand), Level.MERGE)
+        one = infix(inner(expr.key), ":>", inner(expr.value), Precedence.SET)
+        return infix(Term(concat("(", one.text, ")")), "@@", scope(expr.operand), Precedence.MERGE)
     base, changes = _changes(expr, scope)
-    head = beside(scope(base).at(Level.MERGE), " EXCEPT")
-    return Piece(beside("[", hung(head, listed("", changes, ""), by=1), "]"))
+    head = concat(scope(base).at(Precedence.MERGE), " EXCEPT")
+    return Term(concat("[", hung(head, listed("", changes, ""), by=1), "]"))
 
 
-def _changes(expr: Updated, scope: Scope) -> tuple[Expr, list[Text]]:
+def _changes(expr: Store, scope: Scope) -> tuple[Expr, list[Doc]]:
     """Give what is changed, and each change in the order in which they are made."""
-    base, before = expr.operand, list[Text]()
-    if isinstance(base, Updated) and _has_place(base, scope):
+    base, before = expr.operand, list[Doc]()
+    if isinstance(base, Store) and _has_place(base, scope):
         base, before = _changes(base, scope)
     path, held, value = [_place(expr.key, expr, scope)], _at(expr), expr.value
-    while isinstance(value, Updated) and value.operand == held and _has_place(value, scope):
+    while isinstance(value, Store) and value.operand == held and _has_place(value, scope):
         path.append(_place(value.key, value, scope))
         held, value = _at(value), value.value
     written = scope.holding(held)(value)
-    return base, [*before, hung(beside("!", *path, " ="), written.text)]
+    return base, [*before, hung(concat("!", *path, " ="), written.text)]
 
 
-def _has_place(expr: Updated, scope: Scope) -> bool:
+def _has_place(expr: Store, scope: Scope) -> bool:
     match expr.type:
         case MapType():
-            return levels(expr.operand, scope.levels) > 0
+            return total_depth(expr.operand, scope.levels) > 0
         case ListType():
             return True
         case _:
             return False
 
 
-def _at(expr: Updated) -> Expr:
-    kind = At if isinstance(expr.type, ListType) else Lookup
+def _at(expr: Store) -> Expr:
+    kind = Index if isinstance(expr.type, ListType) else Lookup
     type_ = expr.type.value if isinstance(expr.type, MapType) else expr.type.element
     return kind(expr.operand, expr.key, type_)
 
 
-def _place(key: Expr, expr: Updated, scope: Scope) -> Text:
+def _place(key: Expr, expr: Store, scope: Scope) -> Doc:
     plain = scope.holding(None)
-    at = place(expr.operand, key, plain) if isinstance(expr.type, ListType) else plain(key)
-    return beside("[", at.text, "]")
+    at = (
+        one_based_index(expr.operand, key, plain) if isinstance(expr.type, ListType) else plain(key)
+    )
+    return concat("[", at.text, "]")
 
 
-def merged(expr: Merge, scope: Scope) -> Piece:
+def translate_merge(expr: Merge, scope: Scope) -> Term:
     """Give two functions as one, in which the values of the right one count."""
     match expr.right:
-        case MapOf(Local(key), value, (generator,)) if (
-            levels(expr.left, scope.levels) and (key,) == generator.targets
+        case MapComprehension(Local(key), value, (generator,)) if (
+            total_depth(expr.left, scope.levels) and (key,) == generator.targets
         ):
             every = scope.world.set_of(expr.type.key)
-            one = round_of(generator, scope)
+            one = bind_generator(generator, scope)
             tests = list(map(one.scope, one.conditions))
             if not (
                 isinstance(generator.iterable, Domain) and generator.iterable.of == expr.type.key
             ):
-                tests.insert(0, infix(Piece(one.name), r"\in", one.of, Level.COMPARE))
-            old = indexed(scope.free(key)[1](expr.left), Piece(one.name))
+                tests.insert(0, infix(Term(one.name), r"\in", one.of, Precedence.COMPARE))
+            old = indexed(scope.free(key)[1](expr.left), Term(one.name))
             new = one.scope.given(*one.conditions)(value)
-            body = choice(junction("/\\", tests), new, old) if tests else new
-            return function(beside(rf"{one.name} \in ", every.text), body)
+            body = if_then_else(junction("/\\", tests), new, old) if tests else new
+            return function(concat(rf"{one.name} \in ", every.text), body)
         case _:
-            return infix(scope(expr.right), "@@", scope(expr.left), Level.MERGE, chains=True)
+            return infix(scope(expr.right), "@@", scope(expr.left), Precedence.MERGE, chains=True)
 
 
-def removed(expr: Removed, scope: Scope) -> Piece:
+def translate_removal(expr: Removed, scope: Scope) -> Term:
     """Give a collection without something that must be in it."""
     match expr.type:
         case ListType():
             if expr.key == Literal(0, expr.key.type):
                 return applied("Tail", scope(expr.operand))
-            return applied("RemoveAt", scope(expr.operand), place(expr.operand, expr.key, scope))
+            return applied(
+                "RemoveAt", scope(expr.operand), one_based_index(expr.operand, expr.key, scope)
+            )
         case MapType():
             return applied("Without", scope(expr.operand), _present(expr, scope))
         case _:
             gone = braces(_present(expr, scope).text)
-            return infix(scope(expr.operand), "\\", gone, Level.SET)
+            return infix(scope(expr.operand), "\\", gone, Precedence.SET)
 
 
-def _present(expr: Removed, scope: Scope) -> Piece:
+def _present(expr: Removed, scope: Scope) -> Term:
     """Give what is removed; where it may not be there, it is looked for first."""
     plain = scope.holding(None)
     key = plain(expr.key)
-    if is_there(expr.key, expr.operand, scope):
+    if is_known_member(expr.key, expr.operand, scope):
         return key
     held = plain(expr.operand)
     if isinstance(expr.type, MapType):
-        held = prefixed("DOMAIN ", held, Level.APPLIED)
+        held = prefixed("DOMAIN ", held, Precedence.APPLIED)
     return applied("Present", key, held)
 
 
-def is_there(element: Expr, container: Expr, scope: Scope) -> bool:
+def is_known_member(element: Expr, container: Expr, scope: Scope) -> bool:
     """Tell whether the element is known to be in the container."""
     held = _plain(container)
     for known in scope.known:
@@ -160,7 +164,7 @@ def is_there(element: Expr, container: Expr, scope: Scope) -> bool:
                     return True
             case _:
                 pass
-    return isinstance(container.type, MapType) and levels(container, scope.levels) > 0
+    return isinstance(container.type, MapType) and total_depth(container, scope.levels) > 0
 
 
 def _plain(expr: Expr) -> Expr:

@@ -13,38 +13,38 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.expr import (
-    Component,
     Conditional,
     Domain,
     Expr,
+    FieldRead,
     Fold,
     Generator,
     Let,
     Literal,
     Local,
     Lookup,
-    MapOf,
+    MakeTuple,
+    MapComprehension,
     Merge,
     Narrow,
-    Read,
-    TupleOf,
-    Updated,
+    Store,
+    TupleItem,
 )
 from modelcheck.ir.module import Bind
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import MapType, Type
 from modelcheck.ir.values import MapValue
 
 if TYPE_CHECKING:
-    from modelcheck.ir.module import Normal, NormalStep
+    from modelcheck.ir.module import GuardedCommand, NormalModule
 
-Levels: TypeAlias = Mapping[str, int]
+TotalDepths: TypeAlias = Mapping[str, int]
 """For fields and local names, how many levels of dicts in them have every key."""
 
 
-def levels_of(normal: Normal) -> dict[str, int]:
+def field_total_depths(normal: NormalModule) -> dict[str, int]:
     """Give the levels of the fields."""
-    found = {each.name: depth_of(each.type) for each in normal.module.fields}
+    found = {each.name: dict_nesting_depth(each.type) for each in normal.module.fields}
     while True:
         before = dict(found)
         for step in (normal.init, *normal.actions):
@@ -53,7 +53,7 @@ def levels_of(normal: Normal) -> dict[str, int]:
             return found
 
 
-def depth_of(type_: Type) -> int:
+def dict_nesting_depth(type_: Type) -> int:
     """Give how many dicts in dicts the type has."""
     depth = 0
     while isinstance(type_, MapType):
@@ -61,51 +61,51 @@ def depth_of(type_: Type) -> int:
     return depth
 
 
-def _lower(step: NormalStep, found: dict[str, int]) -> None:
+def _lower(step: GuardedCommand, found: dict[str, int]) -> None:
     known = dict(found)
     for clause in step.clauses:
         if isinstance(clause, Bind):
-            known = named(clause.name, clause.value, known)
+            known = bind_total_depth(clause.name, clause.value, known)
     for name, value in step.updates:
-        found[name] = min(found[name], levels(value, known))
+        found[name] = min(found[name], total_depth(value, known))
 
 
-def levels(expr: Expr, known: Levels) -> int:
+def total_depth(expr: Expr, known: TotalDepths) -> int:
     """Give the levels of an expression."""
-    if not any(isinstance(each, MapType) for each in options_of(expr.type)):
-        return _ANY
+    if not any(isinstance(each, MapType) for each in union_members(expr.type)):
+        return _UNBOUNDED_DEPTH
     match expr:
-        case Read(name) | Local(name):
+        case FieldRead(name) | Local(name):
             return known.get(name, 0)
         case Narrow(operand):
-            return levels(operand, known)
+            return total_depth(operand, known)
         case Literal(value):
-            return 0 if isinstance(value, MapValue) else _ANY
+            return 0 if isinstance(value, MapValue) else _UNBOUNDED_DEPTH
         case Conditional(_, then, otherwise):
-            return min(levels(then, known), levels(otherwise, known))
+            return min(total_depth(then, known), total_depth(otherwise, known))
         case Let(name, value, body):
-            return levels(body, {**known, name: levels(value, known)})
+            return total_depth(body, {**known, name: total_depth(value, known)})
         case Lookup(operand):
-            return max(levels(operand, known) - 1, 0)
-        case Updated(operand, _, value):
-            held = levels(operand, known)
-            return min(held, 1 + levels(value, known))
+            return max(total_depth(operand, known) - 1, 0)
+        case Store(operand, _, value):
+            held = total_depth(operand, known)
+            return min(held, 1 + total_depth(value, known))
         case Merge(left, right):
-            held = levels(left, known)
-            return min(held, max(1, levels(right, known))) if held else 0
-        case MapOf(Local(key), value, (Generator((target,), _, Domain(of), ()),), type_):
-            return 1 + levels(value, known) if key == target and of == type_.key else 0
-        case Component(Fold() as fold, index):
+            held = total_depth(left, known)
+            return min(held, max(1, total_depth(right, known))) if held else 0
+        case MapComprehension(Local(key), value, (Generator((target,), _, Domain(of), ()),), type_):
+            return 1 + total_depth(value, known) if key == target and of == type_.key else 0
+        case TupleItem(Fold() as fold, index):
             return carried_levels(fold, known)[index]
-        case Component(Local(name), index):
+        case TupleItem(Local(name), index):
             return known.get(f"{name}[{index}]", 0)
         case _:
             return 0
 
 
-def carried_levels(fold: Fold, known: Levels) -> list[int]:
+def carried_levels(fold: Fold, known: TotalDepths) -> list[int]:
     """Give the levels of what a loop carries, in the end."""
-    held = [levels(each, known) for each in fold.initial]
+    held = [total_depth(each, known) for each in fold.initial]
     while True:
         inside = {**known, **dict(zip(fold.names, held, strict=True))}
         after = [
@@ -117,29 +117,29 @@ def carried_levels(fold: Fold, known: Levels) -> list[int]:
         held = after
 
 
-def _of_tuple(step: Expr, size: int, known: Levels) -> list[int]:
+def _of_tuple(step: Expr, size: int, known: TotalDepths) -> list[int]:
     match step:
-        case TupleOf(items):
-            return [levels(each, known) for each in items]
+        case MakeTuple(items):
+            return [total_depth(each, known) for each in items]
         case Conditional(_, then, otherwise):
             pairs = zip(
                 _of_tuple(then, size, known), _of_tuple(otherwise, size, known), strict=True
             )
             return [min(pair) for pair in pairs]
         case Let(name, value, body):
-            return _of_tuple(body, size, {**known, name: levels(value, known)})
+            return _of_tuple(body, size, {**known, name: total_depth(value, known)})
         case _:
             return [0] * size
 
 
-def named(name: str, value: Expr, known: Levels) -> dict[str, int]:
+def bind_total_depth(name: str, value: Expr, known: TotalDepths) -> dict[str, int]:
     """Give what is known where `name` stands for `value`."""
     inner = value.then if isinstance(value, Conditional) else value
-    found = {**known, name: levels(value, known)}
+    found = {**known, name: total_depth(value, known)}
     if isinstance(inner, Fold):
         found |= {f"{name}[{n}]": each for n, each in enumerate(carried_levels(inner, known))}
     return found
 
 
-_ANY = 99
+_UNBOUNDED_DEPTH = 99
 """Of what is not a dict, every level has every key."""

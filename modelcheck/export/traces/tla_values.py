@@ -8,12 +8,12 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from modelcheck.export.traces.told import Pairs, UnreadableError
+from modelcheck.export.traces.told import RawFunction, TraceParseError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.export.traces.told import Raw
+    from modelcheck.export.traces.told import RawValue
 
 _T = TypeVar("_T")
 
@@ -23,20 +23,20 @@ _INTEGER: Final = re.compile(r"-?[0-9]{1,4000}")  # `int` refuses more than 4300
 _MAX_RANGE: Final = 1_000_000
 
 
-def value_in(text: str) -> Raw:
-    """Give the value that the text is.  Raises: `UnreadableError`."""
-    reader = _Reader(text)
+def parse_value(text: str) -> RawValue:
+    """Give the value that the text is.  Raises: `TraceParseError`."""
+    reader = _Parser(text)
     found = reader.value()
     if not reader.is_done:
-        raise UnreadableError(_unexpected(reader.next))
+        raise TraceParseError(_unexpected(reader.next))
     return found
 
 
 def parse_integer(text: str) -> int:
-    """Return the integer that `text` spells in decimal. Raises: `UnreadableError`."""
+    """Return the integer that `text` spells in decimal. Raises: `TraceParseError`."""
     if not _INTEGER.fullmatch(text):
         message = f"{text[:20]!r} is not an integer, or has too many digits"
-        raise UnreadableError(message)
+        raise TraceParseError(message)
     return int(text)
 
 
@@ -44,7 +44,7 @@ def _unexpected(token: str) -> str:
     return f"there is {token or 'an end'} in the middle of a value"
 
 
-class _Reader:
+class _Parser:
     """Goes through the words of a value from left to right."""
 
     def __init__(self, text: str) -> None:
@@ -53,7 +53,7 @@ class _Reader:
         while place < end:
             found = _TOKEN.match(text, place)
             if found is None:
-                raise UnreadableError(_unexpected(text[place : place + 10].strip()))
+                raise TraceParseError(_unexpected(text[place : place + 10].strip()))
             self._tokens.append(found[1])
             place = found.end()
         self._at = 0
@@ -69,11 +69,11 @@ class _Reader:
     def _take(self, *wanted: str) -> str:
         token = self.next
         if not token or (wanted and token not in wanted):
-            raise UnreadableError(_unexpected(token))
+            raise TraceParseError(_unexpected(token))
         self._at += 1
         return token
 
-    def value(self) -> Raw:
+    def value(self) -> RawValue:
         token = self._take()
         match token:
             case "{":
@@ -81,7 +81,7 @@ class _Reader:
             case "<<":
                 return tuple(self._listed(">>", self.value))
             case "[":
-                return Pairs(tuple(self._listed("]", lambda: self._pair("|->"))))
+                return RawFunction(tuple(self._listed("]", lambda: self._pair("|->"))))
             case "(":
                 return self._function()
             case "TRUE" | "FALSE":
@@ -93,18 +93,18 @@ class _Reader:
             case _ if token[0].isalpha() or token[0] == "_":
                 return token
             case _:
-                raise UnreadableError(_unexpected(token))
+                raise TraceParseError(_unexpected(token))
 
-    def _number(self, first: int) -> Raw:
+    def _number(self, first: int) -> RawValue:
         if self.next != "..":
             return first
         self._take()
         last = self.value()
         if not isinstance(last, int):
-            raise UnreadableError(_unexpected(".."))
+            raise TraceParseError(_unexpected(".."))
         if last - first > _MAX_RANGE:
             message = f"the range {first}..{last} is too large"
-            raise UnreadableError(message)
+            raise TraceParseError(message)
         return tuple(range(first, last + 1))
 
     def _listed(self, end: str, item: Callable[[], _T]) -> list[_T]:
@@ -116,13 +116,13 @@ class _Reader:
         self._take(end)
         return found
 
-    def _pair(self, sign: str) -> tuple[Raw, Raw]:
+    def _pair(self, sign: str) -> tuple[RawValue, RawValue]:
         key = self.value()
         self._take(sign)
         return key, self.value()
 
-    def _function(self) -> Pairs:
+    def _function(self) -> RawFunction:
         found = [self._pair(":>")]
         while self._take("@@", ")") == "@@":
             found.append(self._pair(":>"))
-        return Pairs(tuple(found))
+        return RawFunction(tuple(found))

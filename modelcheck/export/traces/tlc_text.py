@@ -9,13 +9,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.traces.tla_values import value_in
-from modelcheck.export.traces.told import Told, UnreadableError
+from modelcheck.export.traces.tla_values import parse_value
+from modelcheck.export.traces.told import RawTrace, TraceParseError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from modelcheck.export.traces.told import Raw
+    from modelcheck.export.traces.told import RawValue
 
 _ANSI_COLOR: Final = re.compile(r"\x1b\[[\d;]*m")
 _TOOL_MARKER: Final = re.compile(r"^@!@!@(?:START|END)MSG .*$", re.MULTILINE)
@@ -33,27 +33,27 @@ _VARIABLE: Final = re.compile(r"^(?:/\\ )?(\w+) = ", re.MULTILINE)
 _ACTION: Final = re.compile(r"<(\w+)(?:\(.*\))? line ")
 
 
-def parse_tlc_text(output: str) -> Told | None:
+def parse_tlc_text(output: str) -> RawTrace | None:
     """Return the first trace in TLC's output, or `None` if the text is not from TLC.
 
-    Raises: `UnreadableError` if it is from TLC, and has no well-formed trace.
+    Raises: `TraceParseError` if it is from TLC, and has no well-formed trace.
     """
     lines = [" ".join(line.split()) for line in _ANSI_COLOR.sub("", output).split("\n")]
     text = _TOOL_MARKER.sub("", "\n".join(lines))
     headers = list(_HEADER.finditer(text))
     if not headers:
         if initial := _INITIAL.search(text):
-            return Told((_parse_state(text[initial.end() :], 1),), (None,))
+            return RawTrace((_parse_state(text[initial.end() :], 1),), (None,))
         if _TOOL_MARKER.search(output) or "TLC2 Version" in output:
             message = "this output of TLC has no trace"
-            raise UnreadableError(message)
+            raise TraceParseError(message)
         return None
     for at, line in enumerate(lines, 1):
         # Skipping such a line would silently shorten the trace.
         if _HEADER_WORDS.search(line) and not _HEADER.match(line):
             message = f"line {at} has text before `State` or `Back to state`"
-            raise UnreadableError(message)
-    states: list[Mapping[str, Raw]] = []
+            raise TraceParseError(message)
+    states: list[Mapping[str, RawValue]] = []
     actions: list[str | None] = []
     ends = [*(each.start() for each in headers[1:]), len(text)]
     for header, end in zip(headers, ends, strict=True):
@@ -64,33 +64,33 @@ def parse_tlc_text(output: str) -> Told | None:
             target = back[1] or header["tool_number"]
             if target is None:
                 message = "`Back to state` has no number"
-                raise UnreadableError(message)
-            return Told(tuple(states), tuple(actions), int(target) - 1, action)
+                raise TraceParseError(message)
+            return RawTrace(tuple(states), tuple(actions), int(target) - 1, action)
         number = int(header["number"] or header["tool_number"])
         if number == 1 and states:  # With `-continue`, the next trace starts here.
             break
         if number != len(states) + 1:
             message = f"state {number} stands where state {len(states) + 1} is expected"
-            raise UnreadableError(message)
+            raise TraceParseError(message)
         if "Stuttering" in label.partition(" line ")[0] and action is None:
             break
         states.append(_parse_state(text[header.end() : end], number))
         actions.append(action)
-    return Told(tuple(states), tuple(actions))
+    return RawTrace(tuple(states), tuple(actions))
 
 
-def _parse_state(text: str, number: int) -> Mapping[str, Raw]:
+def _parse_state(text: str, number: int) -> Mapping[str, RawValue]:
     """Return the variables in the first paragraph of `text`."""
     before, *parts = _VARIABLE.split(text.lstrip("\n").partition("\n\n")[0])
     names, values = parts[::2], parts[1::2]
     if before or not names:
         message = f"state {number} does not start with `variable = value`"
-        raise UnreadableError(message)
+        raise TraceParseError(message)
     if len(set(names)) < len(names):
         message = f"state {number} has a variable twice"
-        raise UnreadableError(message)
+        raise TraceParseError(message)
     try:
-        return dict(zip(names, map(value_in, values), strict=True))
-    except UnreadableError as error:
+        return dict(zip(names, map(parse_value, values), strict=True))
+    except TraceParseError as error:
         message = f"in state {number}, {error}"
-        raise UnreadableError(message) from error
+        raise TraceParseError(message) from error

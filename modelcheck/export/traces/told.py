@@ -10,21 +10,21 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Pairs:
+class RawFunction:
     """A function, or a record, whose keys are its fields."""
 
-    items: tuple[tuple[Raw, Raw], ...]
+    items: tuple[tuple[RawValue, RawValue], ...]
 
 
-Raw: TypeAlias = "bool | int | str | Pairs | tuple[Raw, ...]"
+RawValue: TypeAlias = "bool | int | str | RawFunction | tuple[RawValue, ...]"
 """A number, a name or string, a function, or the items of a set or sequence."""
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class RawTrace:
     """The states of a run, each with what is said to have led to it."""
 
-    states: tuple[Mapping[str, Raw], ...]
+    states: tuple[Mapping[str, RawValue], ...]
     actions: tuple[str | None, ...]
     loop: int | None = None
     """The number of the state to which the last one returns, if the run has no end."""
@@ -32,5 +32,5 @@ class Told:
     """The action that returns there, if the trace names it."""
 
 
-class UnreadableError(Exception):
+class TraceParseError(Exception):
     """A text is no such run: says why."""

@@ -16,49 +16,49 @@ from dataclasses import dataclass, replace
 from itertools import combinations
 from typing import TypeAlias
 
-from modelcheck.frontend.checks.bodies import Bodies, place_text, steps
-from modelcheck.frontend.checks.flow import Flow
-from modelcheck.frontend.checks.shapes import Names, shape_of
+from modelcheck.frontend.checks.bodies import CallGraph, format_root, transition_functions
+from modelcheck.frontend.checks.flow import ForwardAnalysis
+from modelcheck.frontend.checks.shapes import ShapeEnv, shape_of
 from modelcheck.frontend.checks.sharing import (
     NOTHING,
     Level,
     Region,
     Shape,
-    aged,
+    age_allocations,
     depth,
-    either,
-    inside,
-    owned,
+    element_shape,
+    entry_shape,
+    join,
     repeated_above,
     shared_level,
     with_change,
     with_part,
 )
-from modelcheck.frontend.checks.symmetry import own_names
-from modelcheck.frontend.checks.updates import keys_of
+from modelcheck.frontend.checks.symmetry import distinct_loop_variables
+from modelcheck.frontend.checks.updates import key_path
 from modelcheck.frontend.errors.checks import (
     ChangedWhileIterated,
     SharedEntries,
     SharedFields,
     SharedObjectChanged,
-    StaleName,
+    StaleAlias,
 )
 from modelcheck.frontend.lowering.choices import root_of
-from modelcheck.ir.expr import At, Call, Expr, Items, Keys, ListOf, Local, Read
+from modelcheck.ir.expr import Call, Expr, FieldRead, Index, Items, Keys, ListComprehension, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import (
     Assign,
+    CallStmt,
     FieldPlace,
     For,
     LocalPlace,
-    Perform,
     Place,
     Return,
 )
-from modelcheck.ir.types import BagType, StreamType
+from modelcheck.ir.types import BagType, IterableType
 from modelcheck.ir.walk import Node, walk
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ class Root:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class Mutation:
     """What was changed in place, where, and at which level of what shares it."""
 
     name: str
@@ -82,32 +82,34 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class PointsTo:
     """What a root holds since when, and whether that was changed through another name."""
 
     shape: Shape
     since: Span
-    stale: Change | None = None
+    stale: Mutation | None = None
 
 
-Known: TypeAlias = Mapping[Root, Held]
+AliasState: TypeAlias = Mapping[Root, PointsTo]
 
 _RESULT = Root("result", "return")
 """Holds what the helper at hand has returned on the paths that have ended."""
 
 
-def find_aliasing(module: Module, bodies: Bodies) -> tuple[Diagnostic, ...]:
+def check_aliasing(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
     """Find where an object is changed that two names share (MC180 to MC184).
 
     Cost: every body once per call that reaches it, some times more in loops.
     """
     aliasing = _Aliasing(bodies)
-    ends: list[Known] = []
+    ends: list[AliasState] = []
     before = {
-        Root("field", f"self.{each.name}"): Held(owned(each.type, f"self.{each.name}"), NOWHERE)
+        Root("field", f"self.{each.name}"): PointsTo(
+            entry_shape(each.type, f"self.{each.name}"), NO_SPAN
+        )
         for each in module.fields
     }
-    for function in steps(module):
+    for function in transition_functions(module):
         end = aliasing.outcome(function.body, {} if function is module.init else before)
         if end is not None:
             ends.append(end)
@@ -135,8 +137,8 @@ _Changes: TypeAlias = dict[str, dict[int, Span]]
 """The levels of each field that any body changes in place, and where."""
 
 
-class _Aliasing(Flow[Known]):
-    def __init__(self, bodies: Bodies) -> None:
+class _Aliasing(ForwardAnalysis[AliasState]):
+    def __init__(self, bodies: CallGraph) -> None:
         self.bodies = bodies
         self.findings: list[Diagnostic] = []
         self.changes: _Changes = {}
@@ -144,54 +146,57 @@ class _Aliasing(Flow[Known]):
         self.keys: dict[Root, tuple[str, ...]] = {}
         """The names of the key that each loop over a dict or bag is at."""
 
-    def join(self, left: Known, right: Known) -> Known:
+    def join(self, left: AliasState, right: AliasState) -> AliasState:
         joined = dict(left)
         for root, held in right.items():
-            joined[root] = _either(left[root], held) if root in left else held
+            joined[root] = _join(left[root], held) if root in left else held
         return joined
 
-    def assign(self, statement: Assign, known: Known) -> Known:
+    def assign(self, statement: Assign, known: AliasState) -> AliasState:
         shape = self._shape(statement.value, known)
         return self._put(statement, statement.place, shape, known)
 
-    def look(self, expr: Expr, known: Known) -> Known:
+    def visit_expr(self, expr: Expr, known: AliasState) -> AliasState:
         self._shape(expr, known)
         return known
 
-    def perform(self, statement: Perform, known: Known) -> Known | None:
+    def perform(self, statement: CallStmt, known: AliasState) -> AliasState | None:
         arguments = tuple(self._shape(each, known) for each in statement.call.arguments)
         after, result = self._run(statement.call, arguments, known)
         if after is None or statement.result is None:
             return after
         return self._put(statement, statement.result, result, after)
 
-    def give_back(self, statement: Return, known: Known) -> Known:
+    def visit_return(self, statement: Return, known: AliasState) -> AliasState:
         if statement.value is None:
             return known
         shape = self._shape(statement.value, known)
-        return {**known, _RESULT: Held(shape, statement.span)}
+        return {**known, _RESULT: PointsTo(shape, statement.span)}
 
-    def begin(self, loop: For, known: Known) -> Known:
+    def enter_loop(self, loop: For, known: AliasState) -> AliasState:
         self._lazy(loop)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
-            self.keys[self._iteration(loop)] = own_names(loop)
-        return {**known, self._iteration(loop): Held(self._shape(loop.iterable, known), loop.span)}
+            self.keys[self._iteration(loop)] = distinct_loop_variables(loop)
+        return {
+            **known,
+            self._iteration(loop): PointsTo(self._shape(loop.iterable, known), loop.span),
+        }
 
-    def round(self, loop: For, known: Known) -> Known:
+    def enter_iteration(self, loop: For, known: AliasState) -> AliasState:
         held = known[self._iteration(loop)]
         change = held.stale
         if change is not None and change.level == 0:
             found = ChangedWhileIterated(change.name, loop.span.line, span=change.span)
             self.findings.append(found)
             change = None
-        element = Held(inside(held.shape), loop.span, change)
+        element = PointsTo(element_shape(held.shape), loop.span, change)
         targets = {self._local(name): element for name in loop.targets}
         return {
-            root: replace(each, shape=aged(each.shape))
+            root: replace(each, shape=age_allocations(each.shape))
             for root, each in {**known, **targets}.items()
         }
 
-    def end(self, loop: For, known: Known) -> Known:
+    def exit_loop(self, loop: For, known: AliasState) -> AliasState:
         return {root: held for root, held in known.items() if root != self._iteration(loop)}
 
     def _local(self, name: str) -> Root:
@@ -206,16 +211,18 @@ class _Aliasing(Flow[Known]):
             return Root("field", f"self.{root.name}")
         return self._local(root.name)
 
-    def _put(self, statement: Assign | Perform, place: Place, shape: Shape, known: Known) -> Known:
+    def _put(
+        self, statement: Assign | CallStmt, place: Place, shape: Shape, known: AliasState
+    ) -> AliasState:
         """Give what is known after a value of this shape was put at `place`."""
-        root, keys = self._root(place), keys_of(place)
+        root, keys = self._root(place), key_path(place)
         for key in keys:
             self._shape(key, known)
-        held = known.get(root, Held(NOTHING, statement.span))
+        held = known.get(root, PointsTo(NOTHING, statement.span))
         at = len(keys)
         if isinstance(statement, Assign) and statement.in_place and depth(place.type):
             known = self._change(root, at, statement.span, known)
-            shape = inside(shape)
+            shape = element_shape(shape)
             after = with_change(held.shape, at + 1, shape)
         elif keys:
             if held.stale is not None:
@@ -223,7 +230,7 @@ class _Aliasing(Flow[Known]):
             known = self._change(root, at - 1, statement.span, known, keys[-1])
             after = with_part(held.shape, at, shape)
         else:
-            return {**known, root: Held(shape, statement.span)}
+            return {**known, root: PointsTo(shape, statement.span)}
         shared = any(
             shared_level(other.shape, _objects(shape) - _objects(held.shape)) is not None
             for each, other in known.items()
@@ -233,11 +240,11 @@ class _Aliasing(Flow[Known]):
             each.repeated for each in held.shape
         )
         since = statement.span if shared or again else held.since
-        return {**known, root: Held(after, since, held.stale)}
+        return {**known, root: PointsTo(after, since, held.stale)}
 
     def _change(
-        self, root: Root, level: int, span: Span, known: Known, key: Expr | None = None
-    ) -> Known:
+        self, root: Root, level: int, span: Span, known: AliasState, key: Expr | None = None
+    ) -> AliasState:
         """Give what is known after a change of an object that `root` has at `level`.
 
         `key` is the only one that has another value.  A loop that is at this key goes on as before.
@@ -257,7 +264,7 @@ class _Aliasing(Flow[Known]):
             and (at := shared_level(each.shape, objects)) is not None
             and not (at == 0 and self._is_at(other, key))
         }
-        others = [(owner, held.since) for owner in sorted(_foreign(objects))]
+        others = [(owner, held.since) for owner in sorted(_read_only_roots(objects))]
         for other in sharing:
             if other.kind == "field":
                 late = held.since if root.kind == "local" else known[other].since
@@ -268,7 +275,7 @@ class _Aliasing(Flow[Known]):
         if others:  # one finding is enough
             return known
         changed = {
-            other: replace(known[other], stale=known[other].stale or Change(root.name, span, at))
+            other: replace(known[other], stale=known[other].stale or Mutation(root.name, span, at))
             for other, at in sharing.items()
         }
         return {**known, **changed}
@@ -277,12 +284,12 @@ class _Aliasing(Flow[Known]):
         same_frame = loop.frame == self.frame
         return same_frame and isinstance(key, Local) and key.name in self.keys.get(loop, ())
 
-    def _report_stale(self, name: str, held: Held, stale: Change, span: Span) -> None:
+    def _report_stale(self, name: str, held: PointsTo, stale: Mutation, span: Span) -> None:
         copy = _copy(stale.level)
-        found = StaleName(name, stale.name, stale.span.line, held.since.line, copy, span=span)
+        found = StaleAlias(name, stale.name, stale.span.line, held.since.line, copy, span=span)
         self.findings.append(found)
 
-    def _shape(self, expr: Expr, known: Known) -> Shape:
+    def _shape(self, expr: Expr, known: AliasState) -> Shape:
         """Give the objects of `expr`; find the names in it that were changed through others."""
 
         def local(read: Local) -> Shape:
@@ -293,25 +300,25 @@ class _Aliasing(Flow[Known]):
                 self._report_stale(read.name, held, held.stale, read.span)
             return held.shape
 
-        def state(read: Read) -> Shape:
+        def state(read: FieldRead) -> Shape:
             if read.old:
-                return owned(read.type, f"old(self).{read.name}")
+                return entry_shape(read.type, f"old(self).{read.name}")
             root = Root("field", f"self.{read.name}")
             return known[root].shape if root in known else NOTHING
 
         def call(call: Call, arguments: tuple[Shape, ...]) -> Shape:
             return self._run(call, arguments, known, in_expression=True)[1]
 
-        return shape_of(expr, Names(self.frame, state, local, call, {}))
+        return shape_of(expr, ShapeEnv(self.frame, state, local, call, {}))
 
     def _run(
         self,
         call: Call,
         arguments: tuple[Shape, ...],
-        known: Known,
+        known: AliasState,
         *,
         in_expression: bool = False,
-    ) -> tuple[Known | None, Shape]:
+    ) -> tuple[AliasState | None, Shape]:
         """Give what is known after a helper, and the shape of its result.
 
         One that changes an argument through another name is not an expression: that is found.
@@ -319,7 +326,9 @@ class _Aliasing(Flow[Known]):
         outer = self.frame
         self.frame = (*outer, id(call))
         names = (self._local(parameter.name) for parameter in call.function.parameters)
-        own = {root: Held(shape, call.span) for root, shape in zip(names, arguments, strict=True)}
+        own = {
+            root: PointsTo(shape, call.span) for root, shape in zip(names, arguments, strict=True)
+        }
         start = _before_step(known) if call.old else known
         end = self.outcome(call.function.body, {**start, **own})
         self.frame = outer
@@ -345,12 +354,14 @@ class _Aliasing(Flow[Known]):
     def _lazy(self, loop: For) -> None:
         """Find changes of what a generator reads, which CPython evaluates round by round."""
         iterable = loop.iterable
-        if not (isinstance(iterable, ListOf) and isinstance(iterable.type, StreamType)):
+        if not (
+            isinstance(iterable, ListComprehension) and isinstance(iterable.type, IterableType)
+        ):
             return
         read = {
-            f"self.{each.name}" if isinstance(each, Read) else each.name
+            f"self.{each.name}" if isinstance(each, FieldRead) else each.name
             for each in walk(iterable)
-            if isinstance(each, Read | Local)
+            if isinstance(each, FieldRead | Local)
         }
         held = _held_by(iterable)
         for statement in loop.body:
@@ -361,43 +372,43 @@ class _Aliasing(Flow[Known]):
                         self.findings.append(found)
 
 
-def _held_by(iterable: ListOf) -> frozenset[str]:
+def _held_by(iterable: ListComprehension) -> frozenset[str]:
     """Give the places whose lists `enumerate` and `zip` hold: another list there changes nothing.
 
     These go over numbers, by a name that no author's has: there is a blank in it.
     """
     if not any(" " in name for each in iterable.generators for name in each.targets):
         return frozenset()
-    lists = (each.operand for each in walk(iterable.element) if isinstance(each, At))
+    lists = (each.operand for each in walk(iterable.element) if isinstance(each, Index))
     return frozenset(
-        f"self.{each.name}" if isinstance(each, Read) else each.name
+        f"self.{each.name}" if isinstance(each, FieldRead) else each.name
         for each in lists
-        if isinstance(each, Read | Local)
+        if isinstance(each, FieldRead | Local)
     )
 
 
-def _written(node: Node, but_for: frozenset[str], bodies: Bodies) -> Iterator[tuple[str, Span]]:
+def _written(node: Node, but_for: frozenset[str], bodies: CallGraph) -> Iterator[tuple[str, Span]]:
     """Give the places that a node changes; `but_for` are those that may have another value."""
     match node:
         case Assign(FieldPlace() | LocalPlace() as place, in_place=False) if (
-            place_text(place) in but_for
+            format_root(place) in but_for
         ):
             pass
         case Assign(place):
-            yield place_text(place), node.span
+            yield format_root(place), node.span
         case Call(function):
-            for each in bodies.reached(function):
+            for each in bodies.reachable(function):
                 for inner in bodies.nodes(each):
                     if isinstance(inner, Assign) and isinstance(root_of(inner.place), FieldPlace):
-                        yield place_text(inner.place), node.span
+                        yield format_root(inner.place), node.span
         case _:
             pass
 
 
-def _either(left: Held, right: Held) -> Held:
+def _join(left: PointsTo, right: PointsTo) -> PointsTo:
     stale = [each for each in (left.stale, right.stale) if each is not None]
-    return Held(
-        either(left.shape, right.shape),
+    return PointsTo(
+        join(left.shape, right.shape),
         max(left.since, right.since),
         min(stale, key=lambda each: (each.span, each.name), default=None),
     )
@@ -407,12 +418,12 @@ def _objects(shape: Shape) -> frozenset[Region]:
     return frozenset(each for level in shape for each in level.objects)
 
 
-def _foreign(objects: frozenset[Region]) -> set[str]:
+def _read_only_roots(objects: frozenset[Region]) -> set[str]:
     """Give the constants, and the fields of the state before the step, that have an object."""
     return {each.owner for each in objects if each.owner and not each.owner.startswith("self.")}
 
 
-def _before_step(known: Known) -> Known:
+def _before_step(known: AliasState) -> AliasState:
     """Give what a helper knows that looks at the state before the step."""
     return {
         replace(root): replace(held, shape=_renamed(root.name, held.shape))
@@ -434,7 +445,7 @@ def _copy(level: int) -> str:
     return "of a dict, `{k: v.copy() for k, v in ....items()}`"
 
 
-def _shared_at_end(end: Known, changes: _Changes) -> Iterator[Diagnostic]:
+def _shared_at_end(end: AliasState, changes: _Changes) -> Iterator[Diagnostic]:
     """Find fields that share an object after a step, where some body changes it in place."""
     fields = {root: held for root, held in end.items() if root.kind == "field"}
     for root, held in fields.items():
@@ -443,7 +454,7 @@ def _shared_at_end(end: Known, changes: _Changes) -> Iterator[Diagnostic]:
             where = _changed_at(changed, level)
             if each.repeated and where is not None:
                 yield SharedEntries(root.name, span=held.since)
-            for owner in sorted(_foreign(each.objects)):
+            for owner in sorted(_read_only_roots(each.objects)):
                 if where is not None:
                     copy = _copy(level)
                     yield SharedFields(root.name, owner, where.line, copy, span=held.since)

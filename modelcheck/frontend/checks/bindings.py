@@ -8,15 +8,15 @@ from typing import Final
 
 from modelcheck.frontend.errors.typing import TooManyBindings
 from modelcheck.ir.module import Module
-from modelcheck.ir.size import CEILING, cardinality
+from modelcheck.ir.size import SATURATION_LIMIT, cardinality
 from modelcheck.ir.stmt import Function
 from modelcheck.source.diagnostic import Diagnostic
 
-LIMIT: Final = 1 << 20
+MAX_BINDINGS: Final = 1 << 20
 """How many bindings an action or claim may have; they are listed before the search."""
 
 
-def find_too_many_bindings(module: Module) -> tuple[Diagnostic, ...]:
+def check_binding_limit(module: Module) -> tuple[Diagnostic, ...]:
     """Find actions and claims whose bindings are too many to be tried in a state (MC229)."""
     # A condition of a formula is asked for the values that its claim has, not for all there are.
     bodies = {id(each) for claim in module.temporal for each in claim.bodies}
@@ -29,6 +29,6 @@ def find_too_many_bindings(module: Module) -> tuple[Diagnostic, ...]:
 def _too_many(function: Function) -> Iterator[Diagnostic]:
     listed = (each.type for each in function.parameters if each.domain is None)
     count = prod(map(cardinality, listed))
-    if count > LIMIT:
-        shown = f"{count:,}" if count < CEILING else f"more than {CEILING:,}"
-        yield TooManyBindings(function.name, shown, f"{LIMIT:,}", span=function.span)
+    if count > MAX_BINDINGS:
+        shown = f"{count:,}" if count < SATURATION_LIMIT else f"more than {SATURATION_LIMIT:,}"
+        yield TooManyBindings(function.name, shown, f"{MAX_BINDINGS:,}", span=function.span)

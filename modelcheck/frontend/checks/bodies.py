@@ -11,14 +11,14 @@ from modelcheck.ir.stmt import FieldPlace, Function, Place
 from modelcheck.ir.walk import Node, children, is_expr, walk
 
 
-def steps(module: Module) -> Iterator[Function]:
+def transition_functions(module: Module) -> Iterator[Function]:
     """Give the bodies that make states: @init and the actions."""
     yield module.init
     for action in module.actions:
         yield action.function
 
 
-class Bodies:
+class CallGraph:
     """The bodies that a spec runs, each of them gone through once for all who ask."""
 
     def __init__(self) -> None:
@@ -35,7 +35,7 @@ class Bodies:
             known = self._nodes[id(function)] = function, found
         return known[1]
 
-    def reached(self, *functions: Function) -> tuple[Function, ...]:
+    def reachable(self, *functions: Function) -> tuple[Function, ...]:
         """Give the functions and every helper that they run, directly or not, once each."""
         found: dict[int, Function] = {}
         pending = [*reversed(functions)]
@@ -46,12 +46,14 @@ class Bodies:
                 pending += [each.function for each in self.nodes(current) if isinstance(each, Call)]
         return tuple(found.values())
 
-    def every(self, module: Module) -> tuple[Function, ...]:
+    def all_functions(self, module: Module) -> tuple[Function, ...]:
         """Give all bodies of the module, helpers included, once each."""
-        return self.reached(*steps(module), *(claim.function for claim in module.claims))
+        return self.reachable(
+            *transition_functions(module), *(claim.function for claim in module.claims)
+        )
 
 
-def place_text(place: Place) -> str:
+def format_root(place: Place) -> str:
     """Give the root of the place as the author writes it: `self.log`, `seen`."""
     root = root_of(place)
     return f"self.{root.name}" if isinstance(root, FieldPlace) else root.name

@@ -1,6 +1,7 @@
 """What is known at each point of a body: a forward analysis, joined over all paths.
 
-A check gives the meaning of single statements; `Flow` goes over branches, loops and jumps.
+A check gives the meaning of single statements; `ForwardAnalysis` goes over branches, loops and
+jumps.
 Loops are repeated until nothing new is known at their start.
 """
 
@@ -14,11 +15,11 @@ from modelcheck.ir.expr import Expr, Literal
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     For,
     If,
-    Perform,
     Require,
     Return,
     Stmt,
@@ -37,7 +38,7 @@ class Exits(Generic[S]):
     returned: S | None = None
 
 
-class Flow(ABC, Generic[S]):
+class ForwardAnalysis(ABC, Generic[S]):
     """An analysis of bodies.  Subclasses give the meaning of what has no body."""
 
     @abstractmethod
@@ -49,26 +50,26 @@ class Flow(ABC, Generic[S]):
         """Give what is known after an assignment."""
 
     @abstractmethod
-    def look(self, expr: Expr, known: S) -> S:
+    def visit_expr(self, expr: Expr, known: S) -> S:
         """Give what is known after `expr` was evaluated as a guard or condition."""
 
     @abstractmethod
-    def perform(self, statement: Perform, known: S) -> S | None:
+    def perform(self, statement: CallStmt, known: S) -> S | None:
         """Give what is known after a helper was run; `None` if it does not come back."""
 
     @abstractmethod
-    def give_back(self, statement: Return, known: S) -> S:
+    def visit_return(self, statement: Return, known: S) -> S:
         """Give what is known after `return`'s value was evaluated."""
 
     @abstractmethod
-    def begin(self, loop: For, known: S) -> S:
+    def enter_loop(self, loop: For, known: S) -> S:
         """Give what is known after the iterable of `loop` was evaluated."""
 
     @abstractmethod
-    def round(self, loop: For, known: S) -> S:
+    def enter_iteration(self, loop: For, known: S) -> S:
         """Give what is known once the targets of `loop` have got the next element."""
 
-    def end(self, loop: For, known: S) -> S:
+    def exit_loop(self, loop: For, known: S) -> S:
         """Give what is known after `loop`."""
         del loop
         return known
@@ -101,9 +102,9 @@ class Flow(ABC, Generic[S]):
             case Fail() | Require(Literal(False)):
                 return Exits()
             case Require(test):
-                return Exits(self.look(test, known))
+                return Exits(self.visit_expr(test, known))
             case If(test, then, otherwise):
-                known = self.look(test, known)
+                known = self.visit_expr(test, known)
                 left, right = self.run(then, known), self.run(otherwise, known)
                 return Exits(
                     self._either(left.next, right.next),
@@ -112,28 +113,30 @@ class Flow(ABC, Generic[S]):
                     self._either(left.returned, right.returned),
                 )
             case For():
-                return self._loop(statement, self.begin(statement, known))
+                return self._loop(statement, self.enter_loop(statement, known))
             case Break():
                 return Exits(broken=known)
             case Continue():
                 return Exits(continued=known)
             case Return():
-                return Exits(returned=self.give_back(statement, known))
-            case Perform():
+                return Exits(returned=self.visit_return(statement, known))
+            case CallStmt():
                 return Exits(self.perform(statement, known))
             case _:
                 assert_never(statement)
 
     def _loop(self, loop: For, known: S) -> Exits[S]:
         while True:
-            exits = self.run(loop.body, self.round(loop, known))
+            exits = self.run(loop.body, self.enter_iteration(loop, known))
             again = self._either(exits.next, exits.continued)
             before = known
             known = before if again is None else self.join(before, again)
             if known == before:
                 break
         after = self._either(known, exits.broken)
-        return Exits(None if after is None else self.end(loop, after), returned=exits.returned)
+        return Exits(
+            None if after is None else self.exit_loop(loop, after), returned=exits.returned
+        )
 
     def _either(self, left: S | None, right: S | None) -> S | None:
         if left is None or right is None:

@@ -10,22 +10,22 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
-from modelcheck.frontend.checks.bodies import steps
+from modelcheck.frontend.checks.bodies import transition_functions
 from modelcheck.frontend.errors.checks import GhostRead
 from modelcheck.frontend.lowering.choices import root_of
-from modelcheck.ir.expr import Call, Expr, Local, OneOf, Read
-from modelcheck.ir.free import walk_scoped
+from modelcheck.ir.expr import Call, Expr, FieldRead, Local, OneOf
+from modelcheck.ir.free import walk_with_binders
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     Continue,
     Fail,
     FieldPlace,
     For,
     If,
     KeyPlace,
-    Perform,
     Place,
     Require,
     Return,
@@ -37,24 +37,24 @@ from modelcheck.source.span import Span
 
 
 @dataclass(frozen=True)
-class _Source:
+class _TaintSource:
     """The ghost that something depends on, and where it is read."""
 
     name: str
     span: Span
 
 
-_Taint: TypeAlias = Mapping[str, _Source]
+_Taint: TypeAlias = Mapping[str, _TaintSource]
 """The locals that depend on ghosts."""
 
 
-def find_ghost_reads(module: Module) -> tuple[Diagnostic, ...]:
+def check_ghost_flow(module: Module) -> tuple[Diagnostic, ...]:
     """Find ghosts that guards, choices, parameters or other fields depend on (MC192)."""
     ghosts = frozenset(each.name for each in module.fields if each.ghost)
     if not ghosts:
         return ()
-    search = _Search(ghosts)
-    for function in steps(module):
+    search = _TaintAnalysis(ghosts)
+    for function in transition_functions(module):
         for parameter in function.parameters:
             if parameter.domain is not None:
                 search.use(parameter.domain, {}, "bounds a parameter here")
@@ -64,17 +64,17 @@ def find_ghost_reads(module: Module) -> tuple[Diagnostic, ...]:
 
 
 @dataclass
-class _Search:
+class _TaintAnalysis:
     ghosts: frozenset[str]
     findings: list[Diagnostic] = field(default_factory=list[Diagnostic])
-    result: _Source | None = None
+    result: _TaintSource | None = None
     """What the results of the helper at hand depend on."""
-    jumped: _Source | None = None
+    jumped: _TaintSource | None = None
     """What decided that the rest of the loop at hand is skipped."""
-    left: _Source | None = None
+    left: _TaintSource | None = None
     """What decided that the rest of the body at hand is skipped."""
 
-    def body(self, body: tuple[Stmt, ...], taint: _Taint, control: _Source | None) -> _Taint:
+    def body(self, body: tuple[Stmt, ...], taint: _Taint, control: _TaintSource | None) -> _Taint:
         """Find the uses of ghosts in `body`; give the taint after it."""
         for statement in body:
             taint = self._statement(statement, taint, control or self.jumped or self.left)
@@ -86,11 +86,11 @@ class _Search:
         if source is not None:
             self._report(source, what)
 
-    def _report(self, source: _Source | None, what: str) -> None:
+    def _report(self, source: _TaintSource | None, what: str) -> None:
         if source is not None:
             self.findings.append(GhostRead(source.name, what, span=source.span))
 
-    def _statement(self, statement: Stmt, taint: _Taint, control: _Source | None) -> _Taint:
+    def _statement(self, statement: Stmt, taint: _Taint, control: _TaintSource | None) -> _Taint:
         match statement:
             case Assign(place, value):
                 self._choices(value, taint)
@@ -116,10 +116,10 @@ class _Search:
                 mine = None if value is None else self._source(value, taint)
                 self.result = self.result or mine or control
                 return taint
-            case Perform():
+            case CallStmt():
                 return self._perform(statement, taint, control)
 
-    def _put(self, place: Place, source: _Source | None, taint: _Taint) -> _Taint:
+    def _put(self, place: Place, source: _TaintSource | None, taint: _Taint) -> _Taint:
         keys = self._source(place, taint)
         root = root_of(place)
         if isinstance(root, FieldPlace):
@@ -133,7 +133,7 @@ class _Search:
             return taint
         return {name: each for name, each in taint.items() if name != root.name}
 
-    def _loop(self, loop: For, taint: _Taint, control: _Source | None) -> _Taint:
+    def _loop(self, loop: For, taint: _Taint, control: _TaintSource | None) -> _Taint:
         outer = self.jumped
         source = self._source(loop.iterable, taint)
         self._choices(loop.iterable, taint)
@@ -148,16 +148,18 @@ class _Search:
         self.jumped = outer
         return after
 
-    def _perform(self, statement: Perform, taint: _Taint, control: _Source | None) -> _Taint:
+    def _perform(self, statement: CallStmt, taint: _Taint, control: _TaintSource | None) -> _Taint:
         call = statement.call
         for argument in call.arguments:
             self._choices(argument, taint)
         result = self._inside(call, taint, control)
         return taint if statement.result is None else self._put(statement.result, result, taint)
 
-    def _inside(self, call: Call, taint: _Taint, control: _Source | None) -> _Source | None:
+    def _inside(
+        self, call: Call, taint: _Taint, control: _TaintSource | None
+    ) -> _TaintSource | None:
         """Find the uses of ghosts in a helper; give what its result depends on."""
-        own: dict[str, _Source] = {}
+        own: dict[str, _TaintSource] = {}
         for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
             source = self._source(argument, taint)
             if source is not None:
@@ -175,13 +177,13 @@ class _Search:
             if isinstance(node, OneOf):
                 self.use(node.options, taint, "decides about a choice here")
 
-    def _source(self, node: Node, taint: _Taint) -> _Source | None:
+    def _source(self, node: Node, taint: _Taint) -> _TaintSource | None:
         """Give the first ghost that the value of `node` depends on, and where it is read."""
-        for each, hidden in walk_scoped(node):
-            source: _Source | None = None
+        for each, hidden in walk_with_binders(node):
+            source: _TaintSource | None = None
             match each:
-                case Read(name) if name in self.ghosts:
-                    source = _Source(name, each.span)
+                case FieldRead(name) if name in self.ghosts:
+                    source = _TaintSource(name, each.span)
                 case Local(name) if name in taint and name not in hidden:
                     source = replace(taint[name], span=each.span)
                 case Call():

@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
-from modelcheck.frontend.checks.flow import Flow
+from modelcheck.frontend.checks.flow import ForwardAnalysis
 from modelcheck.frontend.errors.checks import FieldReadBeforeSet, FieldsUnset
 from modelcheck.frontend.lowering.choices import root_of
-from modelcheck.ir.expr import Call, Expr, Read
+from modelcheck.ir.expr import Call, Expr, FieldRead
 from modelcheck.ir.module import Module
-from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, Perform, Place, Return
+from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, For, KeyPlace, Place, Return
 from modelcheck.ir.walk import Node, walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
-Known: TypeAlias = frozenset[str]
+AssignedFields: TypeAlias = frozenset[str]
 """The fields that have a value on every path."""
 
 
-def find_unset_fields(module: Module) -> tuple[Diagnostic, ...]:
+def check_definite_assignment(module: Module) -> tuple[Diagnostic, ...]:
     """Find the fields that @init may leave without a value (MC194) or read before (MC195)."""
     init = module.init
-    flow = _Assignment()
+    flow = _DefiniteAssignment()
     end = flow.outcome(init.body, frozenset())
     findings: list[Diagnostic] = list(dict.fromkeys(flow.findings))
     if end is None:
@@ -33,22 +33,22 @@ def find_unset_fields(module: Module) -> tuple[Diagnostic, ...]:
     return tuple(findings)
 
 
-class _Assignment(Flow[Known]):
+class _DefiniteAssignment(ForwardAnalysis[AssignedFields]):
     def __init__(self) -> None:
         self.findings: list[Diagnostic] = []
 
-    def join(self, left: Known, right: Known) -> Known:
+    def join(self, left: AssignedFields, right: AssignedFields) -> AssignedFields:
         return left & right
 
-    def assign(self, statement: Assign, known: Known) -> Known:
+    def assign(self, statement: Assign, known: AssignedFields) -> AssignedFields:
         self._read(statement.value, known)
         return self._put(statement.place, known)
 
-    def look(self, expr: Expr, known: Known) -> Known:
+    def visit_expr(self, expr: Expr, known: AssignedFields) -> AssignedFields:
         self._read(expr, known)
         return known
 
-    def perform(self, statement: Perform, known: Known) -> Known | None:
+    def perform(self, statement: CallStmt, known: AssignedFields) -> AssignedFields | None:
         for argument in statement.call.arguments:
             self._read(argument, known)
         after = self.outcome(statement.call.function.body, known)
@@ -56,20 +56,20 @@ class _Assignment(Flow[Known]):
             return after
         return self._put(statement.result, after)
 
-    def give_back(self, statement: Return, known: Known) -> Known:
+    def visit_return(self, statement: Return, known: AssignedFields) -> AssignedFields:
         if statement.value is not None:
             self._read(statement.value, known)
         return known
 
-    def begin(self, loop: For, known: Known) -> Known:
+    def enter_loop(self, loop: For, known: AssignedFields) -> AssignedFields:
         self._read(loop.iterable, known)
         return known
 
-    def round(self, loop: For, known: Known) -> Known:
+    def enter_iteration(self, loop: For, known: AssignedFields) -> AssignedFields:
         del loop
         return known
 
-    def _put(self, place: Place, known: Known) -> Known:
+    def _put(self, place: Place, known: AssignedFields) -> AssignedFields:
         root = root_of(place)
         if isinstance(place, KeyPlace):
             self._read(place, known)
@@ -78,16 +78,16 @@ class _Assignment(Flow[Known]):
             return known
         return known | {root.name} if isinstance(root, FieldPlace) else known
 
-    def _read(self, node: Node, known: Known) -> None:
+    def _read(self, node: Node, known: AssignedFields) -> None:
         for each in walk(node):
             match each:
-                case Read(name, _, span=span):
+                case FieldRead(name, _, span=span):
                     self._need(name, span, known)
                 case Call(function):
                     self.run(function.body, known)
                 case _:
                     pass
 
-    def _need(self, name: str, span: Span, known: Known) -> None:
+    def _need(self, name: str, span: Span, known: AssignedFields) -> None:
         if name not in known:
             self.findings.append(FieldReadBeforeSet(name, span=span))

@@ -10,43 +10,43 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from modelcheck.frontend.checks.bodies import Bodies, expressions
+from modelcheck.frontend.checks.bodies import CallGraph, expressions
 from modelcheck.frontend.errors.checks import (
     ChoiceInUnordered,
     CollidingKeys,
-    OrderOfUnordered,
+    OrderDependentList,
     SymmetricElement,
 )
-from modelcheck.frontend.lowering.choices import has_choice
+from modelcheck.frontend.lowering.choices import is_nondeterministic
 from modelcheck.ir.expr import (
     Concat,
     Conditional,
-    Construct,
     Convert,
     CountOf,
     Domain,
     Expr,
-    Extreme,
     Generator,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
-    MapOf,
+    MakeRecord,
+    MapComprehension,
     Membership,
+    MinMax,
     Narrow,
     OneOf,
     Quantified,
-    SetOf,
+    SetComprehension,
     Size,
     Sorted,
     Subsets,
     Sum,
-    The,
+    UniqueElement,
 )
 from modelcheck.ir.module import Module
-from modelcheck.ir.ordered import is_ordered
-from modelcheck.ir.type_relations.parts import element_of
+from modelcheck.ir.ordered import has_defined_order
+from modelcheck.ir.type_relations.parts import try_element_type
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -57,12 +57,12 @@ from modelcheck.ir.types import (
     Type,
     show_type,
 )
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, show
+from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, format_value
 from modelcheck.ir.walk import Node, children, is_expr, walk
 from modelcheck.source.diagnostic import Diagnostic
 
 
-def find_order_uses(module: Module, bodies: Bodies) -> tuple[Diagnostic, ...]:
+def check_order_independence(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
     """Find what depends on an order that means nothing (MC185, MC186, MC190, MC191)."""
     symmetric = {
         each.type.name
@@ -70,9 +70,9 @@ def find_order_uses(module: Module, bodies: Bodies) -> tuple[Diagnostic, ...]:
         if isinstance(each.type, SortType) and each.type.symmetric
     }
     findings: list[Diagnostic] = []
-    for function in bodies.every(module):
+    for function in bodies.all_functions(module):
         for expr in expressions(function):
-            findings += _shown_orders(expr, blind=False)
+            findings += _order_leaks(expr, blind=False)
             for node in walk(expr):
                 findings += _at(node, symmetric)
     return tuple(dict.fromkeys(findings))
@@ -84,10 +84,10 @@ def _at(node: Node, symmetric: set[str]) -> Iterator[Diagnostic]:
             for atom in _atoms(value):
                 if atom.type_name in symmetric:
                     yield SymmetricElement(atom.name, atom.type_name, span=node.span)
-        case MapOf():
+        case MapComprehension():
             yield from _collisions(node)
             yield from _choices(node, node.generators)
-        case SetOf() | ListOf() | Quantified():
+        case SetComprehension() | ListComprehension() | Quantified():
             yield from _choices(node, node.generators)
         case _:
             pass
@@ -101,7 +101,7 @@ def _atoms(value: Value) -> Iterator[Atom]:
             for part in parts:
                 yield from _atoms(part)
         case frozenset(parts):
-            for part in sorted(parts, key=show):
+            for part in sorted(parts, key=format_value):
                 yield from _atoms(part)
         case MapValue(items):
             for key, item in items:
@@ -114,39 +114,39 @@ def _atoms(value: Value) -> Iterator[Atom]:
             pass
 
 
-def _shown_orders(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
+def _order_leaks(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
     """Find lists made of what has no order.
 
     `blind` says that what takes in `expr` does not see its order.
     """
     match expr:
-        case ListOf(element, generators):
+        case ListComprehension(element, generators):
             if not blind:
                 yield from _unordered(expr, [each.iterable for each in generators])
-            yield from _shown_orders(element, blind=False)
+            yield from _order_leaks(element, blind=False)
             yield from _in_generators(generators, blind=blind)
         case Convert(operand, ListType()) | Subsets(operand):
             if not blind:
                 yield from _unordered(expr, [operand])
             yield from _in_others(expr, operand)
-            yield from _shown_orders(operand, blind=True)
-        case SetOf() | MapOf() | Quantified():
+            yield from _order_leaks(operand, blind=True)
+        case SetComprehension() | MapComprehension() | Quantified():
             yield from _in_others(expr, None)
             yield from _in_generators(expr.generators, blind=True)
         case Concat(left, right):
-            yield from _shown_orders(left, blind=blind)
-            yield from _shown_orders(right, blind=blind)
+            yield from _order_leaks(left, blind=blind)
+            yield from _order_leaks(right, blind=blind)
         case Conditional(test, then, otherwise):
-            yield from _shown_orders(test, blind=False)
-            yield from _shown_orders(then, blind=blind)
-            yield from _shown_orders(otherwise, blind=blind)
+            yield from _order_leaks(test, blind=False)
+            yield from _order_leaks(then, blind=blind)
+            yield from _order_leaks(otherwise, blind=blind)
         case Narrow(operand):
-            yield from _shown_orders(operand, blind=blind)
+            yield from _order_leaks(operand, blind=blind)
         case (
             Size(operand)
             | Sum(operand)
-            | Extreme(_, operand)
-            | The(operand)
+            | MinMax(_, operand)
+            | UniqueElement(operand)
             | Sorted(operand)
             | Convert(operand)
             | OneOf(operand)
@@ -154,7 +154,7 @@ def _shown_orders(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
             | CountOf(operand)
         ):
             yield from _in_others(expr, operand)
-            yield from _shown_orders(operand, blind=True)
+            yield from _order_leaks(operand, blind=True)
         case _:
             yield from _in_others(expr, None)
 
@@ -163,26 +163,26 @@ def _in_others(expr: Expr, known: Expr | None) -> Iterator[Diagnostic]:
     """Go on with the operands of `expr`, but for `known` and generators."""
     for each in children(expr):
         if each is not known and is_expr(each):
-            yield from _shown_orders(each, blind=False)
+            yield from _order_leaks(each, blind=False)
 
 
 def _in_generators(generators: tuple[Generator, ...], *, blind: bool) -> Iterator[Diagnostic]:
     for each in generators:
         # Where the order shows, an unordered iterable was found with the list itself.
-        yield from _shown_orders(each.iterable, blind=blind or not is_ordered(each.iterable))
+        yield from _order_leaks(each.iterable, blind=blind or not has_defined_order(each.iterable))
         for condition in each.conditions:
-            yield from _shown_orders(condition, blind=False)
+            yield from _order_leaks(condition, blind=False)
 
 
 def _unordered(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
     for iterable in iterables:
-        if not is_ordered(iterable):
-            yield OrderOfUnordered(_what(iterable), _instead(iterable), span=expr.span)
+        if not has_defined_order(iterable):
+            yield OrderDependentList(_describe(iterable), _hint(iterable), span=expr.span)
             return
 
 
-def _instead(iterable: Expr) -> str:
-    element = element_of(iterable.type)
+def _hint(iterable: Expr) -> str:
+    element = try_element_type(iterable.type)
     if element is not None and _has_symmetric(element):
         return "keep a set or a Counter: nothing tells elements of a symmetric sort apart"
     return "write `sorted(...)`, or keep a set or a Counter"
@@ -198,7 +198,7 @@ def _has_symmetric(type_: Type) -> bool:
             return False
 
 
-def _what(iterable: Expr) -> str:
+def _describe(iterable: Expr) -> str:
     match iterable:
         case Domain(of):
             return f"the symmetric sort `{of.name}`"
@@ -210,38 +210,38 @@ def _what(iterable: Expr) -> str:
                     return "a set, dict or symmetric sort"
 
 
-def _collisions(expr: MapOf) -> Iterator[Diagnostic]:
-    decided = _decided_by(expr.key)
+def _collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
+    decided = _determined_by_key(expr.key)
     used = {each.name for each in walk(expr.value) if isinstance(each, Local)}
     targets = {name for each in expr.generators for name in each.targets}
     for each in reversed(expr.generators):
         match each.iterable:  # what takes another variable apart: its parts decide it
-            case ListDisplay((Local(whole),)) if each.unpack and decided.issuperset(each.targets):
+            case ListLiteral((Local(whole),)) if each.unpack and decided.issuperset(each.targets):
                 decided.add(whole)
             case _:
                 pass
     if not used & targets:
         return
     for each in expr.generators:
-        if is_ordered(each.iterable):
+        if has_defined_order(each.iterable):
             continue
-        element = element_of(each.iterable.type)
+        element = try_element_type(each.iterable.type)
         pair = each.unpack and isinstance(element, TupleType)
         needed = each.targets[:1] if pair else each.targets
         if not set(needed) <= decided:
-            yield CollidingKeys(_what(each.iterable), span=expr.key.span)
+            yield CollidingKeys(_describe(each.iterable), span=expr.key.span)
             return
 
 
-def _decided_by(key: Expr) -> set[str]:
+def _determined_by_key(key: Expr) -> set[str]:
     """Give the variables whose values can be told from the key."""
     match key:
         case Local(name):
             return {name}
-        case Construct(values):
-            return {name for value in values for name in _decided_by(value)}
+        case MakeRecord(values):
+            return {name for value in values for name in _determined_by_key(value)}
         case Narrow(operand):
-            return _decided_by(operand)
+            return _determined_by_key(operand)
         case _:
             return set()
 
@@ -251,12 +251,12 @@ def _choices(expr: Expr, generators: tuple[Generator, ...]) -> Iterator[Diagnost
     first = generators[0].iterable  # evaluated once
     outside = {id(node) for node in walk(first)}
     for each in generators:
-        if is_ordered(each.iterable) or isinstance(each.iterable, Domain):
+        if has_defined_order(each.iterable) or isinstance(each.iterable, Domain):
             continue
         inner = [node for node in walk(expr) if isinstance(node, OneOf)]
         chosen = [node for node in inner if id(node) not in outside]
         if chosen:
-            yield ChoiceInUnordered(_what(each.iterable), span=chosen[0].span)
-        elif has_choice(expr) and not has_choice(first):
-            yield ChoiceInUnordered(_what(each.iterable), span=expr.span)
+            yield ChoiceInUnordered(_describe(each.iterable), span=chosen[0].span)
+        elif is_nondeterministic(expr) and not is_nondeterministic(first):
+            yield ChoiceInUnordered(_describe(each.iterable), span=expr.span)
         return

@@ -14,81 +14,81 @@ from modelcheck.frontend.checks.sharing import (
     NOTHING,
     Region,
     Shape,
+    allocated_at,
     depth,
-    either,
-    inside,
-    made,
-    owned,
-    together,
+    element_shape,
+    entry_shape,
+    join,
+    join_siblings,
 )
 from modelcheck.ir.expr import (
     And,
     Arith,
-    At,
     Attribute,
     BagBinary,
     Call,
     Compare,
-    Component,
     Concat,
     Conditional,
     Constant,
-    Construct,
     Convert,
     CountOf,
+    CoverageProbe,
     Domain,
     Expr,
-    Extreme,
+    FieldRead,
     Fold,
     Generator,
     GetOr,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Items,
     Keys,
     Let,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
-    MapDisplay,
-    MapOf,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
     MapValues,
-    Marked,
     Membership,
     Merge,
+    MinMax,
     Narrow,
     Negate,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Range,
-    Read,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
-    SetOf,
+    SetComprehension,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Subsets,
     Sum,
-    The,
     Total,
-    TupleOf,
-    Updated,
+    TupleItem,
+    UniqueElement,
 )
 from modelcheck.ir.types import SetType
 from modelcheck.ir.walk import children, is_expr, walk
 
 
 @dataclass(frozen=True)
-class Names:
+class ShapeEnv:
     """What the names of a body stand for while an expression is evaluated.
 
     `frame` is the path of calls that lead to the body: it tells apart what one place makes in
@@ -97,7 +97,7 @@ class Names:
     """
 
     frame: tuple[int, ...]
-    field: Callable[[Read], Shape]
+    field: Callable[[FieldRead], Shape]
     local: Callable[[Local], Shape]
     call: Callable[[Call, tuple[Shape, ...]], Shape]
     bound: Mapping[str, Shape]
@@ -108,12 +108,12 @@ _Making: TypeAlias = (
     Literal
     | Domain
     | Range
-    | ListDisplay
-    | SetDisplay
-    | MapDisplay
+    | ListLiteral
+    | SetLiteral
+    | MapLiteral
     | Concat
     | Merge
-    | Updated
+    | Store
     | Convert
     | Sorted
     | Slice
@@ -124,106 +124,106 @@ _Making: TypeAlias = (
 )
 
 
-def shape_of(expr: Expr, names: Names) -> Shape:
+def shape_of(expr: Expr, names: ShapeEnv) -> Shape:
     """Give the objects that `expr` gives, having looked at all that it reads."""
     return _shape(expr, names)[: depth(expr.type)]
 
 
-def _shape(expr: Expr, names: Names) -> Shape:
+def _shape(expr: Expr, names: ShapeEnv) -> Shape:
     match expr:
-        case Read():
+        case FieldRead():
             return names.field(expr)
         case Local(name):
             return names.bound[name] if name in names.bound else names.local(expr)
         case Constant(name):
-            return owned(expr.type, name)
+            return entry_shape(expr.type, name)
         case Call(_, arguments):
             return names.call(expr, tuple(shape_of(each, names) for each in arguments))
         case Conditional(test, then, otherwise):
             shape_of(test, names)
-            return either(shape_of(then, names), shape_of(otherwise, names))
+            return join(shape_of(then, names), shape_of(otherwise, names))
         case Narrow(operand):
             return shape_of(operand, names)
-        case Lookup(operand, key) | At(operand, key):
+        case Lookup(operand, key) | Index(operand, key):
             shape_of(key, names)
-            return inside(shape_of(operand, names))
+            return element_shape(shape_of(operand, names))
         case GetOr(operand, key, default):
             shape_of(key, names)
-            return either(inside(shape_of(operand, names)), shape_of(default, names))
-        case Extreme(_, operand, default) | The(operand, default):
-            found = inside(shape_of(operand, names))
-            return found if default is None else either(found, shape_of(default, names))
+            return join(element_shape(shape_of(operand, names)), shape_of(default, names))
+        case MinMax(_, operand, default) | UniqueElement(operand, default):
+            found = element_shape(shape_of(operand, names))
+            return found if default is None else join(found, shape_of(default, names))
         case OneOf(options):
-            return inside(shape_of(options, names))
+            return element_shape(shape_of(options, names))
         case Keys(operand) | MapValues(operand) | Items(operand) | Reversed(operand):
             return shape_of(operand, names)  # a view of the object itself
-        case SetOf() | ListOf() | MapOf():
+        case SetComprehension() | ListComprehension() | MapComprehension():
             return _comprehension(expr, names)
-        case TupleOf(items):
-            return together(*(shape_of(each, names) for each in items))
-        case Construct() | Attribute() | Component() | Let() | Fold() | Marked():
-            return _nothing(expr, names)
+        case MakeTuple(items):
+            return join_siblings(*(shape_of(each, names) for each in items))
+        case MakeRecord() | Attribute() | TupleItem() | Let() | Fold() | CoverageProbe():
+            return _immutable_shape(expr, names)
         case Not() | And() | Or() | Compare() | Membership() | IsInstance() | Quantified():
-            return _nothing(expr, names)
+            return _immutable_shape(expr, names)
         case Happened() | Possible():
-            return _nothing(expr, names)
-        case Arith() | Negate() | Size() | Total() | CountOf() | PositionOf() | Sum():
-            return _nothing(expr, names)
+            return _immutable_shape(expr, names)
+        case Arith() | Negate() | Size() | Total() | CountOf() | IndexOf() | Sum():
+            return _immutable_shape(expr, names)
         case _:
-            return _new(expr, names)
+            return _fresh_shape(expr, names)
 
 
-def _nothing(expr: Expr, names: Names) -> Shape:
+def _immutable_shape(expr: Expr, names: ShapeEnv) -> Shape:
     """Look at all that an expression reads whose value is, or holds, no mutable object."""
-    _look_at_others(expr, None, names)
+    _visit_other_operands(expr, None, names)
     return NOTHING
 
 
-def _new(expr: _Making, names: Names) -> Shape:
+def _fresh_shape(expr: _Making, names: ShapeEnv) -> Shape:
     """Give the shape of an expression that makes its outermost object, if it has one."""
-    fresh = made(expr.type, (*names.frame, id(expr)))
+    fresh = allocated_at(expr.type, (*names.frame, id(expr)))
     match expr:
         case Literal() | Domain() | Range():
             return fresh
-        case ListDisplay(elements) | SetDisplay(elements):
-            return fresh[:1] + together(*(shape_of(each, names) for each in elements))
-        case MapDisplay(items):
+        case ListLiteral(elements) | SetLiteral(elements):
+            return fresh[:1] + join_siblings(*(shape_of(each, names) for each in elements))
+        case MapLiteral(items):
             for key, _ in items:
                 shape_of(key, names)
-            return fresh[:1] + together(*(shape_of(value, names) for _, value in items))
+            return fresh[:1] + join_siblings(*(shape_of(value, names) for _, value in items))
         case Concat(Concat(Slice(items, None, at), added), Slice(same, start, None)) if (
             items,
             at,
         ) == (same, start) and at is not None:
             # `insert`: the parts before and after have no element in common.
             shape_of(at, names)
-            held = inside(shape_of(items, names))
-            return fresh[:1] + together(held, inside(shape_of(added, names)))
+            held = element_shape(shape_of(items, names))
+            return fresh[:1] + join_siblings(held, element_shape(shape_of(added, names)))
         case Merge(left, right) | Concat(left, right):
-            parts = (inside(shape_of(left, names)), inside(shape_of(right, names)))
-            return fresh[:1] + together(*parts)
-        case Updated(operand, key, GetOr(same, under, default)) if (same, under) == (operand, key):
+            parts = (element_shape(shape_of(left, names)), element_shape(shape_of(right, names)))
+            return fresh[:1] + join_siblings(*parts)
+        case Store(operand, key, GetOr(same, under, default)) if (same, under) == (operand, key):
             # `setdefault`: what there is under the key stays the only one.
             shape_of(key, names)
-            held = inside(shape_of(operand, names))
-            return fresh[:1] + together(held, shape_of(default, names))
-        case Updated(operand, key, value):
+            held = element_shape(shape_of(operand, names))
+            return fresh[:1] + join_siblings(held, shape_of(default, names))
+        case Store(operand, key, value):
             shape_of(key, names)
-            held = inside(shape_of(operand, names))
-            return fresh[:1] + together(held, shape_of(value, names))
+            held = element_shape(shape_of(operand, names))
+            return fresh[:1] + join_siblings(held, shape_of(value, names))
         case Convert(operand) | Sorted(operand):
-            return fresh[:1] + inside(shape_of(operand, names))
+            return fresh[:1] + element_shape(shape_of(operand, names))
         case Slice(operand) | Removed(operand):
-            _look_at_others(expr, operand, names)
-            return fresh[:1] + inside(shape_of(operand, names))
+            _visit_other_operands(expr, operand, names)
+            return fresh[:1] + element_shape(shape_of(operand, names))
         case SetBinary() | BagBinary() | Subsets():
-            _look_at_others(expr, None, names)
+            _visit_other_operands(expr, None, names)
             return fresh
         case _:
             assert_never(expr)
 
 
-def _look_at_others(expr: Expr, known: Expr | None, names: Names) -> None:
+def _visit_other_operands(expr: Expr, known: Expr | None, names: ShapeEnv) -> None:
     """Look at all that `expr` reads, but for the operand that is looked at elsewhere."""
     generators = [each for each in children(expr) if isinstance(each, Generator)]
     inner = _bound(generators, names)
@@ -232,30 +232,32 @@ def _look_at_others(expr: Expr, known: Expr | None, names: Names) -> None:
             shape_of(each, inner)
 
 
-def _bound(generators: Iterable[Generator], names: Names) -> Names:
+def _bound(generators: Iterable[Generator], names: ShapeEnv) -> ShapeEnv:
     """Give the names inside of a comprehension, having looked at iterables and conditions."""
     for each in generators:
-        parts = inside(shape_of(each.iterable, names))
+        parts = element_shape(shape_of(each.iterable, names))
         names = replace(names, bound={**names.bound, **dict.fromkeys(each.targets, parts)})
         for condition in each.conditions:
             shape_of(condition, names)
     return names
 
 
-def _comprehension(expr: SetOf | ListOf | MapOf, names: Names) -> Shape:
+def _comprehension(
+    expr: SetComprehension | ListComprehension | MapComprehension, names: ShapeEnv
+) -> Shape:
     inner = _bound(expr.generators, names)
     match expr:
-        case SetOf(element) | ListOf(element):
+        case SetComprehension(element) | ListComprehension(element):
             part = element
-        case MapOf(key, value):
+        case MapComprehension(key, value):
             shape_of(key, inner)
             part = value
-    fresh = made(expr.type, (*names.frame, id(expr)))
-    return fresh[:1] + _of_rounds(part, expr.generators, shape_of(part, inner), inner)
+    fresh = allocated_at(expr.type, (*names.frame, id(expr)))
+    return fresh[:1] + _merge_iterations(part, expr.generators, shape_of(part, inner), inner)
 
 
-def _of_rounds(
-    element: Expr, generators: tuple[Generator, ...], shape: Shape, names: Names
+def _merge_iterations(
+    element: Expr, generators: tuple[Generator, ...], shape: Shape, names: ShapeEnv
 ) -> Shape:
     """Give the levels of what all rounds give: an object of before may be there in each."""
     if _differs(element, generators):
@@ -283,7 +285,7 @@ def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
     match element:
         case Local(name):
             return name in generator.targets
-        case Lookup(operand, key) | At(operand, key):
+        case Lookup(operand, key) | Index(operand, key):
             named = isinstance(key, Local) and key.name in generator.targets
             if named and _distinct(generator, key):
                 return not _mentions(operand, generator.targets)
@@ -292,7 +294,7 @@ def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
             return _differs(operand, generators)
         case Conditional(_, then, otherwise):
             return _differs(then, generators) and _differs(otherwise, generators)
-        case TupleOf(items):
+        case MakeTuple(items):
             return all(depth(each.type) == 0 or _differs(each, generators) for each in items)
         case _:
             return False

@@ -14,10 +14,10 @@ from typing import TypeAlias
 
 from modelcheck.ir.types import (
     BagType,
+    IterableType,
     ListType,
     MapType,
     SetType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
@@ -59,7 +59,7 @@ def depth(type_: Type) -> int:
             return 0 if frozen else 1
         case BagType():
             return 1
-        case ListType(element=element) | StreamType(element=element):
+        case ListType(element=element) | IterableType(element=element):
             return 1 + depth(element)
         case MapType(value=value, frozen=frozen):
             return 0 if frozen else 1 + depth(value)
@@ -71,19 +71,19 @@ def depth(type_: Type) -> int:
             return 0
 
 
-def made(type_: Type, site: tuple[int, ...]) -> Shape:
+def allocated_at(type_: Type, site: tuple[int, ...]) -> Shape:
     """Give the shape of a value, all objects of which are made at `site`."""
     return tuple(
         Level(frozenset({Region("", level, site, recent=True)})) for level in range(depth(type_))
     )
 
 
-def owned(type_: Type, owner: str) -> Shape:
+def entry_shape(type_: Type, owner: str) -> Shape:
     """Give the shape of what a field or constant holds before a step."""
     return tuple(Level(frozenset({Region(owner, level)})) for level in range(depth(type_)))
 
 
-def either(*shapes: Shape) -> Shape:
+def join(*shapes: Shape) -> Shape:
     """Give the shape of a value that has one of these shapes."""
     return tuple(
         Level(
@@ -94,21 +94,21 @@ def either(*shapes: Shape) -> Shape:
     )
 
 
-def together(*shapes: Shape) -> Shape:
+def join_siblings(*shapes: Shape) -> Shape:
     """Give the levels of values that stand in one container: two may be, or have, one object."""
     merged: list[Level] = []
-    for level, levels in zip(either(*shapes), zip_longest(*shapes, fillvalue=Level()), strict=True):
+    for level, levels in zip(join(*shapes), zip_longest(*shapes, fillvalue=Level()), strict=True):
         again = any(one.objects & other.objects for one, other in combinations(levels, 2))
         merged.append(replace(level, repeated=level.repeated or again))
     return tuple(merged)
 
 
-def inside(shape: Shape) -> Shape:
+def element_shape(shape: Shape) -> Shape:
     """Give the shape of the elements, or values, of a container."""
     return shape[1:]
 
 
-def aged(shape: Shape) -> Shape:
+def age_allocations(shape: Shape) -> Shape:
     """Give the shape once the places that made its objects may make others."""
     return tuple(
         replace(level, objects=frozenset(replace(each, recent=False) for each in level.objects))
@@ -118,12 +118,12 @@ def aged(shape: Shape) -> Shape:
 
 def with_part(shape: Shape, at: int, part: Shape) -> Shape:
     """Give the shape of a container that holds `part` besides, `at` levels down."""
-    return _down_to(shape, at) + together(shape[at:], part)
+    return _down_to(shape, at) + join_siblings(shape[at:], part)
 
 
 def with_change(shape: Shape, at: int, changed: Shape) -> Shape:
     """Give the shape of a container, of which what is `at` levels down became `changed`."""
-    return _down_to(shape, at) + either(shape[at:], changed)
+    return _down_to(shape, at) + join(shape[at:], changed)
 
 
 def _down_to(shape: Shape, at: int) -> Shape:

@@ -15,57 +15,57 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TypeAlias
 
-from modelcheck.frontend.checks.bodies import Bodies
-from modelcheck.frontend.checks.flow import Flow
+from modelcheck.frontend.checks.bodies import CallGraph
+from modelcheck.frontend.checks.flow import ForwardAnalysis
 from modelcheck.frontend.checks.updates import (
-    adds,
     changed_key,
-    counts,
-    keys_of,
-    other_parts,
-    removes,
-    updates,
+    is_increment,
+    is_incremental_update,
+    is_insertion,
+    is_removal,
+    key_path,
+    other_operands,
 )
 from modelcheck.frontend.errors.checks import (
-    SymmetricLoopLeft,
     SymmetricLoopRead,
     SymmetricLoopWrite,
+    UnorderedLoopEarlyExit,
 )
-from modelcheck.frontend.lowering.choices import has_choice, root_of
+from modelcheck.frontend.lowering.choices import is_nondeterministic, root_of
 from modelcheck.ir.expr import (
-    At,
     Attribute,
     Call,
-    Construct,
     CountOf,
     Domain,
     Expr,
+    FieldRead,
     GetOr,
+    Index,
     Items,
     Keys,
     Literal,
     Local,
     Lookup,
+    MakeRecord,
     Membership,
     Narrow,
-    Read,
 )
-from modelcheck.ir.free import scoped
+from modelcheck.ir.free import children_with_binders
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import (
     Assign,
     Break,
+    CallStmt,
     FieldPlace,
     For,
     If,
     LocalPlace,
-    Perform,
     Place,
     Require,
     Return,
     Stmt,
 )
-from modelcheck.ir.type_relations.order import iterates_in_order
+from modelcheck.ir.type_relations.order import has_iteration_order
 from modelcheck.ir.types import RecordType, SortType
 from modelcheck.ir.walk import Node, walk
 from modelcheck.source.diagnostic import Diagnostic
@@ -95,40 +95,40 @@ Position: TypeAlias = tuple[tuple[int, ...], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Own:
+class DisjointWrite:
     """Rounds write under their own element, which is in the key `depth` levels down."""
 
     depth: int
     at: Position
 
 
-Way: TypeAlias = Adding | Removing | Own
+WritePattern: TypeAlias = Adding | Removing | DisjointWrite
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class WriteSummary:
     """In which ways, all of them order-blind, the rounds of a loop have written a root.
 
     With no way left, the last round decides; for locals that is found when they are read.
     `carried`: another round may have written it, not only the one at hand.
     """
 
-    ways: frozenset[Way]
+    ways: frozenset[WritePattern]
     carried: bool = False
 
 
-Known: TypeAlias = Mapping[tuple[int, Root], Mark]
+Known: TypeAlias = Mapping[tuple[int, Root], WriteSummary]
 """The marks that each loop, by its identity, has made so far."""
 
 
-def find_symmetry_breaks(module: Module, bodies: Bodies) -> tuple[Diagnostic, ...]:
+def find_symmetry_breaks(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
     """Find what lets the order of a loop show that has none (MC187, MC188, MC189)."""
     findings: list[Diagnostic] = []
-    for function in bodies.every(module):
+    for function in bodies.all_functions(module):
         loops = [each for each in bodies.nodes(function) if isinstance(each, For)]
-        loops = [each for each in loops if has_no_order(each)]
+        loops = [each for each in loops if is_unordered(each)]
         if loops:
-            rounds = _Rounds()
+            rounds = _CommutativityAnalysis()
             rounds.run(function.body, {})
             findings += rounds.findings
             for loop in loops:
@@ -136,7 +136,7 @@ def find_symmetry_breaks(module: Module, bodies: Bodies) -> tuple[Diagnostic, ..
     return tuple(dict.fromkeys(findings))
 
 
-def has_no_order(loop: For) -> bool:
+def is_unordered(loop: For) -> bool:
     """Tell whether the rounds of `loop` come in an order that means nothing."""
     match loop.iterable:
         case Domain(SortType(symmetric=symmetric)):
@@ -144,10 +144,10 @@ def has_no_order(loop: For) -> bool:
         case Domain():
             return False
         case iterable:
-            return not iterates_in_order(iterable.type)
+            return not has_iteration_order(iterable.type)
 
 
-def own_names(loop: For) -> tuple[str, ...]:
+def distinct_loop_variables(loop: For) -> tuple[str, ...]:
     """Give the targets that have another value in each round, and keep it."""
     own = loop.targets[:1] if isinstance(loop.iterable, Items) else loop.targets
     is_whole = loop.unpack == isinstance(loop.iterable, Items)
@@ -166,7 +166,7 @@ def _taken_apart(loop: For) -> tuple[str, ...]:
 
     In `for (a, b), n in table.items()`, these are `a` and `b`.
     """
-    wholes, parts = {*own_names(loop)}, dict[str, str]()
+    wholes, parts = {*distinct_loop_variables(loop)}, dict[str, str]()
     for statement in loop.body:
         match statement:
             case Assign(LocalPlace(name), Local(whole)) if whole in wholes:
@@ -198,7 +198,7 @@ def _locals_in(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tu
             yield name, place
         case Narrow(operand):
             yield from _locals_in(operand, place)
-        case Construct(values):
+        case MakeRecord(values):
             for index, value in enumerate(values):
                 yield from _locals_in(value, (*place, index))
         case _:
@@ -208,9 +208,9 @@ def _locals_in(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tu
 def _what(loop: For) -> str:
     """Give what the loop runs over, as the author names it."""
     match loop.iterable:
-        case Read(name) | Keys(Read(name)):
+        case FieldRead(name) | Keys(FieldRead(name)):
             return f"self.{name}"
-        case Items(Read(name)):
+        case Items(FieldRead(name)):
             return f"self.{name}.items()"
         case iterable:
             from modelcheck.ir.text import show_expr  # slow to load
@@ -222,22 +222,22 @@ def _left(loop: For) -> Iterator[Diagnostic]:
     """Find how the loop is left early, unless only the fact of leaving is told."""
     name = _what(loop)
     for broken in _breaks(loop.body):
-        yield SymmetricLoopLeft("break", name, span=broken.span)
+        yield UnorderedLoopEarlyExit("break", name, span=broken.span)
     inner = [node for each in loop.body for node in walk(each)]
     returns = [node for node in inner if isinstance(node, Return)]
     values = {node.value for node in returns}
     writes = any(
-        isinstance(node, Perform)
+        isinstance(node, CallStmt)
         or (isinstance(node, Assign) and isinstance(root_of(node.place), FieldPlace))
         for node in inner
     )
     told = len(values) == 1 and all(isinstance(each, Literal) for each in values) and not writes
     # Which round comes first, one that returns or one that disables the step, must not show.
     told = told and not any(isinstance(node, Require) for node in inner)
-    told = told and not any(map(has_choice, loop.body))
+    told = told and not any(map(is_nondeterministic, loop.body))
     if not told:
         for each in returns:
-            yield SymmetricLoopLeft("return", name, span=each.span)
+            yield UnorderedLoopEarlyExit("return", name, span=each.span)
 
 
 def _breaks(body: tuple[Stmt, ...]) -> Iterator[Break]:
@@ -252,7 +252,7 @@ def _breaks(body: tuple[Stmt, ...]) -> Iterator[Break]:
                 pass
 
 
-class _Rounds(Flow[Known]):
+class _CommutativityAnalysis(ForwardAnalysis[Known]):
     def __init__(self) -> None:
         self.findings: list[Diagnostic] = []
         self.loops: list[For] = []
@@ -272,52 +272,52 @@ class _Rounds(Flow[Known]):
         joined = dict(left)
         for key, mark in right.items():
             mine = joined.get(key, mark)
-            joined[key] = Mark(mine.ways & mark.ways, mine.carried or mark.carried)
+            joined[key] = WriteSummary(mine.ways & mark.ways, mine.carried or mark.carried)
         return joined
 
     def assign(self, statement: Assign, known: Known) -> Known:
         if not self.loops and not known:
             return known
         place, value = statement.place, statement.value
-        self.counting = self._root(place) if counts(place, value) else None
-        for part in other_parts(place, value):
+        self.counting = self._root(place) if is_increment(place, value) else None
+        for part in other_operands(place, value):
             self._read(part, known)
         self.counting = None
         return self._write(place, value, statement.span, known)
 
-    def look(self, expr: Expr, known: Known) -> Known:
+    def visit_expr(self, expr: Expr, known: Known) -> Known:
         self._read(expr, known)
         return known
 
-    def perform(self, statement: Perform, known: Known) -> Known | None:
+    def perform(self, statement: CallStmt, known: Known) -> Known | None:
         for argument in statement.call.arguments:
             self._read(argument, known)
         after = self._inside(statement.call, known) if self.loops else known
         if after is None or statement.result is None:
             return after
-        for key in keys_of(statement.result):
+        for key in key_path(statement.result):
             self._read(key, after)
         return self._write(statement.result, None, statement.span, after)
 
-    def give_back(self, statement: Return, known: Known) -> Known:
+    def visit_return(self, statement: Return, known: Known) -> Known:
         if statement.value is not None:
             self._read(statement.value, known)
         return known
 
-    def begin(self, loop: For, known: Known) -> Known:
+    def enter_loop(self, loop: For, known: Known) -> Known:
         self._read(loop.iterable, known)
-        if has_no_order(loop):
+        if is_unordered(loop):
             self.loops.append(loop)
             self.known_loops[id(loop)] = loop
         return known
 
-    def round(self, loop: For, known: Known) -> Known:
+    def enter_iteration(self, loop: For, known: Known) -> Known:
         after = {
             key: replace(mark, carried=True) if key[0] == id(loop) else mark
             for key, mark in known.items()
         }
-        own = own_names(loop) if has_no_order(loop) else ()
-        parts = _own_parts(loop) if has_no_order(loop) else ()
+        own = distinct_loop_variables(loop) if is_unordered(loop) else ()
+        parts = _own_parts(loop) if is_unordered(loop) else ()
         for name in dict.fromkeys((*loop.targets, *parts)):
             root = Root(name, self.frame)
             self.variables.pop(root, None)
@@ -329,8 +329,8 @@ class _Rounds(Flow[Known]):
             after = self._renewed(root, after)
         return after
 
-    def end(self, loop: For, known: Known) -> Known:
-        if not has_no_order(loop):
+    def exit_loop(self, loop: For, known: Known) -> Known:
+        if not is_unordered(loop):
             return known
         self.loops.pop()
         return {
@@ -343,7 +343,7 @@ class _Rounds(Flow[Known]):
         """Give what is known after a write, having found one that shows an order."""
         root = self._root(place)
         is_field = isinstance(root_of(place), FieldPlace)
-        if isinstance(place, LocalPlace) and not updates(place, value):
+        if isinstance(place, LocalPlace) and not is_incremental_update(place, value):
             return self._renewed(root, known)
         after = dict(known)
         for loop in self.loops:
@@ -359,29 +359,29 @@ class _Rounds(Flow[Known]):
                 self.findings.append(written)
                 after.pop(key, None)
                 continue
-            after[key] = Mark(ways, before is not None and before.carried)
+            after[key] = WriteSummary(ways, before is not None and before.carried)
         return after
 
-    def _renewed(self, root: Root, known: Known) -> dict[tuple[int, Root], Mark]:
+    def _renewed(self, root: Root, known: Known) -> dict[tuple[int, Root], WriteSummary]:
         """Give what is known once a local has a new value, of the rounds at hand."""
         others = {key: mark for key, mark in known.items() if key[1] != root}
-        return {**others, **{(id(each), root): Mark(frozenset()) for each in self.loops}}
+        return {**others, **{(id(each), root): WriteSummary(frozenset()) for each in self.loops}}
 
-    def _ways(self, place: Place, value: Expr | None, loop: For) -> Iterator[Way]:
-        keys = keys_of(place)
+    def _ways(self, place: Place, value: Expr | None, loop: For) -> Iterator[WritePattern]:
+        keys = key_path(place)
         for depth, key in enumerate(keys):
             for at in self._own_in(key, loop):
-                yield Own(depth, at)
+                yield DisjointWrite(depth, at)
         if value is None:
             return
-        if adds(place, value):
+        if is_insertion(place, value):
             yield Adding()
-        if removes(place, value):
+        if is_removal(place, value):
             yield Removing()
         changed = changed_key(place, value)
         if changed is not None:
             for at in self._own_in(changed, loop):
-                yield Own(len(keys), at)
+                yield DisjointWrite(len(keys), at)
 
     def _own_in(self, key: Expr, loop: For) -> Iterator[Position]:
         """Give where `key` has the element of the round at hand, or all of its parts.
@@ -409,7 +409,7 @@ class _Rounds(Flow[Known]):
     ) -> None:
         """Look at a node that is then asked for `keys`; comprehensions hide names."""
         match node:
-            case Lookup(operand, key) | At(operand, key) | CountOf(operand, key):
+            case Lookup(operand, key) | Index(operand, key) | CountOf(operand, key):
                 self._visit(key, (), hidden, known)
                 self._visit(operand, (key, *keys), hidden, known)
             case GetOr(operand, key, default):
@@ -421,7 +421,7 @@ class _Rounds(Flow[Known]):
                 self._visit(container, (element,), hidden, known)
             case Narrow(operand):
                 self._visit(operand, keys, hidden, known)
-            case Read(name):
+            case FieldRead(name):
                 self._look_up(Root(f"self.{name}"), keys, hidden, node.span, known)
             case Local(name):
                 if name not in hidden:
@@ -429,7 +429,7 @@ class _Rounds(Flow[Known]):
             case _:
                 if isinstance(node, Call) and self.loops:
                     self._inside(node, known, hidden)
-                for each, inner in scoped(node, hidden):
+                for each, inner in children_with_binders(node, hidden):
                     self._visit(each, (), inner, known)
 
     def _look_up(
@@ -440,7 +440,7 @@ class _Rounds(Flow[Known]):
                 continue
             loop = self.known_loops[number]
             own = any(
-                isinstance(way, Own)
+                isinstance(way, DisjointWrite)
                 and way.depth < len(keys)
                 and way.at in self._own_in(keys[way.depth], loop)
                 and not _mentions(keys[way.depth], hidden)
@@ -491,7 +491,7 @@ def _assignments(loop: For, name: str) -> int:
     count = 0
     for node in chain.from_iterable(map(walk, loop.body)):
         match node:
-            case Assign(LocalPlace(other)) | Perform(result=LocalPlace(other)) if other == name:
+            case Assign(LocalPlace(other)) | CallStmt(result=LocalPlace(other)) if other == name:
                 count += 1
             case For(targets=targets) if name in targets:
                 count += 1

@@ -7,45 +7,45 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from modelcheck.frontend.checks.bodies import Bodies
-from modelcheck.frontend.lowering.telling import confusion
-from modelcheck.ir.expr import BagBinary, Compare, Expr, Local, Membership, Read, SetBinary
+from modelcheck.frontend.checks.bodies import CallGraph
+from modelcheck.frontend.lowering.telling import overlap_error
+from modelcheck.ir.expr import BagBinary, Compare, Expr, FieldRead, Local, Membership, SetBinary
 from modelcheck.ir.module import Module
-from modelcheck.ir.type_relations.bounds import without_bounds
-from modelcheck.ir.type_relations.confusion import confused, confused_sides
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.confusion import overlapping_members, overlapping_operands
 from modelcheck.ir.type_relations.parts import element_type
 from modelcheck.ir.types import Type
 from modelcheck.ir.walk import children, is_expr
 from modelcheck.source.diagnostic import Diagnostic
 
 
-def find_confusions(module: Module, bodies: Bodies) -> tuple[Diagnostic, ...]:
+def check_type_overlap(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
     """Find expressions whose values are of two types that share values (MC205, MC206).
 
     Also those that compare such values, as `s == t` does for an `S | None` and a `T | None`.
     """
     found: list[Diagnostic] = []
-    for function in bodies.every(module):
+    for function in bodies.all_functions(module):
         for node in bodies.nodes(function):
             if not is_expr(node):
                 continue
-            pair = confused(node.type)
-            if pair is not None and _is_origin(node):
-                found.append(confusion(without_bounds(pair[0]), without_bounds(pair[1]), node.span))
-            elif (pair := _confused_by(node)) is not None:
-                found.append(confusion(*pair, node.span, compared=True))
+            pair = overlapping_members(node.type)
+            if pair is not None and _is_innermost_cause(node):
+                found.append(overlap_error(erase_bounds(pair[0]), erase_bounds(pair[1]), node.span))
+            elif (pair := _overlapping_operands(node)) is not None:
+                found.append(overlap_error(*pair, node.span, compared=True))
     return tuple(found)
 
 
-def _confused_by(expr: Expr) -> tuple[Type, Type] | None:
+def _overlapping_operands(expr: Expr) -> tuple[Type, Type] | None:
     """Give two types that the expression compares, and whose values it takes for each other.
 
     What is of such types by itself has a finding where it is made.
     """
     sides = _compared(expr)
-    if any(confused(side) is not None for side in sides):
+    if any(overlapping_members(side) is not None for side in sides):
         return None
-    pairs = (confused_sides(*pair) for pair in pairwise(sides))
+    pairs = (overlapping_operands(*pair) for pair in pairwise(sides))
     return next((pair for pair in pairs if pair is not None), None)
 
 
@@ -64,8 +64,8 @@ def _compared(expr: Expr) -> tuple[Type, ...]:
             return ()
 
 
-def _is_origin(expr: Expr) -> bool:
+def _is_innermost_cause(expr: Expr) -> bool:
     """Tell whether nothing in the expression, and nothing that it names, has such a type."""
-    return not isinstance(expr, Local | Read) and all(
-        confused(each.type) is None for each in children(expr) if is_expr(each)
+    return not isinstance(expr, Local | FieldRead) and all(
+        overlapping_members(each.type) is None for each in children(expr) if is_expr(each)
     )

@@ -8,29 +8,29 @@ from typing import cast
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
-    At,
     BagBinary,
     BagOp,
     Conditional,
     CountOf,
     Expr,
+    FieldRead,
+    Index,
     Local,
     Lookup,
     Narrow,
-    Read,
     Removed,
     SetBinary,
-    SetDisplay,
+    SetLiteral,
     SetOp,
-    Updated,
+    Store,
 )
 from modelcheck.ir.stmt import FieldPlace, KeyPlace, LocalPlace, Place
 from modelcheck.ir.walk import Node, children
 
 
-def keys_of(place: Place) -> tuple[Expr, ...]:
+def key_path(place: Place) -> tuple[Expr, ...]:
     """Give the keys that lead to a place from the field or local that it is in."""
-    return (*keys_of(place.base), place.key) if isinstance(place, KeyPlace) else ()
+    return (*key_path(place.base), place.key) if isinstance(place, KeyPlace) else ()
 
 
 def _is_place(expr: Expr, place: Place) -> bool:
@@ -38,12 +38,12 @@ def _is_place(expr: Expr, place: Place) -> bool:
     match [expr, place]:
         case Narrow(operand), _:
             return _is_place(operand, place)
-        case Read(name, False), FieldPlace(other):
+        case FieldRead(name, False), FieldPlace(other):
             return name == other
         case Local(name), LocalPlace(other):
             return name == other
         case (
-            (Lookup(operand, key) | At(operand, key) | CountOf(operand, key)),
+            (Lookup(operand, key) | Index(operand, key) | CountOf(operand, key)),
             KeyPlace(base, at),
         ):
             return key == at and _is_place(operand, base)
@@ -51,18 +51,20 @@ def _is_place(expr: Expr, place: Place) -> bool:
             return False
 
 
-def adds(place: Place, value: Expr) -> bool:
+def is_insertion(place: Place, value: Expr) -> bool:
     """Tell whether the value is what is at the place, and more: for sets, bags and counts."""
     match value:
         case SetBinary(SetOp.UNION, left, right) | BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):
-            return any(_is_place(each, place) or adds(place, each) for each in (left, right))
+            return any(
+                _is_place(each, place) or is_insertion(place, each) for each in (left, right)
+            )
         case Arith(ArithOp.ADD, CountOf() as count, _):
             return _is_place(count, place)
         case _:
             return False
 
 
-def removes(place: Place, value: Expr) -> bool:
+def is_removal(place: Place, value: Expr) -> bool:
     """Tell whether the value is the set at the place, without some members."""
     match value:
         case SetBinary(SetOp.DIFFERENCE, left, _):
@@ -71,7 +73,7 @@ def removes(place: Place, value: Expr) -> bool:
             return False
 
 
-def counts(place: Place, value: Expr) -> bool:
+def is_increment(place: Place, value: Expr) -> bool:
     """Tell whether the value is the number that a local has, and more."""
     match [place, value]:
         case LocalPlace(), Arith(ArithOp.ADD, left, right):
@@ -83,9 +85,9 @@ def counts(place: Place, value: Expr) -> bool:
 def changed_key(place: Place, value: Expr) -> Expr | None:
     """Give the only key or member of what is at the place that differs in the value."""
     match value:
-        case Removed(operand, key) | Updated(operand, key) if _is_place(operand, place):
+        case Removed(operand, key) | Store(operand, key) if _is_place(operand, place):
             return key
-        case SetBinary(SetOp.UNION | SetOp.DIFFERENCE, left, SetDisplay((member,))):
+        case SetBinary(SetOp.UNION | SetOp.DIFFERENCE, left, SetLiteral((member,))):
             return member if _is_place(left, place) else None
         case Conditional(_, then, otherwise):  # `pop` and `setdefault`, which may do nothing
             if _is_place(then, place):
@@ -95,15 +97,17 @@ def changed_key(place: Place, value: Expr) -> Expr | None:
             return None
 
 
-def updates(place: Place, value: Expr | None) -> bool:
+def is_incremental_update(place: Place, value: Expr | None) -> bool:
     """Tell whether the value is what is at the place, with a change that adds or has one key."""
-    return value is not None and (adds(place, value) or changed_key(place, value) is not None)
+    return value is not None and (
+        is_insertion(place, value) or changed_key(place, value) is not None
+    )
 
 
-def other_parts(place: Place, value: Expr) -> Iterator[Node]:
+def other_operands(place: Place, value: Expr) -> Iterator[Node]:
     """Give what an assignment reads besides the place itself, where it updates that."""
-    yield from keys_of(place)
-    if not updates(place, value):
+    yield from key_path(place)
+    if not is_incremental_update(place, value):
         yield value
         return
     is_updated = False
@@ -111,8 +115,8 @@ def other_parts(place: Place, value: Expr) -> Iterator[Node]:
         operand = cast("Expr", each)  # an update has no generators
         if is_updated and not isinstance(value, Conditional):
             yield operand  # in `n += n` the second is read
-        elif updates(place, operand):
-            yield from other_parts(place, operand)
+        elif is_incremental_update(place, operand):
+            yield from other_operands(place, operand)
             is_updated = True
         elif _is_place(operand, place):
             is_updated = True

@@ -161,7 +161,7 @@ class ParameterReassigned(Diagnostic):
     name: str
 
 
-class BadTarget(Diagnostic):
+class InvalidAssignmentTarget(Diagnostic):
     """A statement assigns to, or deletes, what is not a place."""
 
     code: ClassVar[str] = "MC148"
@@ -174,7 +174,7 @@ class BadTarget(Diagnostic):
     )
 
 
-class ReturnInStep(Diagnostic):
+class UnexpectedReturnValue(Diagnostic):
     """An action, or a helper without a result, returns a value."""
 
     code: ClassVar[str] = "MC149"
@@ -206,7 +206,7 @@ class UnsupportedPattern(Diagnostic):
     instead: str = "match records by class, enum members, `None`, integers and `_`"
 
 
-class FailWithoutText(Diagnostic):
+class FailWithoutMessage(Diagnostic):
     """`fail` has no text."""
 
     code: ClassVar[str] = "MC162"
@@ -238,7 +238,7 @@ class ShadowedConstant(Diagnostic):
     body: str
 
 
-BODIES: tuple[type[Diagnostic], ...] = (
+STATEMENTS: tuple[type[Diagnostic], ...] = (
     WhileLoop,
     LoopOverUnordered,
     LoopElse,
@@ -254,11 +254,11 @@ BODIES: tuple[type[Diagnostic], ...] = (
     ChainedAssignment,
     UnpackMismatch,
     ParameterReassigned,
-    BadTarget,
-    ReturnInStep,
+    InvalidAssignmentTarget,
+    UnexpectedReturnValue,
     MissingReturn,
     UnsupportedPattern,
-    FailWithoutText,
+    FailWithoutMessage,
     UnreachableStatement,
     ShadowedConstant,
 )

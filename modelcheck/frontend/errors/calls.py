@@ -66,7 +66,7 @@ class StarredArgument(Diagnostic):
     advises: ClassVar[str] = "write the arguments, or names, one by one"
 
 
-class ChangeInExpression(Diagnostic):
+class MutationInExpression(Diagnostic):
     """An expression changes the collection that it reads."""
 
     code: ClassVar[str] = "MC151"
@@ -78,7 +78,7 @@ class ChangeInExpression(Diagnostic):
     instead: str
 
 
-class OldOfOther(Diagnostic):
+class InvalidOldArgument(Diagnostic):
     """`old` is asked for something other than `self`."""
 
     code: ClassVar[str] = "MC152"
@@ -99,7 +99,7 @@ class UnsupportedSuper(Diagnostic):
     instead: str
 
 
-class ChangingHelper(Diagnostic):
+class ImpureCallInExpression(Diagnostic):
     """A helper that changes the state, or may disable the step, is called inside an expression."""
 
     code: ClassVar[str] = "MC156"
@@ -112,7 +112,7 @@ class ChangingHelper(Diagnostic):
     does: str
 
 
-class WrongWordArguments(Diagnostic):
+class InvalidBuiltinArguments(Diagnostic):
     """A word or builtin is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC159"
@@ -150,11 +150,11 @@ CALLS: tuple[type[Diagnostic], ...] = (
     UnsupportedBuiltin,
     UnsupportedCall,
     StarredArgument,
-    ChangeInExpression,
-    OldOfOther,
+    MutationInExpression,
+    InvalidOldArgument,
     UnsupportedSuper,
-    ChangingHelper,
-    WrongWordArguments,
+    ImpureCallInExpression,
+    InvalidBuiltinArguments,
     NotAFunction,
     OldOutsideStep,
 )

@@ -22,7 +22,7 @@ class SharedObjectChanged(Diagnostic):
     copy: str
 
 
-class StaleName(Diagnostic):
+class StaleAlias(Diagnostic):
     """A name is read after the object that it shares was changed through another one."""
 
     code: ClassVar[str] = "MC181"
@@ -94,7 +94,7 @@ class SymmetricElement(Diagnostic):
     sort: str
 
 
-class OrderOfUnordered(Diagnostic):
+class OrderDependentList(Diagnostic):
     """A list is made from something without an order."""
 
     code: ClassVar[str] = "MC186"
@@ -136,7 +136,7 @@ class SymmetricLoopRead(Diagnostic):
     instead: str
 
 
-class SymmetricLoopLeft(Diagnostic):
+class UnorderedLoopEarlyExit(Diagnostic):
     """A loop without an order is left before its last round."""
 
     code: ClassVar[str] = "MC189"
@@ -190,7 +190,7 @@ class GhostRead(Diagnostic):
     use: str
 
 
-class ZeroCountSeen(Diagnostic):
+class ZeroCountObserved(Diagnostic):
     """A bag is asked for its elements after a count in it may have fallen to zero."""
 
     code: ClassVar[str] = "MC193"
@@ -247,7 +247,7 @@ class ActionChangesNothing(Diagnostic):
     name: str
 
 
-class StepWordInClaim(Diagnostic):
+class ActionIntrinsicInClaim(Diagnostic):
     """A claim has a guard, a choice or a failure."""
 
     code: ClassVar[str] = "MC198"
@@ -274,23 +274,23 @@ class AssumptionReadsState(Diagnostic):
 
 CHECKS: tuple[type[Diagnostic], ...] = (
     SharedObjectChanged,
-    StaleName,
+    StaleAlias,
     ChangedWhileIterated,
     SharedEntries,
     SharedFields,
     SymmetricElement,
-    OrderOfUnordered,
+    OrderDependentList,
     SymmetricLoopWrite,
     SymmetricLoopRead,
-    SymmetricLoopLeft,
+    UnorderedLoopEarlyExit,
     CollidingKeys,
     ChoiceInUnordered,
     GhostRead,
-    ZeroCountSeen,
+    ZeroCountObserved,
     FieldsUnset,
     FieldReadBeforeSet,
     ClaimChangesState,
     ActionChangesNothing,
-    StepWordInClaim,
+    ActionIntrinsicInClaim,
     AssumptionReadsState,
 )

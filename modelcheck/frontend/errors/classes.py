@@ -147,7 +147,7 @@ class SourceNotFound(Diagnostic):
     name: str
 
 
-class NameTaken(Diagnostic):
+class DuplicateName(Diagnostic):
     """A class gives one name to two things, or a field another type than its base does."""
 
     code: ClassVar[str] = "MC178"
@@ -160,7 +160,7 @@ class NameTaken(Diagnostic):
     instead: str
 
 
-class ForeignBase(Diagnostic):
+class NonSpecBase(Diagnostic):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"
@@ -182,7 +182,7 @@ class UncalledMethod(Diagnostic):
     marks: str
 
 
-class SpecOutOfReach(Diagnostic):
+class NestedSpec(Diagnostic):
     """A spec is made in a function, or inside of another class."""
 
     code: ClassVar[str] = "MC369"
@@ -195,7 +195,7 @@ class SpecOutOfReach(Diagnostic):
     name: str
 
 
-class MarkOutsideOfClass(Diagnostic):
+class DecoratorOutsideClass(Diagnostic):
     """A function of the module is marked as a method of a spec would be."""
 
     code: ClassVar[str] = "MC370"
@@ -218,9 +218,9 @@ CLASSES: tuple[type[Diagnostic], ...] = (
     UnknownClaim,
     UnknownActor,
     SourceNotFound,
-    NameTaken,
-    ForeignBase,
+    DuplicateName,
+    NonSpecBase,
     UncalledMethod,
-    SpecOutOfReach,
-    MarkOutsideOfClass,
+    NestedSpec,
+    DecoratorOutsideClass,
 )

@@ -7,7 +7,7 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class ComponentNotMade(Diagnostic):
+class ComponentNotInstantiated(Diagnostic):
     """A field is a component, and nothing makes it, or not where it has to be made."""
 
     code: ClassVar[str] = "MC290"
@@ -19,7 +19,7 @@ class ComponentNotMade(Diagnostic):
     instead: str
 
 
-class WrongGiven(Diagnostic):
+class InvalidComponentArgument(Diagnostic):
     """A component is given what it cannot take: a method of another type, a value that changes."""
 
     code: ClassVar[str] = "MC291"
@@ -53,7 +53,7 @@ class UnsupportedComponent(Diagnostic):
     instead: str
 
 
-class ChangedFromOutside(Diagnostic):
+class EncapsulationViolation(Diagnostic):
     """A body changes what belongs to a component, or makes one where none can be made."""
 
     code: ClassVar[str] = "MC294"
@@ -65,7 +65,7 @@ class ChangedFromOutside(Diagnostic):
     instead: str
 
 
-class RefusedRequest(Diagnostic):
+class PreconditionAlwaysFails(Diagnostic):
     """A request to a component fails in every state: the component excludes it."""
 
     code: ClassVar[str] = "MC295"
@@ -78,10 +78,10 @@ class RefusedRequest(Diagnostic):
 
 
 COMPONENTS: tuple[type[Diagnostic], ...] = (
-    ComponentNotMade,
-    WrongGiven,
+    ComponentNotInstantiated,
+    InvalidComponentArgument,
     ComponentAsValue,
     UnsupportedComponent,
-    ChangedFromOutside,
-    RefusedRequest,
+    EncapsulationViolation,
+    PreconditionAlwaysFails,
 )

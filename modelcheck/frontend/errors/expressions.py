@@ -23,7 +23,7 @@ class WalrusExpression(Diagnostic):
     advises: ClassVar[str] = "assign to a local in a statement of its own before"
 
 
-class TextValue(Diagnostic):
+class StringValue(Diagnostic):
     """A body uses text."""
 
     code: ClassVar[str] = "MC134"
@@ -95,7 +95,7 @@ class SelfAsValue(Diagnostic):
     text: str
 
 
-class VariableGlobal(Diagnostic):
+class NonFinalGlobal(Diagnostic):
     """A body reads a module variable that is not a constant."""
 
     code: ClassVar[str] = "MC157"
@@ -141,14 +141,14 @@ class NotAValue(Diagnostic):
 EXPRESSIONS: tuple[type[Diagnostic], ...] = (
     LambdaExpression,
     WalrusExpression,
-    TextValue,
+    StringValue,
     UnsupportedLiteral,
     UnsupportedOperator,
     IdentityTest,
     UnknownName,
     UnknownField,
     SelfAsValue,
-    VariableGlobal,
+    NonFinalGlobal,
     UnsupportedConstant,
     SliceStep,
     NotAValue,

@@ -42,7 +42,7 @@ class UnknownClass(Diagnostic):
     advice: str
 
 
-class BrokenSyntax(Diagnostic):
+class InvalidSyntax(Diagnostic):
     """The text is not Python."""
 
     code: ClassVar[str] = "MC104"
@@ -77,7 +77,7 @@ class SeveralSpecs(Diagnostic):
     advice: str
 
 
-class UnknownWord(Diagnostic):
+class UnknownApiName(Diagnostic):
     """A name is taken from the language that it does not have."""
 
     code: ClassVar[str] = "MC108"
@@ -123,7 +123,7 @@ class UnknownParameter(Diagnostic):
     advice: str
 
 
-class WrongValue(Diagnostic):
+class ParameterTypeMismatch(Diagnostic):
     """`-p` gives a parameter a value of another type."""
 
     code: ClassVar[str] = "MC112"
@@ -136,7 +136,7 @@ class WrongValue(Diagnostic):
     advice: str
 
 
-class ImpossibleSize(Diagnostic):
+class InvalidSortSize(Diagnostic):
     """A sort would have no element, or more than can be made."""
 
     code: ClassVar[str] = "MC113"
@@ -208,7 +208,7 @@ class ComputedConstant(Diagnostic):
     advice: str
 
 
-class EndlessExecution(Diagnostic):
+class ImportTimeout(Diagnostic):
     """The module does not come to its end in time."""
 
     code: ClassVar[str] = "MC119"
@@ -232,7 +232,7 @@ class SortWithoutSize(Diagnostic):
     kind: str
 
 
-class MisusedMark(Diagnostic):
+class InvalidDecoratorArguments(Diagnostic):
     """A decorator of the language is given what it does not take, or lacks what it needs."""
 
     code: ClassVar[str] = "MC282"
@@ -270,23 +270,23 @@ LOADING: Final[tuple[type[Diagnostic], ...]] = (
     UnreadableFile,
     FolderWithoutSpecs,
     UnknownClass,
-    BrokenSyntax,
+    InvalidSyntax,
     NoSpec,
     SeveralSpecs,
-    UnknownWord,
+    UnknownApiName,
     FailedImport,
     FailedExecution,
     UnknownParameter,
-    WrongValue,
-    ImpossibleSize,
+    ParameterTypeMismatch,
+    InvalidSortSize,
     WrongLength,
     ImportedParameter,
     CyclicParameters,
     RepeatedParameter,
     ComputedConstant,
-    EndlessExecution,
+    ImportTimeout,
     SortWithoutSize,
-    MisusedMark,
+    InvalidDecoratorArguments,
     ReplacesBuiltin,
     ExecutedOnce,
 )

@@ -7,7 +7,7 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class NotAbstract(Diagnostic):
+class InvalidRefinementTarget(Diagnostic):
     """`@refines` names something whose steps this spec's cannot be."""
 
     code: ClassVar[str] = "MC270"
@@ -57,7 +57,7 @@ class MissingParameter(Diagnostic):
     module: str
 
 
-class OtherParameter(Diagnostic):
+class ParameterMismatch(Diagnostic):
     """A parameter of the abstract spec has another value than the spec's of that name."""
 
     code: ClassVar[str] = "MC275"
@@ -72,9 +72,9 @@ class OtherParameter(Diagnostic):
 
 
 REFINEMENTS: tuple[type[Diagnostic], ...] = (
-    NotAbstract,
+    InvalidRefinementTarget,
     AbstractFieldsUnset,
     AbstractStateRead,
     MissingParameter,
-    OtherParameter,
+    ParameterMismatch,
 )

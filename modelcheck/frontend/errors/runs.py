@@ -7,7 +7,7 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class FormulaInLogic(Diagnostic):
+class BooleanOperatorOnFormula(Diagnostic):
     """`and`, `or`, `not` join formulas, which are neither true nor false by themselves."""
 
     code: ClassVar[str] = "MC240"
@@ -18,7 +18,7 @@ class FormulaInLogic(Diagnostic):
     instead: str
 
 
-class StateOutsideCondition(Diagnostic):
+class StateReadOutsidePredicate(Diagnostic):
     """A formula is made by reading the state, though no moment is looked at yet."""
 
     code: ClassVar[str] = "MC241"
@@ -29,7 +29,7 @@ class StateOutsideCondition(Diagnostic):
     example: str
 
 
-class LoopVariableInCondition(Diagnostic):
+class LateBoundLoopVariable(Diagnostic):
     """A condition reads the variable of a comprehension, which has its last value by then."""
 
     code: ClassVar[str] = "MC242"
@@ -53,7 +53,7 @@ class NotAnAction(Diagnostic):
     advice: str
 
 
-class NoStepHere(Diagnostic):
+class MisplacedActionPredicate(Diagnostic):
     """`happened` or `possible` stands where no step, or no claim, is looked at."""
 
     code: ClassVar[str] = "MC244"
@@ -90,12 +90,12 @@ class FormulaAsValue(Diagnostic):
     text: str
 
 
-RUNS: tuple[type[Diagnostic], ...] = (
-    FormulaInLogic,
-    StateOutsideCondition,
-    LoopVariableInCondition,
+TEMPORAL: tuple[type[Diagnostic], ...] = (
+    BooleanOperatorOnFormula,
+    StateReadOutsidePredicate,
+    LateBoundLoopVariable,
     NotAnAction,
-    NoStepHere,
+    MisplacedActionPredicate,
     NotAFormula,
     FormulaAsValue,
 )

@@ -43,7 +43,7 @@ class UnsupportedType(Diagnostic):
     instead: str
 
 
-class MutableInside(Diagnostic):
+class NestedMutableType(Diagnostic):
     """A mutable type stands where CPython needs, or values need, an immutable one."""
 
     code: ClassVar[str] = "MC204"
@@ -55,7 +55,7 @@ class MutableInside(Diagnostic):
     instead: str
 
 
-class ConfusableRecords(Diagnostic):
+class OverlappingRecords(Diagnostic):
     """Two records of one union can be equal in CPython, which compares them as tuples."""
 
     code: ClassVar[str] = "MC205"
@@ -70,7 +70,7 @@ class ConfusableRecords(Diagnostic):
     instead: str
 
 
-class ConfusableUnion(Diagnostic):
+class OverlappingUnion(Diagnostic):
     """Two types of a union share values."""
 
     code: ClassVar[str] = "MC206"
@@ -143,7 +143,7 @@ class NotOrdered(Diagnostic):
     instead: str
 
 
-class NeverEqual(Diagnostic):
+class NonOverlappingComparison(Diagnostic):
     """Values of unrelated types are compared."""
 
     code: ClassVar[str] = "MC212"
@@ -259,7 +259,7 @@ class BoolAsInt(Diagnostic):
     advises: ClassVar[str] = "write `1 if ... else 0`, or `sum(1 for ... if ...)`"
 
 
-class MaybeUnset(Diagnostic):
+class PossiblyUndefined(Diagnostic):
     """A local name is read that has no value on some path."""
 
     code: ClassVar[str] = "MC222"
@@ -329,7 +329,7 @@ class OperandTypes(Diagnostic):
     instead: str
 
 
-class NoResult(Diagnostic):
+class VoidResultUsed(Diagnostic):
     """The value of a call is used that gives none."""
 
     code: ClassVar[str] = "MC228"
@@ -356,15 +356,15 @@ TYPING: tuple[type[Diagnostic], ...] = (
     UnboundedInt,
     UnboundedList,
     UnsupportedType,
-    MutableInside,
-    ConfusableRecords,
-    ConfusableUnion,
+    NestedMutableType,
+    OverlappingRecords,
+    OverlappingUnion,
     BadBounds,
     BrokenAnnotation,
     StateTooLarge,
     Mismatch,
     NotOrdered,
-    NeverEqual,
+    NonOverlappingComparison,
     NotIterable,
     NotACondition,
     UnknownAttribute,
@@ -374,12 +374,12 @@ TYPING: tuple[type[Diagnostic], ...] = (
     WrongArguments,
     LocalChangesType,
     BoolAsInt,
-    MaybeUnset,
+    PossiblyUndefined,
     UnsupportedParameter,
     UnknownMember,
     RecursiveType,
     ElementByNumber,
     OperandTypes,
-    NoResult,
+    VoidResultUsed,
     TooManyBindings,
 )

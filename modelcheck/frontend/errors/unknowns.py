@@ -7,7 +7,7 @@ from typing import ClassVar, Final
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class NoSuchUnknown(Diagnostic):
+class NoSuchSymbolicParameter(Diagnostic):
     """`--for-all` names something that the spec does not have."""
 
     code: ClassVar[str] = "MC340"
@@ -45,7 +45,7 @@ class UnknownSize(Diagnostic):
     size: str
 
 
-class NotFollowed(Diagnostic):
+class UnsupportedDependency(Diagnostic):
     """Something is computed from an unknown in a way that is not understood."""
 
     code: ClassVar[str] = "MC343"
@@ -74,7 +74,7 @@ class NotCounters(Diagnostic):
     why: str
 
 
-class UnknownChoices(Diagnostic):
+class SymbolicDomainSize(Diagnostic):
     """A parameter of an action or claim has as many values as an unknown says."""
 
     code: ClassVar[str] = "MC345"
@@ -87,7 +87,7 @@ class UnknownChoices(Diagnostic):
     advice: str
 
 
-class SameName(Diagnostic):
+class ConstantNameCollision(Diagnostic):
     """A body of another file reads a constant of its own that is called as an unknown is."""
 
     code: ClassVar[str] = "MC346"
@@ -98,7 +98,7 @@ class SameName(Diagnostic):
     path: str
 
 
-class OtherAtSize(Diagnostic):
+class SizeDependentSpec(Diagnostic):
     """The spec is another one where a sort has more elements, and not only for these."""
 
     code: ClassVar[str] = "MC347"
@@ -113,14 +113,14 @@ class OtherAtSize(Diagnostic):
     name: str
 
 
-UNKNOWNS: Final[tuple[type[Diagnostic], ...]] = (
-    NoSuchUnknown,
+PARAMETRIC: Final[tuple[type[Diagnostic], ...]] = (
+    NoSuchSymbolicParameter,
     NoInteger,
     UnknownSize,
-    NotFollowed,
+    UnsupportedDependency,
     NotCounters,
-    UnknownChoices,
-    SameName,
-    OtherAtSize,
+    SymbolicDomainSize,
+    ConstantNameCollision,
+    SizeDependentSpec,
 )
 """Every finding of this file; the catalogue of codes takes them from here."""

@@ -30,7 +30,7 @@ from modelcheck.ir.types import (
 )
 from modelcheck.lang import Map
 
-_INSTEAD: Final[Mapping[object, str]] = {
+_REPLACEMENTS: Final[Mapping[object, str]] = {
     str: "use an `Enum`: text has no bounds",
     float: "use integers with bounds: floats are neither finite nor exact",
     complex: "use integers with bounds",
@@ -56,7 +56,7 @@ _INSTEAD: Final[Mapping[object, str]] = {
 }
 
 
-def name_of(annotation: object) -> str:
+def format_annotation(annotation: object) -> str:
     """Give an evaluated annotation as it reads, without the modules of what it names."""
     if isinstance(annotation, (list, tuple)):
         return "[...]" if isinstance(annotation, list) else "(...)"
@@ -65,7 +65,7 @@ def name_of(annotation: object) -> str:
     return re.sub(r"\b(?:\w+\.)+(?=\w)", "", str(annotation)).lstrip("~")
 
 
-def advice_on(annotation: object) -> str:
+def suggest_annotation(annotation: object) -> str:
     """Say what to write instead of an annotation that names no type of the language."""
     if isinstance(annotation, TypeVar):
         return "name the type itself; only helpers may be generic"
@@ -75,7 +75,7 @@ def advice_on(annotation: object) -> str:
         return "name the type itself: `NewType` makes no type of its own"
     if isinstance(annotation, type) and _is_struct(cast("type[object]", annotation)):
         return "write `@dataclass(frozen=True)`, or `class Name(NamedTuple):` with the same fields"
-    for known, advice in _INSTEAD.items():
+    for known, advice in _REPLACEMENTS.items():
         if annotation is known:
             return advice
     if isinstance(annotation, type) and annotation.__module__ not in sys.modules:
@@ -101,7 +101,7 @@ def _enum_advice(enum: type[Enum]) -> str:
     return "derive it from `Enum` alone: its members are neither numbers nor text nor sets"
 
 
-def frozen_name(found: Type) -> str:
+def immutable_counterpart(found: Type) -> str:
     """Give what to write for a mutable type where an immutable one is needed."""
     match found:
         case SetType():

@@ -29,19 +29,27 @@ from annotated_types import Ge, GroupedMetadata, Gt, Le, Lt, MaxLen
 from modelcheck.frontend.errors.typing import (
     BadBounds,
     BrokenAnnotation,
-    MutableInside,
+    NestedMutableType,
     RecursiveType,
     UnboundedInt,
     UnboundedList,
     UnsupportedType,
 )
-from modelcheck.frontend.lowering.annotation_advice import advice_on, frozen_name, name_of
-from modelcheck.frontend.lowering.context import Context, Found
-from modelcheck.frontend.lowering.evaluated import Broken, annotations_of, evaluated
-from modelcheck.frontend.lowering.telling import confusion
-from modelcheck.frontend.scope import classes
-from modelcheck.ir.type_relations.confusion import inseparable
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.frontend.lowering.annotation_advice import (
+    format_annotation,
+    immutable_counterpart,
+    suggest_annotation,
+)
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.evaluated import (
+    InvalidAnnotation,
+    annotations_of,
+    evaluate_annotation,
+)
+from modelcheck.frontend.lowering.telling import overlap_error
+from modelcheck.frontend.scope import module_classes
+from modelcheck.ir.type_relations.confusion import is_overlapping
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     BOOL,
     INT,
@@ -51,11 +59,11 @@ from modelcheck.ir.types import (
     IntType,
     ListType,
     MapType,
-    Named,
     RecordType,
     SetType,
     SortType,
     Type,
+    TypeDeclaration,
     UnionType,
     is_mutable,
     show_type,
@@ -80,9 +88,9 @@ _ARITY: Final[Mapping[object, int]] = {
 """How many types a collection is made of: at run time Python takes any number."""
 
 
-def type_of(
+def analyse_annotation(
     annotation: object,
-    context: Context,
+    context: LoweringContext,
     span: Span,
     *,
     bounded: bool,
@@ -94,17 +102,17 @@ def type_of(
     finitely many; locals and helpers may have unbounded integers and lists.
     `variables` says what the type variables of a generic helper stand for.
     Records, enums and sorts that are met are kept in `context`.
-    Raises: `Found` when the annotation names no type of the language.
+    Raises: `LoweringError` when the annotation names no type of the language.
     """
-    return _Reader(context, span, variables or {}, bounded=bounded).read(annotation)
+    return _TypeAnalyser(context, span, variables or {}, bounded=bounded).read(annotation)
 
 
-def record_type(cls: type, context: Context, span: Span) -> RecordType:
+def record_type(cls: type, context: LoweringContext, span: Span) -> RecordType:
     """Give the type of a `NamedTuple` class.
 
-    Raises: `Found` when one of its fields has no type of the language.
+    Raises: `LoweringError` when one of its fields has no type of the language.
     """
-    return _Reader(context, span, {}, bounded=False).record(cls)
+    return _TypeAnalyser(context, span, {}, bounded=False).record(cls)
 
 
 def is_ghost(annotation: object) -> bool:
@@ -134,9 +142,14 @@ _SPECIAL: Final = (
 """What Python calls to compare values, to take them apart, and to tell if they are true."""
 
 
-class _Reader:
+class _TypeAnalyser:
     def __init__(
-        self, context: Context, span: Span, variables: Mapping[object, Type], *, bounded: bool
+        self,
+        context: LoweringContext,
+        span: Span,
+        variables: Mapping[object, Type],
+        *,
+        bounded: bool,
     ) -> None:
         self.context = context
         self.span = span
@@ -145,11 +158,11 @@ class _Reader:
 
     def read(self, annotation: object) -> Type:
         if isinstance(annotation, str | ForwardRef):
-            annotation = evaluated(annotation, self.context.loaded.namespace)
-        if isinstance(annotation, Broken):
+            annotation = evaluate_annotation(annotation, self.context.loaded.namespace)
+        if isinstance(annotation, InvalidAnnotation):
             broken = BrokenAnnotation(annotation.why, span=self.span)
             advice = annotation.advice
-            raise Found(replace(broken, instead=advice) if advice else broken)
+            raise LoweringError(replace(broken, instead=advice) if advice else broken)
         if get_origin(annotation) is Annotated:
             base, *metadata = get_args(annotation)
             return self._annotated(base, _flatten(metadata))
@@ -157,9 +170,9 @@ class _Reader:
 
     def _bounded(self, found: Type, annotation: object) -> Type:
         if self.bounded and found == INT:
-            raise Found(UnboundedInt(span=self.span))
+            raise LoweringError(UnboundedInt(span=self.span))
         if self.bounded and isinstance(found, ListType):
-            raise Found(UnboundedList(name_of(annotation), span=self.span))
+            raise LoweringError(UnboundedList(format_annotation(annotation), span=self.span))
         return found
 
     def _annotated(self, base: object, metadata: list[object]) -> Type:
@@ -171,11 +184,13 @@ class _Reader:
             return self._interval(low, high)
         if isinstance(found, ListType) and length is not None:
             if length < 0:
-                raise Found(BadBounds(f"no list has at most {length} elements", span=self.span))
+                raise LoweringError(
+                    BadBounds(f"no list has at most {length} elements", span=self.span)
+                )
             return replace(found, max_length=length)
         if isinstance(found, BagType) and high is not None:
             if high < 1:
-                raise Found(BadBounds(f"no Counter counts up to {high}", span=self.span))
+                raise LoweringError(BadBounds(f"no Counter counts up to {high}", span=self.span))
             return replace(found, max_count=high)
         return self._bounded(found, base)
 
@@ -193,7 +208,9 @@ class _Reader:
                 continue
             (bound,) = (getattr(each, field.name) for field in fields(cast("Any", each)))
             if not isinstance(bound, int | float) or bound != int(bound):
-                raise Found(BadBounds("the bounds of a type must be integers", span=self.span))
+                raise LoweringError(
+                    BadBounds("the bounds of a type must be integers", span=self.span)
+                )
             found.append(int(bound) + (step if strict and isinstance(each, strict) else 0))
         return found
 
@@ -201,9 +218,9 @@ class _Reader:
         if low is None or high is None:
             if self.bounded:
                 what = "lower bound (`ge=`)" if low is None else "upper bound (`le=`)"
-                raise Found(UnboundedInt(what, span=self.span))
+                raise LoweringError(UnboundedInt(what, span=self.span))
         elif low > high:
-            raise Found(
+            raise LoweringError(
                 BadBounds(f"no integer is at least {low} and at most {high}", span=self.span)
             )
         return IntType(low, high)
@@ -226,11 +243,19 @@ class _Reader:
             return self._generic(annotation, origin, get_args(annotation))
         if isinstance(annotation, type):
             return self._class(annotation)
-        raise Found(UnsupportedType(name_of(annotation), advice_on(annotation), span=self.span))
+        raise LoweringError(
+            UnsupportedType(
+                format_annotation(annotation), suggest_annotation(annotation), span=self.span
+            )
+        )
 
     def _generic(self, annotation: object, origin: object, arguments: tuple[object, ...]) -> Type:
         if len(arguments) != _ARITY.get(origin, len(arguments)):
-            raise Found(UnsupportedType(name_of(annotation), advice_on(origin), span=self.span))
+            raise LoweringError(
+                UnsupportedType(
+                    format_annotation(annotation), suggest_annotation(origin), span=self.span
+                )
+            )
         if origin is set or origin is frozenset or origin is AbstractSet:
             frozen = origin is frozenset or (origin is AbstractSet and not self.bounded)
             return SetType(self._immutable(arguments[0], "a member of a set"), frozen=frozen)
@@ -252,29 +277,37 @@ class _Reader:
             )
         if origin is Counter:
             return BagType(self._immutable(arguments[0], "an element of a Counter"), MAX_COUNT)
-        raise Found(UnsupportedType(name_of(annotation), advice_on(origin), span=self.span))
+        raise LoweringError(
+            UnsupportedType(
+                format_annotation(annotation), suggest_annotation(origin), span=self.span
+            )
+        )
 
     def _immutable(self, annotation: object, where: str) -> Type:
         if get_origin(annotation) is list:
             # Said at once: a bound, which the list lacks as well, would not help.
-            text = name_of(annotation)
-            raise Found(MutableInside(text, where, frozen_name(ListType(INT)), span=self.span))
+            text = format_annotation(annotation)
+            raise LoweringError(
+                NestedMutableType(text, where, immutable_counterpart(ListType(INT)), span=self.span)
+            )
         found = self.read(annotation)
-        mutable = [option for option in options_of(found) if is_mutable(option)]
+        mutable = [option for option in union_members(found) if is_mutable(option)]
         if mutable:
-            instead = frozen_name(mutable[0])
-            raise Found(MutableInside(name_of(annotation), where, instead, span=self.span))
+            instead = immutable_counterpart(mutable[0])
+            raise LoweringError(
+                NestedMutableType(format_annotation(annotation), where, instead, span=self.span)
+            )
         return found
 
     def _union(self, options: tuple[object, ...]) -> Type:
         found = tuple(dict.fromkeys(self.read(option) for option in options))
         for index, left in enumerate(found):
             for right in found[index + 1 :]:
-                if inseparable(left, right):
-                    raise Found(confusion(left, right, self.span))
+                if is_overlapping(left, right):
+                    raise LoweringError(overlap_error(left, right, self.span))
                 if _are_tuples(left, right):
                     text = f"{show_type(left)} | {show_type(right)}"
-                    raise Found(UnsupportedType(text, _TELL_APART, span=self.span))
+                    raise LoweringError(UnsupportedType(text, _OVERLAP_HINT, span=self.span))
         return found[0] if len(found) == 1 else UnionType(found)
 
     def _class(self, cls: type) -> Type:
@@ -289,7 +322,9 @@ class _Reader:
             members = tuple(cls.__members__)
             if members and len(members) == len(list(cls)):
                 return self._keep(cls, EnumType(cls.__name__, members))
-        raise Found(UnsupportedType(cls.__name__, advice_on(cast("object", cls)), span=self.span))
+        raise LoweringError(
+            UnsupportedType(cls.__name__, suggest_annotation(cast("object", cls)), span=self.span)
+        )
 
     def _keep(self, cls: type, found: SortType | EnumType | RecordType) -> Type:
         self._check_plain(cls)
@@ -297,40 +332,41 @@ class _Reader:
             instead = (
                 f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
             )
-            raise Found(UnsupportedType(cls.__name__, instead, span=self.span))
+            raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
         doc = cleandoc(cls.__doc__ or "").split("\n")[0]
         if isinstance(found, RecordType) and doc.startswith(f"{cls.__name__}("):
             doc = ""
         self.context.classes[cls.__name__] = cls
-        self.context.named[cls.__name__] = Named(found, doc)
+        self.context.named[cls.__name__] = TypeDeclaration(found, doc)
         return found
 
     def _check_plain(self, cls: type) -> None:
         """Check that no class of the author's changes how values of the language compare.
 
-        Raises: `Found` when `cls`, or a base of it, defines a method that Python calls for that.
+        Raises: `LoweringError` when `cls`, or a base of it, defines a method that Python calls for
+        that.
         """
         for base in cls.__mro__:
-            own = [name for name in _SPECIAL if _is_written(vars(base).get(name))]
+            own = [name for name in _SPECIAL if _is_user_defined(vars(base).get(name))]
             if own and self.context.loaded.source_of(base.__module__) is not None:
                 instead = f"leave out `{own[0]}`: values are what they hold, and compare by that"
-                raise Found(UnsupportedType(cls.__name__, instead, span=self.span))
+                raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
 
     def field(self, annotation: object, record: str) -> Type | None:
         """Give the type of a record's field; `None` with a finding, so that the others are read."""
         try:
             return self._immutable(annotation, f"a field of the record `{record}`")
-        except Found as found:
+        except LoweringError as found:
             self.context.keep(found)
             return None
 
-    def _at(self, span: Span | None) -> _Reader:
-        return _Reader(self.context, span or self.span, self.variables, bounded=self.bounded)
+    def _at(self, span: Span | None) -> _TypeAnalyser:
+        return _TypeAnalyser(self.context, span or self.span, self.variables, bounded=self.bounded)
 
     def _spans(self, record: type) -> dict[str, Span]:
         """Give where the annotations of a record's fields stand, if its class is an author's."""
         module = self.context.loaded.source_of(record.__module__)
-        found = [*classes(module.tree)] if module else []
+        found = [*module_classes(module.tree)] if module else []
         return {
             field.target.id: module.source.span(field.annotation)
             for each in found
@@ -344,10 +380,10 @@ class _Reader:
         same = self.context.classes.get(cls.__name__) is cls
         if known is not None and same and isinstance(known.type, RecordType):
             return known.type
-        if (instead := _unlike_a_record(cls)) is not None:
-            raise Found(UnsupportedType(cls.__name__, instead, span=self.span))
+        if (instead := _dataclass_problem(cls)) is not None:
+            raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
         if cls in self.context.open_records:
-            raise Found(RecursiveType(cls.__name__, span=self.span))
+            raise LoweringError(RecursiveType(cls.__name__, span=self.span))
         outer = self.context.open_records
         self.context.open_records = (*outer, cls)
         try:
@@ -361,7 +397,7 @@ class _Reader:
             self.context.open_records = outer
         parts = tuple((name, type_) for name, type_ in read if type_ is not None)
         if len(parts) < len(read):
-            raise Found(None)
+            raise LoweringError(None)
         found = RecordType(cls.__name__, parts)
         if (options := _dataclass(cls)) is not None:
             found = replace(found, by_class=True, ordered=options.order)
@@ -369,7 +405,7 @@ class _Reader:
         return found
 
 
-def _unlike_a_record(cls: type) -> str | None:
+def _dataclass_problem(cls: type) -> str | None:
     """Say what to change in a dataclass that is more than its fields; `None` if it is not."""
     if not is_dataclass(cls):
         return None
@@ -382,7 +418,7 @@ def _unlike_a_record(cls: type) -> str | None:
     return None
 
 
-def _is_written(method: object) -> bool:
+def _is_user_defined(method: object) -> bool:
     """Tell whether somebody wrote a method: those of dataclasses are made of no file."""
     return isinstance(method, FunctionType) and not method.__code__.co_filename.startswith("<")
 
@@ -393,7 +429,7 @@ def _are_tuples(left: Type, right: Type) -> bool:
     return len(names) > 1 and names[0] == names[1]
 
 
-_TELL_APART: Final = "name the parts of each in a `NamedTuple`"
+_OVERLAP_HINT: Final = "name the parts of each in a `NamedTuple`"
 
 
 def _flatten(metadata: Iterable[object]) -> list[object]:

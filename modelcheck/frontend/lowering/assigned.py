@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from modelcheck.frontend.nodes import inner_nodes, nodes_of
+from modelcheck.frontend.nodes import child_nodes, walk
 
 _Binding: TypeAlias = ast.Name | ast.MatchAs | ast.arg
 
-_KEPT: Final = 512
+_CACHE_SIZE: Final = 512
 """Of how many functions the names are kept: they are read anew for each spec that has them."""
-_APART: Final = (
+_NESTED_SCOPES: Final = (
     *(ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp),
     *(ast.Lambda, ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef),
 )
@@ -40,21 +40,21 @@ def assigned_names(node: ast.AST) -> list[str]:
     return names
 
 
-@lru_cache(maxsize=_KEPT)
-def names_of_function(definition: ast.FunctionDef) -> frozenset[str]:
-    """Give the names that the statements of a function assign to, as `names_of_body` does."""
-    return frozenset(names_of_body(definition.body))
+@lru_cache(maxsize=_CACHE_SIZE)
+def function_locals(definition: ast.FunctionDef) -> frozenset[str]:
+    """Give the names that the statements of a function assign to, as `block_locals` does."""
+    return frozenset(block_locals(definition.body))
 
 
-@lru_cache(maxsize=_KEPT)
-def first_uses(definition: ast.FunctionDef) -> tuple[tuple[str, _Binding], ...]:
+@lru_cache(maxsize=_CACHE_SIZE)
+def first_bindings(definition: ast.FunctionDef) -> tuple[tuple[str, _Binding], ...]:
     """Give the names that a function binds anywhere, each with the first node that does so.
 
     Left out are those that a `case` takes everything as: these are refused in words of their own.
     """
     refused: set[str] = set()
     found: dict[str, _Binding] = {}
-    for node in nodes_of(definition):
+    for node in walk(definition):
         match node:
             case ast.match_case(pattern=ast.MatchAs(pattern=None, name=str(name))):
                 refused.add(name)
@@ -67,15 +67,15 @@ def first_uses(definition: ast.FunctionDef) -> tuple[tuple[str, _Binding], ...]:
     return tuple(found.items())
 
 
-def names_of_body(nodes: Iterable[ast.AST]) -> Iterator[str]:
+def block_locals(nodes: Iterable[ast.AST]) -> Iterator[str]:
     """Give the names that statements assign to; those of comprehensions are theirs alone."""
     pending = [*nodes]
     for node in pending:  # which gets longer meanwhile
-        if isinstance(node, _APART):
+        if isinstance(node, _NESTED_SCOPES):
             continue
         match node:
             case ast.Name(id=name, ctx=ast.Store()) | ast.MatchAs(name=str(name)):
                 yield name
             case _:
                 pass
-        pending += inner_nodes(node)
+        pending += child_nodes(node)

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from modelcheck.frontend.errors.bodies import MissingReturn, ShadowedConstant
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.assigned import first_uses, names_of_function
-from modelcheck.frontend.lowering.definitions import doc_of
+from modelcheck.frontend.lowering.assigned import first_bindings, function_locals
+from modelcheck.frontend.lowering.definitions import docstring_of
 from modelcheck.frontend.lowering.names import constant_meaning
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import Expr
@@ -17,15 +17,15 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Component
 
 
-def _shadowing(definition: ast.FunctionDef, scope: Scope) -> Iterator[ShadowedConstant]:
+def _shadowed_globals(definition: ast.FunctionDef, scope: Scope) -> Iterator[ShadowedConstant]:
     """Find the first local of each name that means a value in the whole module (MC283)."""
-    for name, node in first_uses(definition):
+    for name, node in first_bindings(definition):
         meaning = constant_meaning(name, scope)
         if meaning is not None:
             yield ShadowedConstant(name, meaning, definition.name, span=scope.span(node))
 
 
-def _has_finding(node: ast.stmt, scope: Scope) -> bool:
+def _has_diagnostic(node: ast.stmt, scope: Scope) -> bool:
     span = scope.span(node)
     return any(
         span.path == each.span.path and span.line <= each.span.line <= span.end_line
@@ -33,7 +33,7 @@ def _has_finding(node: ast.stmt, scope: Scope) -> bool:
     )
 
 
-def _name(definition: ast.FunctionDef, scope: Scope) -> str:
+def _qualified_name(definition: ast.FunctionDef, scope: Scope) -> str:
     """Give the name by which the spec knows a body: `links.send` for one of a component."""
     of_component = scope.owner is not None and issubclass(scope.owner, Component)
     return scope.part.path(definition.name) if of_component else definition.name
@@ -52,26 +52,26 @@ def lower_function(
     """
     scope.parameters = frozenset(name for name, _ in parameters)
     scope.result = result
-    scope.own = names_of_function(definition) - scope.parameters
+    scope.own = function_locals(definition) - scope.parameters
     scope.statements = definition.body
-    for finding in _shadowing(definition, scope):
+    for finding in _shadowed_globals(definition, scope):
         scope.report(finding)
     for name, type_ in parameters:
         scope.declare(name, type_)
     body, falls_through = dispatch.lower_block(definition.body, scope)
-    if result is not None and falls_through and not _has_finding(definition.body[-1], scope):
+    if result is not None and falls_through and not _has_diagnostic(definition.body[-1], scope):
         span = scope.unit.source.name_span(definition)
         scope.report(MissingReturn(definition.name, span=span))
     spans = {each.arg: scope.span(each) for each in definition.args.args}
     bounded = domains or {}
     return Function(
-        _name(definition, scope),
+        _qualified_name(definition, scope),
         tuple(
             Parameter(name, type_, bounded.get(name), span=spans[name])
             for name, type_ in parameters
         ),
         body,
         result,
-        doc=doc_of(definition),
+        doc=docstring_of(definition),
         span=scope.unit.source.name_span(definition),
     )

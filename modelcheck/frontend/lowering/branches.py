@@ -8,46 +8,46 @@ from dataclasses import dataclass
 
 from modelcheck.frontend.errors.bodies import LoopElse, LoopOverUnordered
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.assigned import names_of_body
-from modelcheck.frontend.lowering.comprehensions import lower_iterable, targets_of
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.narrowing import Facts, facts_of, roots_of
-from modelcheck.frontend.lowering.places import kept_as, local_target
+from modelcheck.frontend.lowering.assigned import block_locals
+from modelcheck.frontend.lowering.comprehensions import loop_targets, lower_iterable
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.narrowing import TypeMap, narrowing_maps, roots_of
+from modelcheck.frontend.lowering.places import local_name_for, local_target
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import changes_type, told_with_article
+from modelcheck.frontend.lowering.telling import format_type_with_article, redefinition_error
 from modelcheck.ir.expr import Domain, Expr, Items, Keys, MapValues
 from modelcheck.ir.stmt import For, If, Stmt
-from modelcheck.ir.type_relations.bounds import without_bounds
-from modelcheck.ir.type_relations.meeting import assignable
-from modelcheck.ir.type_relations.order import iterates_in_order
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.meeting import is_assignable
+from modelcheck.ir.type_relations.order import has_iteration_order
 from modelcheck.ir.types import BagType, SetType, Type
 from modelcheck.source.span import Span
 
 
 @dataclass(frozen=True)
-class Known:
+class FlowState:
     """What is known at a point of a body: which locals have values, and narrowed places.
 
     `types` has the locals' types: cases of a `match` may bind one name to values of several.
     """
 
     assigned: frozenset[str]
-    facts: Facts
+    facts: TypeMap
     types: Mapping[str, Type]
 
 
-def known(scope: Scope) -> Known:
+def snapshot(scope: Scope) -> FlowState:
     """Give what is known at this point."""
-    return Known(frozenset(scope.assigned), dict(scope.facts), dict(scope.locals))
+    return FlowState(frozenset(scope.assigned), dict(scope.facts), dict(scope.locals))
 
 
-def restore(scope: Scope, point: Known, more: Facts | None = None) -> None:
+def restore(scope: Scope, point: FlowState, more: TypeMap | None = None) -> None:
     """Go back to what was known at another point, and the facts that hold besides."""
     scope.assigned = set(point.assigned)
     scope.facts = {**point.facts, **(more or {})}
 
 
-def joined(ends: list[tuple[Known, bool]], before: Known) -> Known:
+def merge_states(ends: list[tuple[FlowState, bool]], before: FlowState) -> FlowState:
     """Give what is known after branches: what all of those say that go on."""
     open_ends = [end for end, goes_on in ends if goes_on]
     if not open_ends:
@@ -63,21 +63,21 @@ def joined(ends: list[tuple[Known, bool]], before: Known) -> Known:
         for place, type_ in first.items()
         if all(other.get(place) == type_ for other in others)
     }
-    return Known(assigned, facts, types)
+    return FlowState(assigned, facts, types)
 
 
 def lower_if(node: ast.If, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     """Give an `if`, and whether the body may go on after it."""
     test = dispatch.lower_condition(node.test, scope)
-    when_true, when_false = facts_of(test)
-    before = known(scope)
+    when_true, when_false = narrowing_maps(test)
+    before = snapshot(scope)
     restore(scope, before, when_true)
     then, then_goes_on = dispatch.lower_block(node.body, scope)
-    after_then = known(scope)
+    after_then = snapshot(scope)
     restore(scope, before, when_false)
     otherwise, else_goes_on = dispatch.lower_block(node.orelse, scope)
-    after_else = known(scope)
-    restore(scope, joined([(after_then, then_goes_on), (after_else, else_goes_on)], before))
+    after_else = snapshot(scope)
+    restore(scope, merge_states([(after_then, then_goes_on), (after_else, else_goes_on)], before))
     lowered = If(test, then, otherwise, span=scope.span(node))
     return (lowered,), then_goes_on or else_goes_on
 
@@ -85,17 +85,17 @@ def lower_if(node: ast.If, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
 def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     """Give a `for`; the body always may go on after it.
 
-    Raises: `Found` when it runs over something without an order, or has an `else`.
+    Raises: `LoweringError` when it runs over something without an order, or has an `else`.
     """
     if node.orelse:
-        raise Found(LoopElse("for", span=else_span(node, scope)))
+        raise LoweringError(LoopElse("for", span=else_span(node, scope)))
     iterable = lower_iterable(node.iter, scope)
-    if not (iterates_in_order(iterable.type) or has_each_once(iterable)):
-        raise Found(LoopOverUnordered(_what(iterable), span=iterable.span))
-    names, inside = targets_of(node.target, iterable, scope)
-    before = known(scope)
-    _forget_written(node, scope)
-    names = {kept_as(name, type_, scope): type_ for name, type_ in names.items()}
+    if not (has_iteration_order(iterable.type) or has_distinct_elements(iterable)):
+        raise LoweringError(LoopOverUnordered(_what(iterable), span=iterable.span))
+    names, inside = loop_targets(node.target, iterable, scope)
+    before = snapshot(scope)
+    _invalidate_narrowing(node, scope)
+    names = {local_name_for(name, type_, scope): type_ for name, type_ in names.items()}
     for name, type_ in names.items():
         _declare_target(name, type_, node.target, scope)
     taken_apart: list[ast.stmt] = [
@@ -104,12 +104,12 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     ]
     body, _ = dispatch.lower_block([*taken_apart, *node.body], scope)
     restore(scope, before)
-    _forget_written(node, scope)
+    _invalidate_narrowing(node, scope)
     unpack = isinstance(node.target, ast.Tuple | ast.List)
     return (For(tuple(names), unpack, iterable, body, span=scope.span(node)),), True
 
 
-def has_each_once(iterable: Expr) -> bool:
+def has_distinct_elements(iterable: Expr) -> bool:
     """Tell whether no two rounds are the same, so that each may have a place of its own."""
     is_view = isinstance(iterable, Domain | Keys | Items)
     return is_view or isinstance(iterable.type, SetType | BagType)
@@ -117,11 +117,11 @@ def has_each_once(iterable: Expr) -> bool:
 
 def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> None:
     local_target(name, scope, target)
-    declared = scope.locals.get(name, without_bounds(type_))
-    if not assignable(type_, declared):
-        raise Found(changes_type(name, declared, type_, scope.span(target)))
+    declared = scope.locals.get(name, erase_bounds(type_))
+    if not is_assignable(type_, declared):
+        raise LoweringError(redefinition_error(name, declared, type_, scope.span(target)))
     scope.declare(name, declared)
-    scope.forget("local", name)
+    scope.invalidate("local", name)
 
 
 def _what(iterable: Expr) -> str:
@@ -133,7 +133,7 @@ def _what(iterable: Expr) -> str:
         case Items():
             return "the items of a dict"
         case _:
-            return told_with_article(iterable.type)
+            return format_type_with_article(iterable.type)
 
 
 def else_span(node: ast.For | ast.While, scope: Scope) -> Span:
@@ -148,9 +148,9 @@ def else_span(node: ast.For | ast.While, scope: Scope) -> Span:
     return scope.span(node.orelse[0])
 
 
-def _forget_written(node: ast.For, scope: Scope) -> None:
+def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:
     """Drop what was known of places that the loop may write: a later round starts after them."""
-    names = set(names_of_body([node]))
+    names = set(block_locals([node]))
     fields, calls_helper = written_fields(node, scope)
     scope.facts = {
         place: type_

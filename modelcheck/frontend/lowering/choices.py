@@ -5,13 +5,13 @@ from __future__ import annotations
 from modelcheck.ir.expr import Call, Expr, OneOf
 from modelcheck.ir.stmt import (
     Assign,
+    CallStmt,
     FieldPlace,
     For,
     Function,
     If,
     KeyPlace,
     LocalPlace,
-    Perform,
     Place,
     Require,
     Stmt,
@@ -19,12 +19,14 @@ from modelcheck.ir.stmt import (
 from modelcheck.ir.walk import walk
 
 
-def has_choice(node: Expr | Stmt) -> bool:
+def is_nondeterministic(node: Expr | Stmt) -> bool:
     """Tell whether evaluating the node may make a choice."""
     for each in walk(node):
         if isinstance(each, OneOf):
             return True
-        if isinstance(each, Call) and any(has_choice(inner) for inner in each.function.body):
+        if isinstance(each, Call) and any(
+            is_nondeterministic(inner) for inner in each.function.body
+        ):
             return True
     return False
 
@@ -36,15 +38,15 @@ def root_of(place: Place) -> FieldPlace | LocalPlace:
 
 def has_effect(function: Function) -> bool:
     """Tell whether the helper may change the state or its arguments, or disable the step."""
-    return _does(function, guards=True)
+    return _any_statement(function, guards=True)
 
 
-def changes(function: Function) -> bool:
+def may_mutate(function: Function) -> bool:
     """Tell whether the helper, or one that it runs, may change the state or its arguments."""
-    return _does(function, guards=False)
+    return _any_statement(function, guards=False)
 
 
-def _does(function: Function, *, guards: bool) -> bool:
+def _any_statement(function: Function, *, guards: bool) -> bool:
     parameters = {parameter.name for parameter in function.parameters}
     return any(_effect(statement, parameters, guards=guards) for statement in function.body)
 
@@ -57,8 +59,8 @@ def _effect(statement: Stmt, parameters: set[str], *, guards: bool) -> bool:
             return isinstance(root, FieldPlace) or (changed and root.name in parameters)
         case Require():
             return guards
-        case Perform(call=call):
-            return guards or changes(call.function)
+        case CallStmt(call=call):
+            return guards or may_mutate(call.function)
         case If(then=then, otherwise=otherwise):
             return any(_effect(each, parameters, guards=guards) for each in (*then, *otherwise))
         case For(body=body):

@@ -9,46 +9,46 @@ from typing import TypeVar
 
 from modelcheck.frontend.errors.bodies import (
     AsynchronousCode,
-    BadTarget,
+    InvalidAssignmentTarget,
     ParameterReassigned,
     UnpackMismatch,
 )
 from modelcheck.frontend.errors.calls import StarredArgument
 from modelcheck.frontend.errors.typing import NotIterable, NotNarrowed
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.frontend.lowering.displays import (
+    check_hashable,
     expected_list,
     expected_map,
     expected_set,
-    hashable,
-    type_of_items,
+    infer_element_type,
 )
-from modelcheck.frontend.lowering.narrowing import facts_of
+from modelcheck.frontend.lowering.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.places import fresh
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import told
-from modelcheck.frontend.lowering.tuples import no_tuple
+from modelcheck.frontend.lowering.telling import format_type
+from modelcheck.frontend.lowering.tuples import reject_tuple_constant
 from modelcheck.ir.expr import (
     Attribute,
     Expr,
     Generator,
     Keys,
-    ListDisplay,
-    ListOf,
+    ListComprehension,
+    ListLiteral,
     Local,
-    MapOf,
-    SetOf,
+    MapComprehension,
+    SetComprehension,
 )
-from modelcheck.ir.type_relations.order import iterates_in_order
-from modelcheck.ir.type_relations.parts import element_of, parts_of
+from modelcheck.ir.type_relations.order import has_iteration_order
+from modelcheck.ir.type_relations.parts import item_types, try_element_type
 from modelcheck.ir.types import (
     NEVER,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
-    StreamType,
     Type,
     UnionType,
 )
@@ -72,9 +72,9 @@ def lower_comprehension(
                 scope,
                 lambda: _item(element, scope, hint.element if hint else None),
             )
-            type_ = SetType(type_of_items((lowered,), hint.element if hint else None))
-            hashable(type_.element, "a member of a set", lowered)
-            return SetOf(lowered, generators, type_, span=span)
+            type_ = SetType(infer_element_type((lowered,), hint.element if hint else None))
+            check_hashable(type_.element, "a member of a set", lowered)
+            return SetComprehension(lowered, generators, type_, span=span)
         case ast.ListComp(elt=element):
             wanted = expected_list(expected)
             generators, lowered = lower_generators(
@@ -82,27 +82,27 @@ def lower_comprehension(
                 scope,
                 lambda: _item(element, scope, wanted.element if wanted else None),
             )
-            items = ListType(type_of_items((lowered,), wanted.element if wanted else None))
-            return ListOf(lowered, generators, items, span=span)
+            items = ListType(infer_element_type((lowered,), wanted.element if wanted else None))
+            return ListComprehension(lowered, generators, items, span=span)
         case ast.GeneratorExp(elt=element):
             generators, lowered = lower_generators(
                 node.generators,
                 scope,
                 lambda: _item(element, scope, _inner(expected)),
             )
-            in_order = all(iterates_in_order(each.iterable.type) for each in generators)
-            stream = StreamType(lowered.type, ordered=in_order)
-            return ListOf(lowered, generators, stream, span=span)
+            in_order = all(has_iteration_order(each.iterable.type) for each in generators)
+            stream = IterableType(lowered.type, ordered=in_order)
+            return ListComprehension(lowered, generators, stream, span=span)
         case ast.DictComp():
             return _map(node, scope, expected_map(expected))
 
 
 def _item(node: ast.expr, scope: Scope, hint: Type | None) -> Expr:
-    return no_tuple(dispatch.lower_expr(node, scope, hint))
+    return reject_tuple_constant(dispatch.lower_expr(node, scope, hint))
 
 
 def _inner(expected: Type | None) -> Type | None:
-    return expected.element if isinstance(expected, StreamType) else None
+    return expected.element if isinstance(expected, IterableType) else None
 
 
 def _map(node: ast.DictComp, scope: Scope, hint: MapType | None) -> Expr:
@@ -113,10 +113,12 @@ def _map(node: ast.DictComp, scope: Scope, hint: MapType | None) -> Expr:
         )
 
     generators, (key, value) = lower_generators(node.generators, scope, item)
-    key_type = type_of_items((key,), hint.key if hint else None)
-    value_type = type_of_items((value,), hint.value if hint else None)
-    hashable(key_type, "a key", key)
-    return MapOf(key, value, generators, MapType(key_type, value_type), span=scope.span(node))
+    key_type = infer_element_type((key,), hint.key if hint else None)
+    value_type = infer_element_type((value,), hint.value if hint else None)
+    check_hashable(key_type, "a key", key)
+    return MapComprehension(
+        key, value, generators, MapType(key_type, value_type), span=scope.span(node)
+    )
 
 
 def lower_generators(
@@ -124,27 +126,27 @@ def lower_generators(
 ) -> tuple[tuple[Generator, ...], _T]:
     """Give the generators, and what `inner` gives where their variables are bound.
 
-    Raises: `Found` when something is iterated that has no elements.
+    Raises: `LoweringError` when something is iterated that has no elements.
     """
     with scope.bound({}):
         generators: list[Generator] = []
         for index, node in enumerate(nodes):
             if node.is_async:
-                raise Found(AsynchronousCode("async for", span=scope.span(node.target)))
+                raise LoweringError(AsynchronousCode("async for", span=scope.span(node.target)))
             iterable = lower_iterable(node.iter, scope)
             if index == 0:
-                _hide(nodes, scope)
-            names, inside = targets_of(node.target, iterable, scope)
+                _shadow_targets(nodes, scope)
+            names, inside = loop_targets(node.target, iterable, scope)
             _bind(names, scope)
             generators.append(_generator(node.target, names, iterable, scope))
             for part, name in inside:
                 one = Local(name, names[name], span=scope.span(part))
-                generators += _parts(part, one, scope)
+                generators += _nested_target_bindings(part, one, scope)
             conditions: list[Expr] = []
             for test in node.ifs:
                 condition = dispatch.lower_condition(test, scope)
                 conditions.append(condition)
-                scope.facts = {**scope.facts, **facts_of(condition)[0]}
+                scope.facts = {**scope.facts, **narrowing_maps(condition)[0]}
             generators[-1] = replace(generators[-1], conditions=tuple(conditions))
         return tuple(generators), inner()
 
@@ -154,17 +156,19 @@ def _generator(target: ast.expr, names: dict[str, Type], iterable: Expr, scope: 
     return Generator(tuple(names), unpack, iterable, (), span=scope.span(target))
 
 
-def _parts(target: ast.expr, one: Expr, scope: Scope) -> Iterator[Generator]:
+def _nested_target_bindings(target: ast.expr, one: Expr, scope: Scope) -> Iterator[Generator]:
     """Yield what binds the names of a target inside of another, each a round over `one`."""
-    only = ListDisplay((one,), ListType(one.type), span=one.span)
-    names, inside = targets_of(target, only, scope)
+    only = ListLiteral((one,), ListType(one.type), span=one.span)
+    names, inside = loop_targets(target, only, scope)
     _bind(names, scope)
     yield _generator(target, names, only, scope)
     for part, name in inside:
-        yield from _parts(part, Local(name, names[name], span=scope.span(part)), scope)
+        yield from _nested_target_bindings(
+            part, Local(name, names[name], span=scope.span(part)), scope
+        )
 
 
-def _hide(nodes: list[ast.comprehension], scope: Scope) -> None:
+def _shadow_targets(nodes: list[ast.comprehension], scope: Scope) -> None:
     """Hide what the variables' names mean outside: only the first iterable is evaluated there."""
     stored = (each for node in nodes for each in ast.walk(node.target))
     names = {each.id: NEVER for each in stored if isinstance(each, ast.Name)}
@@ -178,33 +182,33 @@ def _bind(names: dict[str, Type], scope: Scope) -> None:
     scope.assigned = scope.assigned | names.keys()
     scope.poisoned = scope.poisoned - names.keys()
     for name in names:
-        scope.forget("local", name)
+        scope.invalidate("local", name)
 
 
 def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
     """Give what a loop or comprehension runs over; a dict gives its keys.
 
-    Raises: `Found` with MC213 when it has no elements.
+    Raises: `LoweringError` with MC213 when it has no elements.
     """
     iterable = dispatch.lower_expr(as_list(node), scope)
-    iterable = with_elements(iterable)
+    iterable = tuple_as_iterable(iterable)
     if isinstance(iterable.type, UnionType):
-        raise Found(NotNarrowed(told(iterable.type), "elements", span=iterable.span))
-    element = element_of(iterable.type)
+        raise LoweringError(NotNarrowed(format_type(iterable.type), "elements", span=iterable.span))
+    element = try_element_type(iterable.type)
     if element is None:
-        raise Found(NotIterable(told(iterable.type), span=iterable.span))
+        raise LoweringError(NotIterable(format_type(iterable.type), span=iterable.span))
     if isinstance(iterable.type, MapType):
-        return Keys(iterable, StreamType(element, ordered=False), span=iterable.span)
+        return Keys(iterable, IterableType(element, ordered=False), span=iterable.span)
     return iterable
 
 
-def with_elements(operand: Expr) -> Expr:
+def tuple_as_iterable(operand: Expr) -> Expr:
     """Give a tuple as the list of its parts, to be looked through, and all else as it is."""
     type_ = operand.type
     if not (isinstance(type_, RecordType) and is_tuple(type_.name)):
         return operand
     parts = tuple(Attribute(operand, name, of, span=operand.span) for name, of in type_.fields)
-    return ListDisplay(parts, ListType(type_of_items(parts, None)), span=operand.span)
+    return ListLiteral(parts, ListType(infer_element_type(parts, None)), span=operand.span)
 
 
 def as_list(node: ast.expr) -> ast.expr:
@@ -214,7 +218,7 @@ def as_list(node: ast.expr) -> ast.expr:
     return node
 
 
-def targets_of(
+def loop_targets(
     target: ast.expr, iterable: Expr, scope: Scope
 ) -> tuple[dict[str, Type], list[tuple[ast.expr, str]]]:
     """Give the names that a round binds with their types, and the targets inside of the target.
@@ -222,27 +226,33 @@ def targets_of(
     Each of these, as `(a, b)` in `k, (a, b)`, stands beside the name that its value has got.  Of
     parts with one name, as in `_, _, c`, the last has it.
 
-    Raises: `Found` when the target is not a name, or the wrong number of names.
+    Raises: `LoweringError` when the target is not a name, or the wrong number of names.
     """
-    element = element_of(iterable.type) or NEVER
+    element = try_element_type(iterable.type) or NEVER
     match target:
         case ast.Name(id=name) if name == scope.self_name:
-            raise Found(ParameterReassigned(name, span=scope.span(target)))
+            raise LoweringError(ParameterReassigned(name, span=scope.span(target)))
         case ast.Name(id=name):
             return {name: element}, []
         case ast.Tuple(elts=elements) | ast.List(elts=elements):
             for each in elements:
                 if isinstance(each, ast.Starred):
-                    raise Found(StarredArgument(span=scope.span(each)))
+                    raise LoweringError(StarredArgument(span=scope.span(each)))
                 if not isinstance(each, ast.Name | ast.Tuple | ast.List):
-                    raise Found(BadTarget("taken apart into", span=scope.span(each)))
-            parts = parts_of(element)
+                    raise LoweringError(
+                        InvalidAssignmentTarget("taken apart into", span=scope.span(each))
+                    )
+            parts = item_types(element)
             if parts is None or len(parts) != len(elements):
-                what = f"a value of type {told(element)}"
-                raise Found(UnpackMismatch(str(len(elements)), what, span=scope.span(target)))
+                what = f"a value of type {format_type(element)}"
+                raise LoweringError(
+                    UnpackMismatch(str(len(elements)), what, span=scope.span(target))
+                )
             return _names_of(elements, parts, scope)
         case _:
-            raise Found(BadTarget("a loop's variable", span=scope.span(target)))
+            raise LoweringError(
+                InvalidAssignmentTarget("a loop's variable", span=scope.span(target))
+            )
 
 
 def _names_of(

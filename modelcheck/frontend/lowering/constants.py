@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import cast
 
-from modelcheck.frontend.lowering.annotations import is_record, type_of
-from modelcheck.frontend.lowering.context import Context
+from modelcheck.frontend.lowering.annotations import analyse_annotation, is_record
+from modelcheck.frontend.lowering.context import LoweringContext
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     BOOL,
     INT,
@@ -28,7 +28,9 @@ from modelcheck.lang.order import field_names
 from modelcheck.source.span import Span
 
 
-def constant_of(thing: object, context: Context, span: Span) -> tuple[Value, Type] | None:
+def to_ir_constant(
+    thing: object, context: LoweringContext, span: Span
+) -> tuple[Value, Type] | None:
     """Give a Python object as a value and its type; `None` if it is not a value of the language.
 
     Raises: `Found` when the object's class is not a type of the language.
@@ -46,9 +48,9 @@ def constant_of(thing: object, context: Context, span: Span) -> tuple[Value, Typ
         case Symmetric() | Ordered():
             sort = type(thing)
             atom = Atom(sort.__name__, repr(thing), thing.index)
-            return atom, type_of(sort, context, span, bounded=False)
+            return atom, analyse_annotation(sort, context, span, bounded=False)
         case Enum():
-            enum = type_of(type(thing), context, span, bounded=False)
+            enum = analyse_annotation(type(thing), context, span, bounded=False)
             names = tuple(type(thing).__members__)
             return Atom(type(thing).__name__, thing.name, names.index(thing.name)), enum
         case tuple() if is_record(type(cast("object", thing))):
@@ -74,22 +76,26 @@ def is_expected_tuple(thing: object, expected: Type | None) -> bool:
     if type(thing) is not tuple or expected is None:
         return False
     name = tuple_name(len(cast("tuple[object, ...]", thing)))
-    return any(isinstance(each, RecordType) and each.name == name for each in options_of(expected))
+    return any(
+        isinstance(each, RecordType) and each.name == name for each in union_members(expected)
+    )
 
 
 def _record(
-    cls: type, values: Sequence[object], context: Context, span: Span
+    cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
-    type_ = type_of(cls, context, span, bounded=False)
-    parts = [constant_of(each, context, span) for each in values]
+    type_ = analyse_annotation(cls, context, span, bounded=False)
+    parts = [to_ir_constant(each, context, span) for each in values]
     found = [part[0] for part in parts if part is not None]
     if not isinstance(type_, RecordType) or len(found) != len(parts):
         return None
     return Record(type_.name, tuple(name for name, _ in type_.fields), tuple(found)), type_
 
 
-def _list(things: tuple[object, ...], context: Context, span: Span) -> tuple[Value, Type] | None:
-    parts = [part_of(each, context, span) for each in things]
+def _list(
+    things: tuple[object, ...], context: LoweringContext, span: Span
+) -> tuple[Value, Type] | None:
+    parts = [to_nested_constant(each, context, span) for each in things]
     element: Type = NEVER
     values: list[Value] = []
     for part in parts:
@@ -100,11 +106,13 @@ def _list(things: tuple[object, ...], context: Context, span: Span) -> tuple[Val
     return tuple(values), ListType(element)
 
 
-def part_of(thing: object, context: Context, span: Span) -> tuple[Value, Type] | None:
+def to_nested_constant(
+    thing: object, context: LoweringContext, span: Span
+) -> tuple[Value, Type] | None:
     """Give a constant as what is inside of another: there a tuple is one, and not a list."""
     if type(thing) is not tuple:
-        return constant_of(thing, context, span)
-    parts = [part_of(each, context, span) for each in cast("tuple[object, ...]", thing)]
+        return to_ir_constant(thing, context, span)
+    parts = [to_nested_constant(each, context, span) for each in cast("tuple[object, ...]", thing)]
     found = tuple(part for part in parts if part is not None)
     if not found or len(found) < len(parts):
         return None
@@ -112,7 +120,9 @@ def part_of(thing: object, context: Context, span: Span) -> tuple[Value, Type] |
     return tuple_of(values), tuple_type(types)
 
 
-def _map(things: Map[object, object], context: Context, span: Span) -> tuple[Value, Type] | None:
+def _map(
+    things: Map[object, object], context: LoweringContext, span: Span
+) -> tuple[Value, Type] | None:
     keys = _list(tuple(things), context, span)
     values = _list(tuple(things.values()), context, span)
     if keys is None or values is None:

@@ -8,17 +8,17 @@ from __future__ import annotations
 import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
-from modelcheck.frontend.lowering.choices import has_choice
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.narrowing import facts_of
+from modelcheck.frontend.lowering.choices import is_nondeterministic
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import mismatch, told
-from modelcheck.frontend.lowering.tuples import no_tuple
+from modelcheck.frontend.lowering.telling import format_type, mismatch
+from modelcheck.frontend.lowering.tuples import reject_tuple_constant
 from modelcheck.ir.expr import And, Compare, Conditional, Expr, Literal, Narrow, Or, Relation, Size
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.meeting import assignable
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.meeting import is_assignable
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     BOOL,
     INT,
@@ -27,13 +27,13 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NoneType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     Type,
     UnionType,
 )
@@ -43,7 +43,7 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     """Give the expression with its type; `expected` says what empty displays hold.
 
     The result need not be of the expected type: see `lower_as`.
-    Raises: `Found` at the first thing in it that is outside of the language.
+    Raises: `LoweringError` at the first thing in it that is outside of the language.
     """
     return scope.context.kinds.expression(node, scope, expected)
 
@@ -59,9 +59,9 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], 
 def lower_as(node: ast.expr, scope: Scope, type_: Type) -> Expr:
     """Give the expression, which must be of `type_`.
 
-    Raises: `Found` with MC210 (or MC221 for a `bool` as an integer) when it is not.
+    Raises: `LoweringError` with MC210 (or MC221 for a `bool` as an integer) when it is not.
     """
-    return checked(lower_expr(node, scope, type_), type_)
+    return check_type(lower_expr(node, scope, type_), type_)
 
 
 def lower_int(node: ast.expr, scope: Scope) -> Expr:
@@ -72,22 +72,23 @@ def lower_int(node: ast.expr, scope: Scope) -> Expr:
 def lower_condition(node: ast.expr, scope: Scope) -> Expr:
     """Give what is only asked whether it is true: a test, or an operand of `not`.
 
-    Raises: `Found` with MC214 when that is not a `bool`, and not what Python takes for one either.
+    Raises: `LoweringError` with MC214 when that is not a `bool`, and not what Python takes for one
+    either.
     """
     if isinstance(node, ast.BoolOp):
-        return lower_logic(node, scope, is_test=True)
+        return lower_bool_op(node, scope, is_test=True)
     value = lower_expr(node, scope, BOOL)
-    condition = truth_of(value)
+    condition = truthiness(value)
     if condition is not None:
         return condition
     raise _no_condition(value, node)
 
 
-def lower_logic(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
+def lower_bool_op(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
     """Give `a and b` or `a or b`; each operand knows what those before it have shown.
 
     Unless it `is_test`, Python gives one of the operands, which may be no condition.
-    Raises: `Found` with MC214 when some are conditions and some are not.
+    Raises: `LoweringError` with MC214 when some are conditions and some are not.
     """
     operands: list[Expr] = []
     is_and = isinstance(node.op, ast.And)
@@ -97,25 +98,25 @@ def lower_logic(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
             if not isinstance(operand.type, BoolType):
                 if operands:
                     raise _no_condition(operand, value)
-                return _one_of(node, operand, scope)
+                return _lower_coalescing_or(node, operand, scope)
             operands.append(operand)
-            when_true, when_false = facts_of(operand)
+            when_true, when_false = narrowing_maps(operand)
             scope.facts = {**scope.facts, **(when_true if is_and else when_false)}
     return (And if is_and else Or)(tuple(operands), span=scope.span(node))
 
 
-def _one_of(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
+def _lower_coalescing_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
     """Give `leader or other`, of which the first is not a condition: one of the two."""
-    test = truth_of(first)
-    if test is None or has_choice(first):
+    test = truthiness(first)
+    if test is None or is_nondeterministic(first):
         raise _no_condition(first, node.values[0])
     others = node.values[1:]
     rest = others[0] if len(others) == 1 else ast.copy_location(ast.BoolOp(node.op, others), node)
-    kept_if, goes_on_if = facts_of(test)
+    kept_if, goes_on_if = narrowing_maps(test)
     if isinstance(node.op, ast.And):
         kept_if, goes_on_if = goes_on_if, kept_if
     with scope.bound({}, kept_if):
-        kept = known_as(first, scope)
+        kept = apply_narrowing(first, scope)
     with scope.bound({}, goes_on_if):
         other = lower_expr(rest, scope, kept.type)
     then, otherwise = (other, kept) if isinstance(node.op, ast.And) else (kept, other)
@@ -123,12 +124,12 @@ def _one_of(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
     return Conditional(test, then, otherwise, type_, span=scope.span(node))
 
 
-def _no_condition(value: Expr, node: ast.expr) -> Found:
+def _no_condition(value: Expr, node: ast.expr) -> LoweringError:
     text = _comparison(node, value.type)
-    return Found(NotACondition(told(value.type), text, span=value.span))
+    return LoweringError(NotACondition(format_type(value.type), text, span=value.span))
 
 
-def truth_of(value: Expr) -> Expr | None:
+def truthiness(value: Expr) -> Expr | None:
     """Give whether Python takes a value for true; `None` where that says nothing, or too much.
 
     What holds elements is true if there are some, a number if it is not 0, and what may be `None`
@@ -144,14 +145,15 @@ def truth_of(value: Expr) -> Expr | None:
         case IntType():
             return Compare(Relation.NE, value, Literal(0, zero, span=span), span=span)
         case UnionType(options) if NONE in options and all(
-            isinstance(each, NoneType | SortType | EnumType) or _is_full(each) for each in options
+            isinstance(each, NoneType | SortType | EnumType) or _is_always_truthy(each)
+            for each in options
         ):
             return Compare(Relation.NE, value, Literal(None, NONE, span=span), span=span)
         case _:
             return None
 
 
-def _is_full(type_: Type) -> bool:
+def _is_always_truthy(type_: Type) -> bool:
     return isinstance(type_, RecordType) and (type_.by_class or bool(type_.fields))
 
 
@@ -160,7 +162,7 @@ def _comparison(node: ast.expr, type_: Type) -> str:
     match type_:
         case IntType():
             return f"{text} != 0"
-        case SetType() | MapType() | ListType() | StreamType():
+        case SetType() | MapType() | ListType() | IterableType():
             return f"len({text}) > 0"
         case BagType():
             return f"{text}.total() > 0"
@@ -170,24 +172,26 @@ def _comparison(node: ast.expr, type_: Type) -> str:
             return f"{text} == ..."
 
 
-def checked(expr: Expr, type_: Type) -> Expr:
+def check_type(expr: Expr, type_: Type) -> Expr:
     """Give `expr` again if it is of `type_`.
 
-    Raises: `Found` when it is not.
+    Raises: `LoweringError` when it is not.
     """
-    no_tuple(expr)
-    if assignable(expr.type, type_):
+    reject_tuple_constant(expr)
+    if is_assignable(expr.type, type_):
         return expr
     if isinstance(expr.type, BoolType) and isinstance(type_, IntType):
-        raise Found(BoolAsInt(span=expr.span))
+        raise LoweringError(BoolAsInt(span=expr.span))
     if isinstance(expr.type, UnionType) and any(
-        assignable(each, type_) for each in options_of(expr.type)
+        is_assignable(each, type_) for each in union_members(expr.type)
     ):
-        raise Found(NotNarrowed(told(expr.type), f"type {told(type_)}", span=expr.span))
-    raise Found(mismatch(type_, expr.type, expr.span))
+        raise LoweringError(
+            NotNarrowed(format_type(expr.type), f"type {format_type(type_)}", span=expr.span)
+        )
+    raise LoweringError(mismatch(type_, expr.type, expr.span))
 
 
-def known_as(expr: Expr, scope: Scope) -> Expr:
+def apply_narrowing(expr: Expr, scope: Scope) -> Expr:
     """Narrow a place to the type that the tests before it have shown it to have."""
     fact = scope.facts.get(expr)
     if fact is None or fact == expr.type:

@@ -6,16 +6,16 @@ import ast
 from typing import Final
 
 from modelcheck.frontend.errors.calls import StarredArgument
-from modelcheck.frontend.errors.typing import MutableInside, UnsupportedType
+from modelcheck.frontend.errors.typing import NestedMutableType, UnsupportedType
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import kind_of, told
-from modelcheck.frontend.lowering.tuples import no_tuple
-from modelcheck.ir.expr import Construct, Expr, ListDisplay, MapDisplay, SetDisplay
+from modelcheck.frontend.lowering.telling import collection_name, format_type
+from modelcheck.frontend.lowering.tuples import reject_tuple_constant
+from modelcheck.ir.expr import Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.meeting import assignable
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.meeting import is_assignable
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     NEVER,
     ListType,
@@ -30,7 +30,7 @@ from modelcheck.ir.values import tuple_name
 from modelcheck.source.span import Span
 
 
-def lower_display(
+def lower_collection_literal(
     node: ast.Set | ast.List | ast.Dict | ast.Tuple, scope: Scope, expected: Type | None
 ) -> Expr:
     """Give a display; its element type is the expected one where the elements fit it."""
@@ -39,14 +39,16 @@ def lower_display(
         case ast.Set(elts=elements):
             hint = expected_set(expected)
             items = _elements(elements, scope, hint.element if hint else None)
-            type_ = SetType(type_of_items(items, hint.element if hint else None))
-            hashable(type_.element, "a member of a set", items[0])
-            return SetDisplay(items, type_, span=span)
+            type_ = SetType(infer_element_type(items, hint.element if hint else None))
+            check_hashable(type_.element, "a member of a set", items[0])
+            return SetLiteral(items, type_, span=span)
         case ast.List(elts=elements):
             wanted = expected_list(expected)
             items = _elements(elements, scope, wanted.element if wanted else None)
-            return ListDisplay(
-                items, ListType(type_of_items(items, wanted.element if wanted else None)), span=span
+            return ListLiteral(
+                items,
+                ListType(infer_element_type(items, wanted.element if wanted else None)),
+                span=span,
             )
         case ast.Dict(keys=keys, values=values):
             return _map(node, keys, values, scope, expected_map(expected))
@@ -57,21 +59,23 @@ def lower_display(
 def _tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Span) -> Expr:
     """Give a tuple, which is a record without a name."""
     if not nodes:
-        raise Found(UnsupportedType("()", "write an empty list", span=span))
+        raise LoweringError(UnsupportedType("()", "write an empty list", span=span))
     hints: tuple[Type | None, ...] = next(
         (
             tuple(type_ for _, type_ in each.fields)
-            for each in _options(expected)
+            for each in _union_members(expected)
             if isinstance(each, RecordType) and each.name == tuple_name(len(nodes))
         ),
         (None,) * len(nodes),
     )
     pairs = zip(nodes, hints, strict=True)
-    parts = tuple(no_tuple(dispatch.lower_expr(each, scope, hint)) for each, hint in pairs)
+    parts = tuple(
+        reject_tuple_constant(dispatch.lower_expr(each, scope, hint)) for each, hint in pairs
+    )
     for part in parts:
-        hashable(part.type, "a part of a tuple", part)
-    types = (type_of_items((part,), hint) for part, hint in zip(parts, hints, strict=True))
-    return Construct(parts, tuple_type(tuple(types)), span=span)
+        check_hashable(part.type, "a part of a tuple", part)
+    types = (infer_element_type((part,), hint) for part, hint in zip(parts, hints, strict=True))
+    return MakeRecord(parts, tuple_type(tuple(types)), span=span)
 
 
 def _map(
@@ -84,41 +88,45 @@ def _map(
     items: list[tuple[Expr, Expr]] = []
     for key, value in zip(keys, values, strict=True):
         if key is None:
-            raise Found(StarredArgument(span=scope.span(value)))
+            raise LoweringError(StarredArgument(span=scope.span(value)))
         items.append(
             (
                 dispatch.lower_expr(key, scope, hint.key if hint else None),
-                no_tuple(dispatch.lower_expr(value, scope, hint.value if hint else None)),
+                reject_tuple_constant(
+                    dispatch.lower_expr(value, scope, hint.value if hint else None)
+                ),
             )
         )
-    key_type = type_of_items(tuple(key for key, _ in items), hint.key if hint else None)
-    value_type = type_of_items(tuple(value for _, value in items), hint.value if hint else None)
+    key_type = infer_element_type(tuple(key for key, _ in items), hint.key if hint else None)
+    value_type = infer_element_type(
+        tuple(value for _, value in items), hint.value if hint else None
+    )
     if items:
-        hashable(key_type, "a key", items[0][0])
-    return MapDisplay(tuple(items), MapType(key_type, value_type), span=scope.span(node))
+        check_hashable(key_type, "a key", items[0][0])
+    return MapLiteral(tuple(items), MapType(key_type, value_type), span=scope.span(node))
 
 
 def _elements(nodes: list[ast.expr], scope: Scope, hint: Type | None) -> tuple[Expr, ...]:
-    return tuple(no_tuple(dispatch.lower_expr(each, scope, hint)) for each in nodes)
+    return tuple(reject_tuple_constant(dispatch.lower_expr(each, scope, hint)) for each in nodes)
 
 
-def type_of_items(items: tuple[Expr, ...], hint: Type | None) -> Type:
+def infer_element_type(items: tuple[Expr, ...], hint: Type | None) -> Type:
     """Give the type that all items have: the hint where they fit it, otherwise their join."""
     found: Type = NEVER
     for item in items:
         found = assignable_join(found, item.type)
-    return hint if hint is not None and assignable(found, hint) else found
+    return hint if hint is not None and is_assignable(found, hint) else found
 
 
-def hashable(type_: Type, where: str, expr: Expr) -> None:
+def check_hashable(type_: Type, where: str, expr: Expr) -> None:
     """Check that values of `type_` may be members or keys.
 
-    Raises: `Found` with MC204 when CPython could not hash them.
+    Raises: `LoweringError` with MC204 when CPython could not hash them.
     """
-    mutable = next((each for each in options_of(type_) if is_mutable(each)), None)
+    mutable = next((each for each in union_members(type_) if is_mutable(each)), None)
     if mutable is not None:
-        instead = _FROZEN[kind_of(mutable)]
-        raise Found(MutableInside(told(type_), where, instead, span=expr.span))
+        instead = _FROZEN[collection_name(mutable)]
+        raise LoweringError(NestedMutableType(format_type(type_), where, instead, span=expr.span))
 
 
 _FROZEN: Final = {
@@ -132,18 +140,18 @@ _FROZEN: Final = {
 
 def expected_set(expected: Type | None) -> SetType | None:
     """Give the set type among what is expected, if there is one."""
-    return next((each for each in _options(expected) if isinstance(each, SetType)), None)
+    return next((each for each in _union_members(expected) if isinstance(each, SetType)), None)
 
 
 def expected_list(expected: Type | None) -> ListType | None:
     """Give the list type among what is expected, if there is one."""
-    return next((each for each in _options(expected) if isinstance(each, ListType)), None)
+    return next((each for each in _union_members(expected) if isinstance(each, ListType)), None)
 
 
 def expected_map(expected: Type | None) -> MapType | None:
     """Give the map type among what is expected, if there is one."""
-    return next((each for each in _options(expected) if isinstance(each, MapType)), None)
+    return next((each for each in _union_members(expected) if isinstance(each, MapType)), None)
 
 
-def _options(expected: Type | None) -> tuple[Type, ...]:
-    return () if expected is None else options_of(expected)
+def _union_members(expected: Type | None) -> tuple[Type, ...]:
+    return () if expected is None else union_members(expected)

@@ -10,7 +10,7 @@ from functools import lru_cache
 from types import CodeType, FunctionType
 from typing import Annotated, Any, Final, ForwardRef, Union, cast, get_args, get_origin
 
-from modelcheck.frontend.lowering.context import Context
+from modelcheck.frontend.lowering.context import LoweringContext
 from modelcheck.lang.formulas import Formula
 from modelcheck.source.spelling import did_you_mean
 
@@ -32,19 +32,21 @@ else:
             self.__value__ = value
 
 
-_KEPT: Final = 512
+_CACHE_SIZE: Final = 512
 """Of how many annotations the code is kept."""
 _BUILTIN: Final = ("bool", "dict", "frozenset", "int", "list", "set")
 
 
-def own_annotations(owner: type | Callable[..., object]) -> Mapping[str, object]:
+def raw_annotations(owner: type | Callable[..., object]) -> Mapping[str, object]:
     """Give the annotations of a class or function itself, as far as Python evaluates them."""
     if sys.version_info >= (3, 14):
         return get_annotations(owner, format=Format.FORWARDREF)
     return get_annotations(owner)
 
 
-def annotations_of(owner: type | Callable[..., object], context: Context) -> dict[str, object]:
+def annotations_of(
+    owner: type | Callable[..., object], context: LoweringContext
+) -> dict[str, object]:
     """Give the annotations that a class or function itself has, evaluated; see `Broken`."""
     module = context.loaded.source_of(owner.__module__)
     if isinstance(owner, FunctionType):
@@ -52,10 +54,10 @@ def annotations_of(owner: type | Callable[..., object], context: Context) -> dic
     else:
         namespace = module.namespace if module else context.loaded.outside(owner.__module__)
     known = {**namespace, **_type_parameters(owner, namespace)}
-    return {name: evaluated(each, known) for name, each in own_annotations(owner).items()}
+    return {name: evaluate_annotation(each, known) for name, each in raw_annotations(owner).items()}
 
 
-def returns_formula(function: object, context: Context) -> bool:
+def returns_formula(function: object, context: LoweringContext) -> bool:
     """Tell whether something is a function that is annotated to return a formula."""
     if not isinstance(function, FunctionType):
         return False
@@ -72,34 +74,34 @@ def _type_parameters(
 
 
 @dataclass(frozen=True)
-class Broken:
+class InvalidAnnotation:
     """An annotation that cannot be evaluated, why, and what to write instead."""
 
     why: str
     advice: str | None = None
 
 
-def evaluated(annotation: object, namespace: Mapping[str, object]) -> object:
+def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> object:
     """Give what an annotation, a text perhaps, stands for; `Broken` if it cannot be evaluated."""
     try:
         while isinstance(annotation, str | ForwardRef):
             text = annotation if isinstance(annotation, str) else annotation.__forward_arg__
             annotation = eval(_compiled(text), dict(namespace))  # noqa: S307  # the author's own
-        return _spelled_out(annotation, ())
+        return _expand_aliases(annotation, ())
     except NameError as error:
         known = sorted({*namespace, *_BUILTIN})
-        return Broken(str(error), did_you_mean(error.name or "", known, any_case=False))
+        return InvalidAnnotation(str(error), did_you_mean(error.name or "", known, any_case=False))
     except Exception as error:  # noqa: BLE001  # annotations are the author's code
-        return Broken(str(error) or type(error).__name__)
+        return InvalidAnnotation(str(error) or type(error).__name__)
 
 
-@lru_cache(maxsize=_KEPT)
+@lru_cache(maxsize=_CACHE_SIZE)
 def _compiled(text: str) -> CodeType:
     """Give the code of an annotation: most of them stand in a spec many times."""
     return compile(text.lstrip(" \t"), "<string>", "eval")
 
 
-def _spelled_out(annotation: object, outer: tuple[object, ...]) -> object:
+def _expand_aliases(annotation: object, outer: tuple[object, ...]) -> object:
     """Give a type without the names of `type` statements, of which those in `outer` are open.
 
     Raises: `TypeError` where one is made of itself, and what evaluating them raises.
@@ -111,11 +113,11 @@ def _spelled_out(annotation: object, outer: tuple[object, ...]) -> object:
             message = f"`{alias.__name__}` is made of itself"
             raise TypeError(message)
         value: Any = alias.__value__
-        return _spelled_out(value[arguments] if arguments else value, (*outer, alias))
+        return _expand_aliases(value[arguments] if arguments else value, (*outer, alias))
     if isinstance(annotation, list):  # the parameters of a `Callable`
-        return [_spelled_out(each, outer) for each in cast("list[object]", annotation)]
+        return [_expand_aliases(each, outer) for each in cast("list[object]", annotation)]
     count = 1 if origin is Annotated else len(arguments)
-    parts = [*(_spelled_out(each, outer) for each in arguments[:count]), *arguments[count:]]
+    parts = [*(_expand_aliases(each, outer) for each in arguments[:count]), *arguments[count:]]
     if all(part is each for part, each in zip(parts, arguments, strict=True)):
         return annotation
     generic: Any = Union if origin is types.UnionType else origin

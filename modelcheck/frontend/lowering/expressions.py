@@ -10,7 +10,7 @@ from modelcheck.frontend.errors.calls import StarredArgument
 from modelcheck.frontend.errors.expressions import (
     LambdaExpression,
     SelfAsValue,
-    TextValue,
+    StringValue,
     UnsupportedLiteral,
     UnsupportedOperator,
     WalrusExpression,
@@ -18,14 +18,19 @@ from modelcheck.frontend.errors.expressions import (
 from modelcheck.frontend.lowering.access import lower_attribute, lower_subscript
 from modelcheck.frontend.lowering.calls import lower_call
 from modelcheck.frontend.lowering.comprehensions import lower_comprehension
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.dispatch import known_as, lower_condition, lower_expr, lower_logic
-from modelcheck.frontend.lowering.displays import lower_display
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.dispatch import (
+    apply_narrowing,
+    lower_bool_op,
+    lower_condition,
+    lower_expr,
+)
+from modelcheck.frontend.lowering.displays import lower_collection_literal
 from modelcheck.frontend.lowering.names import lower_name
-from modelcheck.frontend.lowering.narrowing import facts_of
+from modelcheck.frontend.lowering.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.operators import lower_binary, lower_compare, lower_negation
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.spreading import joined_display
+from modelcheck.frontend.lowering.spreading import desugar_star_unpacking
 from modelcheck.ir.expr import Conditional, Expr, Literal, Not
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
@@ -46,14 +51,14 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
             return _literal(value, node, scope)
         case ast.Name():
             if scope.is_self(node):
-                raise Found(SelfAsValue(node.id, span=span))
-            return known_as(lower_name(node, scope, expected), scope)
+                raise LoweringError(SelfAsValue(node.id, span=span))
+            return apply_narrowing(lower_name(node, scope, expected), scope)
         case ast.Attribute():
-            return known_as(lower_attribute(node, scope), scope)
+            return apply_narrowing(lower_attribute(node, scope), scope)
         case ast.Subscript():
-            return known_as(lower_subscript(node, scope), scope)
+            return apply_narrowing(lower_subscript(node, scope), scope)
         case ast.BoolOp():
-            return lower_logic(node, scope, is_test=False)
+            return lower_bool_op(node, scope, is_test=False)
         case ast.UnaryOp(op=ast.Not(), operand=operand):
             return Not(lower_condition(operand, scope), span=span)
         case ast.UnaryOp():
@@ -66,24 +71,24 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
             return _conditional(node, test, body, orelse, scope, expected)
         case ast.Call():
             return lower_call(node, scope, expected)
-        case ast.Set() | ast.List() | ast.Dict() if joined := joined_display(node):
+        case ast.Set() | ast.List() | ast.Dict() if joined := desugar_star_unpacking(node):
             return lower_expression(joined, scope, expected)
         case ast.Set() | ast.List() | ast.Dict() | ast.Tuple():
-            return lower_display(node, scope, expected)
+            return lower_collection_literal(node, scope, expected)
         case ast.SetComp() | ast.ListComp() | ast.DictComp() | ast.GeneratorExp():
             return lower_comprehension(node, scope, expected)
         case ast.Lambda():
-            raise Found(LambdaExpression(span=span))
+            raise LoweringError(LambdaExpression(span=span))
         case ast.NamedExpr():
-            raise Found(WalrusExpression(span=span))
+            raise LoweringError(WalrusExpression(span=span))
         case ast.JoinedStr():
-            raise Found(TextValue(span=span))
+            raise LoweringError(StringValue(span=span))
         case ast.Starred():
-            raise Found(StarredArgument(span=span))
+            raise LoweringError(StarredArgument(span=span))
         case ast.Await() | ast.Yield() | ast.YieldFrom():
-            raise Found(AsynchronousCode(_WORDS[type(node)], span=span))
+            raise LoweringError(AsynchronousCode(_WORDS[type(node)], span=span))
         case _:
-            raise Found(
+            raise LoweringError(
                 UnsupportedOperator(ast.unparse(node), "write it in other words", span=span)
             )
 
@@ -98,10 +103,10 @@ def _literal(value: object, node: ast.Constant, scope: Scope) -> Expr:
         case int():
             return Literal(value, IntType(value, value), span=span)
         case str():
-            raise Found(TextValue(span=span))
+            raise LoweringError(StringValue(span=span))
         case _:
             text = ast.get_source_segment(scope.unit.source.text, node) or ast.unparse(node)
-            raise Found(UnsupportedLiteral(text, span=span))
+            raise LoweringError(UnsupportedLiteral(text, span=span))
 
 
 def _conditional(
@@ -113,7 +118,7 @@ def _conditional(
     expected: Type | None,
 ) -> Expr:
     condition = lower_condition(test, scope)
-    when_true, when_false = facts_of(condition)
+    when_true, when_false = narrowing_maps(condition)
     with scope.bound({}, when_true):
         then = lower_expr(body, scope, expected)
     with scope.bound({}, when_false):

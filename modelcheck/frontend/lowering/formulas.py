@@ -13,23 +13,23 @@ from typing import Final
 
 from modelcheck.frontend.errors.calls import StarredArgument
 from modelcheck.frontend.errors.runs import (
-    LoopVariableInCondition,
+    LateBoundLoopVariable,
     NotAFormula,
-    StateOutsideCondition,
+    StateReadOutsidePredicate,
 )
 from modelcheck.frontend.lowering import dispatch, helpers
-from modelcheck.frontend.lowering.arguments import wrong
+from modelcheck.frontend.lowering.arguments import signature_error
 from modelcheck.frontend.lowering.comprehensions import lower_generators
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.frontend.lowering.evaluated import returns_formula
-from modelcheck.frontend.lowering.names import thing_of
+from modelcheck.frontend.lowering.names import lookup_qualified
 from modelcheck.frontend.lowering.not_formulas import (
-    in_logic,
-    is_condition,
+    boolean_operator_error,
+    formula_expected_error,
     is_formula,
+    is_predicate,
     method_of,
-    not_a_condition,
-    not_a_formula,
+    predicate_expected_error,
 )
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import (
@@ -39,15 +39,23 @@ from modelcheck.ir.expr import (
     Quantified,
     Quantifier,
 )
-from modelcheck.ir.free import free_locals
+from modelcheck.ir.free import free_variables
 from modelcheck.ir.stmt import Function, Parameter, Return
-from modelcheck.ir.temporal import Applied, Each, Formula, Implies, Joined, Now, Over
+from modelcheck.ir.temporal import (
+    Formula,
+    FormulaCall,
+    Implies,
+    Junction,
+    QuantifiedFormula,
+    StatePredicate,
+    TemporalOp,
+)
 from modelcheck.ir.types import BOOL
 from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to
 from modelcheck.passes.still import reads_state
 
-_OVER: Final = ((always, Quantifier.ALL), (eventually, Quantifier.ANY))
-_JOINED: Final = ((all_of, Quantifier.ALL), (any_of, Quantifier.ANY))
+_TEMPORAL_OPERATORS: Final = ((always, Quantifier.ALL), (eventually, Quantifier.ANY))
+_CONNECTIVES: Final = ((all_of, Quantifier.ALL), (any_of, Quantifier.ANY))
 
 
 @dataclass(frozen=True)
@@ -67,7 +75,7 @@ def lower_formula(
 ) -> Formula:
     """Give what a body returns, whose parameters the scope has; `keep` is given its expressions.
 
-    Raises: `Found` at the first thing in it that has no meaning in a formula.
+    Raises: `LoweringError` at the first thing in it that has no meaning in a formula.
     """
     return _returned(definition.body, _Body(scope, keep), definition)
 
@@ -83,7 +91,7 @@ def _returned(statements: list[ast.stmt], body: _Body, definition: ast.FunctionD
                 _check_returned(value, scope)
                 return _formula(value, body)
             case ast.If(test=test, body=then, orelse=otherwise):
-                condition = _outside(dispatch.lower_condition(test, scope), test, body)
+                condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
                 rest = statements[at + 1 :]
                 return _either(
                     condition,
@@ -94,7 +102,7 @@ def _returned(statements: list[ast.stmt], body: _Body, definition: ast.FunctionD
                 raise _beside_formula(statement, scope)
     problem, instead = "returns no formula on some way", "end every way with `return`"
     span = scope.unit.source.name_span(definition)
-    raise Found(NotAFormula(definition.name, problem, instead, span=span))
+    raise LoweringError(NotAFormula(definition.name, problem, instead, span=span))
 
 
 def _check_returned(node: ast.expr, scope: Scope) -> None:
@@ -102,34 +110,34 @@ def _check_returned(node: ast.expr, scope: Scope) -> None:
     if isinstance(node, ast.IfExp):
         _check_returned(node.body, scope)
         _check_returned(node.orelse, scope)
-    elif is_condition(node, scope):
+    elif is_predicate(node, scope):
         problem = "is a condition, and nothing says at which moments it is true"
         text = ast.unparse(node)
         instead = f"write `always({text})`, or `all_of({text})` for the first moment alone"
-        raise Found(NotAFormula(text, problem, instead, span=scope.span(node)))
+        raise LoweringError(NotAFormula(text, problem, instead, span=scope.span(node)))
 
 
-def _beside_formula(statement: ast.stmt, scope: Scope) -> Found:
+def _beside_formula(statement: ast.stmt, scope: Scope) -> LoweringError:
     """Give the finding that a statement has no place in a body that returns a formula."""
     text = ast.unparse(statement).split("\n")[0]
     match statement:
         case ast.Expr(value=value) if is_formula(value, scope):
             problem, instead = "is a formula, and is not returned", f"write `return {text}`"
-            return Found(NotAFormula(text, problem, instead, span=scope.span(statement)))
+            return LoweringError(NotAFormula(text, problem, instead, span=scope.span(statement)))
         case ast.Assign(value=value) | ast.AnnAssign(value=value) if value is not None:
-            if not is_formula(value, scope) and not is_condition(value, scope):
-                _check_outside(dispatch.lower_expr(value, scope), value, scope)
+            if not is_formula(value, scope) and not is_predicate(value, scope):
+                _check_rigid(dispatch.lower_expr(value, scope), value, scope)
         case _:
             pass
     problem = "has no place beside a formula"
     instead = "a formula is returned at once: write the rest in a condition or a helper"
-    return Found(NotAFormula(text, problem, instead, span=scope.span(statement)))
+    return LoweringError(NotAFormula(text, problem, instead, span=scope.span(statement)))
 
 
 def _either(condition: Expr, then: Formula, otherwise: Formula) -> Formula:
     negated = Not(condition, span=condition.span)
-    parts = (Implies(Now(condition), then), Implies(Now(negated), otherwise))
-    return Joined(Quantifier.ALL, parts)
+    parts = (Implies(StatePredicate(condition), then), Implies(StatePredicate(negated), otherwise))
+    return Junction(Quantifier.ALL, parts)
 
 
 def _formula(node: ast.expr, body: _Body) -> Formula:
@@ -141,33 +149,33 @@ def _formula(node: ast.expr, body: _Body) -> Formula:
                 instead = (
                     "write `lambda: ...`; a formula with parameters is a method that returns it"
                 )
-                raise Found(NotAFormula(text, problem, instead, span=scope.span(node)))
-            return _condition(dispatch.lower_condition(condition, scope), body)
+                raise LoweringError(NotAFormula(text, problem, instead, span=scope.span(node)))
+            return _atomic_proposition(dispatch.lower_condition(condition, scope), body)
         case ast.IfExp(test=test, body=then, orelse=otherwise):
-            condition = _outside(dispatch.lower_condition(test, scope), test, body)
+            condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
             return _either(condition, _formula(then, body), _formula(otherwise, body))
         case ast.Attribute() if method_of(node, scope) is not None:
-            wrong_method = not_a_condition(node, scope)
+            wrong_method = predicate_expected_error(node, scope)
             if wrong_method is not None:
-                raise Found(wrong_method)
+                raise LoweringError(wrong_method)
             call = ast.copy_location(ast.Call(node, [], []), node)
-            return _condition(dispatch.lower_condition(call, scope), body)
+            return _atomic_proposition(dispatch.lower_condition(call, scope), body)
         case ast.Call():
             return _call(node, body)
         case ast.BoolOp() | ast.UnaryOp(op=ast.Not()):
-            raise Found(in_logic(node, scope))
+            raise LoweringError(boolean_operator_error(node, scope))
         case _:
-            raise Found(not_a_formula(node, scope))
+            raise LoweringError(formula_expected_error(node, scope))
 
 
 def _call(node: ast.Call, body: _Body) -> Formula:
     scope = body.scope
-    thing = thing_of(node.func, scope)
-    for word, quantifier in _OVER:
+    thing = lookup_qualified(node.func, scope)
+    for word, quantifier in _TEMPORAL_OPERATORS:
         if thing is word:
             (of,) = _claims(node, body, 1)
-            return Over(quantifier, of)
-    for word, quantifier in _JOINED:
+            return TemporalOp(quantifier, of)
+    for word, quantifier in _CONNECTIVES:
         if thing is word:
             return _joined(node, quantifier, body)
     if thing is implies:
@@ -175,24 +183,24 @@ def _call(node: ast.Call, body: _Body) -> Formula:
         return Implies(first, then)
     if thing is leads_to:
         first, then = _claims(node, body, 2)
-        return Over(Quantifier.ALL, Implies(first, Over(Quantifier.ANY, then)))
-    helper = helpers.helper_of(node, scope)
+        return TemporalOp(Quantifier.ALL, Implies(first, TemporalOp(Quantifier.ANY, then)))
+    helper = helpers.resolve_helper(node, scope)
     if helper is None or not returns_formula(helper.function, scope.context):
-        raise Found(not_a_formula(node, scope))
+        raise LoweringError(formula_expected_error(node, scope))
     return _applied(helper, node, body)
 
 
 def _claims(node: ast.Call, body: _Body, count: int) -> list[Formula]:
     takes = f"{ast.unparse(node.func)}({', '.join(['claim', 'claim'][:count])})"
     if node.keywords or len(node.args) != count:
-        raise wrong(node, body.scope, takes)
+        raise signature_error(node, body.scope, takes)
     return [_formula(each, body) for each in node.args]
 
 
 def _joined(node: ast.Call, quantifier: Quantifier, body: _Body) -> Formula:
     """Give `all_of` or `any_of`, of claims or of what a comprehension gives."""
     if node.keywords:
-        raise wrong(node, body.scope, f"{ast.unparse(node.func)}(claim, claim, ...)")
+        raise signature_error(node, body.scope, f"{ast.unparse(node.func)}(claim, claim, ...)")
     parts: list[Formula] = []
     for each in node.args:
         match each:
@@ -201,10 +209,10 @@ def _joined(node: ast.Call, quantifier: Quantifier, body: _Body) -> Formula:
             case ast.Starred(value=ast.List(elts=items) | ast.Tuple(elts=items)):
                 parts += [_formula(item, body) for item in items]
             case ast.Starred():
-                raise Found(StarredArgument(span=body.scope.span(each)))
+                raise LoweringError(StarredArgument(span=body.scope.span(each)))
             case _:
                 parts.append(_formula(each, body))
-    return parts[0] if len(parts) == 1 else Joined(quantifier, tuple(parts))
+    return parts[0] if len(parts) == 1 else Junction(quantifier, tuple(parts))
 
 
 def _each(spread: ast.GeneratorExp | ast.ListComp, quantifier: Quantifier, body: _Body) -> Formula:
@@ -214,38 +222,38 @@ def _each(spread: ast.GeneratorExp | ast.ListComp, quantifier: Quantifier, body:
     inner = _Body(scope, body.keep, body.rounds | names)
     generators, of = lower_generators(spread.generators, scope, lambda: _formula(spread.elt, inner))
     for each, node in zip(generators, spread.generators, strict=True):
-        _check_outside(each.iterable, node.iter, scope, f"{ast.unparse(node.target)} in {{}}")
+        _check_rigid(each.iterable, node.iter, scope, f"{ast.unparse(node.target)} in {{}}")
         for condition, test in zip(each.conditions, node.ifs, strict=True):
-            _check_outside(condition, test, scope)
+            _check_rigid(condition, test, scope)
     every = Literal(True, BOOL, span=scope.span(spread))  # a value
-    _keep(Quantified(Quantifier.ALL, every, generators, span=every.span), body)
-    return Each(quantifier, generators, of)
+    _record_function(Quantified(Quantifier.ALL, every, generators, span=every.span), body)
+    return QuantifiedFormula(quantifier, generators, of)
 
 
 def _applied(helper: helpers.Helper, node: ast.Call, body: _Body) -> Formula:
     """Give what a helper returns, for these arguments."""
     scope = body.scope
-    entered = helpers.entered(helper, node, scope)
+    entered = helpers.enter_call(helper, node, scope)
     for argument, written in zip(entered.arguments, node.args, strict=False):
-        _outside(argument, written, body)
+        _rigid_expression(argument, written, body)
     of = lower_formula(entered.definition, entered.scope, body.keep)
     parameters = tuple(Parameter(name, type_) for name, type_ in entered.parameters)
-    return Applied(entered.definition.name, parameters, entered.arguments, of)
+    return FormulaCall(entered.definition.name, parameters, entered.arguments, of)
 
 
-def _condition(condition: Expr, body: _Body) -> Now:
+def _atomic_proposition(condition: Expr, body: _Body) -> StatePredicate:
     """Give a condition, which is asked once all names have their last values.
 
-    Raises: `Found` when it reads the variable of a comprehension.
+    Raises: `LoweringError` when it reads the variable of a comprehension.
     """
-    for each in free_locals(condition):
+    for each in free_variables(condition):
         if each.name in body.rounds:
-            raise Found(LoopVariableInCondition(each.name, span=each.span))
-    _keep(condition, body)
-    return Now(condition)
+            raise LoweringError(LateBoundLoopVariable(each.name, span=each.span))
+    _record_function(condition, body)
+    return StatePredicate(condition)
 
 
-def _keep(expr: Expr, body: _Body) -> None:
+def _record_function(expr: Expr, body: _Body) -> None:
     """Keep an expression as a body whose parameters are the names around it."""
     scope = body.scope
     parameters = tuple(Parameter(name, type_) for name, type_ in scope.locals.items())
@@ -254,18 +262,20 @@ def _keep(expr: Expr, body: _Body) -> None:
     body.keep(Function(name, parameters, (returned,), expr.type, span=expr.span))
 
 
-def _outside(expr: Expr, node: ast.expr, body: _Body) -> Expr:
+def _rigid_expression(expr: Expr, node: ast.expr, body: _Body) -> Expr:
     """Give an expression that is evaluated before there is a moment.
 
-    Raises: `Found` when it reads the state.
+    Raises: `LoweringError` when it reads the state.
     """
-    _check_outside(expr, node, body.scope)
-    _keep(expr, body)
+    _check_rigid(expr, node, body.scope)
+    _record_function(expr, body)
     return expr
 
 
-def _check_outside(expr: Expr, node: ast.expr, scope: Scope, example: str = "{}") -> None:
+def _check_rigid(expr: Expr, node: ast.expr, scope: Scope, example: str = "{}") -> None:
     """Make sure that an expression reads no state, which a condition as `example` may."""
     if reads_state(expr):
         text = ast.unparse(node)
-        raise Found(StateOutsideCondition(text, example.format(text), span=scope.span(node)))
+        raise LoweringError(
+            StateReadOutsidePredicate(text, example.format(text), span=scope.span(node))
+        )

@@ -9,16 +9,16 @@ from collections.abc import Set as AbstractSet
 from typing import Final, TypeVar, get_args, get_origin
 
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.parts import element_of, options_of
+from modelcheck.ir.type_relations.parts import try_element_type, union_members
 from modelcheck.ir.types import NEVER, NONE, MapType, RecordType, Type, UnionType
 
-ABSTRACT: Final = (Collection, Iterable, Mapping, Sequence, AbstractSet)
+ABSTRACT_COLLECTIONS: Final = (Collection, Iterable, Mapping, Sequence, AbstractSet)
 """Types that a helper's parameter may name, and that take whatever type the argument has."""
 
 
 def is_abstract(annotation: object) -> bool:
     """Tell whether the annotation names no type of its own, but what the argument can do."""
-    return get_origin(annotation) in ABSTRACT
+    return get_origin(annotation) in ABSTRACT_COLLECTIONS
 
 
 def unify(annotation: object, type_: Type, known: dict[object, Type]) -> None:
@@ -29,7 +29,7 @@ def unify(annotation: object, type_: Type, known: dict[object, Type]) -> None:
     arguments = get_args(annotation)
     origin = get_origin(annotation)
     if origin in {typing.Union, types.UnionType}:
-        rest = tuple(option for option in options_of(type_) if option != NONE)
+        rest = tuple(option for option in union_members(type_) if option != NONE)
         for argument in arguments:
             if isinstance(argument, TypeVar) and rest:
                 unify(argument, rest[0] if len(rest) == 1 else UnionType(rest), known)
@@ -40,6 +40,6 @@ def unify(annotation: object, type_: Type, known: dict[object, Type]) -> None:
         unify(arguments[0], type_.key, known)
         unify(arguments[1], type_.value, known)
     elif arguments:
-        element = element_of(type_)
+        element = try_element_type(type_)
         if element is not None:
             unify(arguments[0], element, known)

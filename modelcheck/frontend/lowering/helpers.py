@@ -11,32 +11,32 @@ from typing import Never, NoReturn, TypeVar
 
 from modelcheck.frontend.errors.calls import RecursiveHelper, UnsupportedSuper
 from modelcheck.frontend.errors.classes import WrongSignature
-from modelcheck.frontend.errors.components import ComponentNotMade, RefusedRequest
+from modelcheck.frontend.errors.components import ComponentNotInstantiated, PreconditionAlwaysFails
 from modelcheck.frontend.errors.runs import FormulaAsValue
 from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering import bodies, dispatch
-from modelcheck.frontend.lowering.access import seen_part
-from modelcheck.frontend.lowering.annotations import type_of
-from modelcheck.frontend.lowering.arguments import check_order
-from modelcheck.frontend.lowering.constants import constant_of
-from modelcheck.frontend.lowering.context import Context, Found, Unit
+from modelcheck.frontend.lowering.access import resolve_instance
+from modelcheck.frontend.lowering.annotations import analyse_annotation
+from modelcheck.frontend.lowering.arguments import check_evaluation_order
+from modelcheck.frontend.lowering.constants import to_ir_constant
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.definitions import (
     annotation_spans,
-    check_plain,
+    check_positional_parameters,
     definition_of,
-    qualified,
+    qualified_name,
 )
 from modelcheck.frontend.lowering.evaluated import annotations_of
 from modelcheck.frontend.lowering.generics import is_abstract, unify
-from modelcheck.frontend.lowering.making import MAKER, maker_of
+from modelcheck.frontend.lowering.making import CONSTRUCTOR, constructor_of
 from modelcheck.frontend.lowering.members import Method
-from modelcheck.frontend.lowering.names import thing_of
-from modelcheck.frontend.lowering.parts import Handler, Part
-from modelcheck.frontend.lowering.requests import why_refused
-from modelcheck.frontend.lowering.scope import Body, Scope
+from modelcheck.frontend.lowering.names import lookup_qualified
+from modelcheck.frontend.lowering.parts import Callback, Instance
+from modelcheck.frontend.lowering.requests import violated_precondition
+from modelcheck.frontend.lowering.scope import FunctionKind, Scope
 from modelcheck.ir.expr import Call, Expr, Literal
-from modelcheck.ir.stmt import Function, Perform, Stmt
-from modelcheck.ir.type_relations.bounds import without_bounds
+from modelcheck.ir.stmt import CallStmt, Function, Stmt
+from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import NONE, Type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.formulas import Formula
@@ -53,41 +53,41 @@ class Helper:
 
     function: Callable[..., object]
     owner: type | None
-    part: Part
+    part: Instance
     old: bool = False
     first: Expr | None = None
 
 
-def helper_of(node: ast.Call, scope: Scope) -> Helper | None:
+def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
     """Give the helper that a call names, `None` if it names something else.
 
-    Raises: `Found` when `super()` is used otherwise than to call a method.
+    Raises: `LoweringError` when `super()` is used otherwise than to call a method.
     """
     match node.func:
-        case ast.Attribute(value=value, attr=name) if seen := seen_part(value, scope):
+        case ast.Attribute(value=value, attr=name) if seen := resolve_instance(value, scope):
             return _method(name, *seen)
         case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=given), attr=name):
             mro = scope.part.cls.__mro__
             after = mro[mro.index(scope.owner) + 1 :] if scope.owner in mro else ()
             owner = _owner(name, after)
             if given or owner is None or not issubclass(owner, Spec | Component):
-                raise Found(_no_parent(name, node, scope))
+                raise LoweringError(_no_parent(name, node, scope))
             return Helper(vars(owner)[name], owner, scope.part, old=scope.old)
-        case ast.Name(id="super") if thing_of(node.func, scope) is super:
+        case ast.Name(id="super") if lookup_qualified(node.func, scope) is super:
             problem = "`super()` is only for calling a method"
             instead = "call the method that this one overrides, as `super().name(...)`"
-            raise Found(UnsupportedSuper(problem, instead, span=scope.span(node)))
+            raise LoweringError(UnsupportedSuper(problem, instead, span=scope.span(node)))
         case _:
-            thing = thing_of(node.func, scope)
+            thing = lookup_qualified(node.func, scope)
             if isinstance(thing, FunctionType) and scope.context.loaded.source_of(thing.__module__):
                 return Helper(thing, None, scope.part)
             return None
 
 
-def _method(name: str, part: Part, old: bool) -> Helper | None:  # one of a pair
+def _method(name: str, part: Instance, old: bool) -> Helper | None:  # one of a pair
     """Give the method `name` of a part; of what it was given, the method of its owner."""
     given = part.given.get(name)
-    if isinstance(given, Handler):
+    if isinstance(given, Callback):
         part, name = given.of, given.name
     owner = _owner(name, part.cls.__mro__)
     return Helper(vars(owner)[name], owner, part, old=old) if owner is not None else None
@@ -117,7 +117,7 @@ def _owner(name: str, mro: tuple[type, ...]) -> type | None:
 
 
 @dataclass(frozen=True)
-class Entered:
+class CallFrame:
     """A helper that is called: its definition, what it is given, and the scope of its body."""
 
     definition: ast.FunctionDef
@@ -126,46 +126,48 @@ class Entered:
     scope: Scope
 
 
-def entered(helper: Helper, node: ast.Call, scope: Scope) -> Entered:
+def enter_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
     """Give what the body of a helper begins with that is called by `node`.
 
-    Raises: `Found` when the arguments do not fit, or the helper is recursive.
+    Raises: `LoweringError` when the arguments do not fit, or the helper is recursive.
     """
     called = _called(helper, node, scope)
-    call = helper.part.path(qualified(helper.function))
+    call = helper.part.path(qualified_name(helper.function))
     unit, definition = called.unit, called.definition
     own = scope.inside(helper.part, unit, definition, helper.owner, old=helper.old, call=call)
     for name, type_ in called.parameters:
         own.declare(name, type_)
-    return Entered(definition, called.parameters, called.arguments, own)
+    return CallFrame(definition, called.parameters, called.arguments, own)
 
 
 def call_helper(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     """Give the call, its helper lowered for the types of these arguments.
 
-    Raises: `Found` when the arguments do not fit, or the helper is recursive.
+    Raises: `LoweringError` when the arguments do not fit, or the helper is recursive.
     """
     span = scope.span(node)
     called = _called(helper, node, scope)
     if called.result is Formula:
-        raise Found(FormulaAsValue(ast.unparse(node), span=span))
+        raise LoweringError(FormulaAsValue(ast.unparse(node), span=span))
     result = _result(called.result, called.variables, scope, called.definition, called.unit)
     function = _lowered(helper, called, result, scope)
     if helper.part not in {scope.part, scope.context.root}:
-        why = why_refused(function, called.arguments)
+        why = violated_precondition(function, called.arguments)
         if why is not None:
             component = helper.part.cls.__name__
-            raise Found(RefusedRequest(ast.unparse(node), component, why, span=span))
+            raise LoweringError(
+                PreconditionAlwaysFails(ast.unparse(node), component, why, span=span)
+            )
     first = () if helper.first is None else (helper.first,)
     arguments = (*first, *called.arguments)
     return Call(function, arguments, helper.old, function.result or NONE, span=span)
 
 
 @dataclass(frozen=True)
-class _Called:
+class _BoundCall:
     """Where a helper is defined, and what a call gives it; `result` is its annotation."""
 
-    unit: Unit
+    unit: SourceUnit
     definition: ast.FunctionDef
     parameters: tuple[tuple[str, Type], ...]
     arguments: tuple[Expr, ...]
@@ -173,20 +175,20 @@ class _Called:
     result: object
 
 
-def _called(helper: Helper, node: ast.Call, scope: Scope) -> _Called:
+def _called(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     span = scope.span(node)
     unit, definition = definition_of(helper.function, scope.context, span, ast.unparse(node.func))
     names = _names(definition, unit, is_method=helper.owner is not None)
-    calls = (*scope.calls, helper.part.path(qualified(helper.function)))
+    calls = (*scope.calls, helper.part.path(qualified_name(helper.function)))
     if calls[-1] in scope.calls:
         path = " -> ".join(each.rpartition(".")[2] for each in calls)
-        raise Found(RecursiveHelper(definition.name, path, span=span))
+        raise LoweringError(RecursiveHelper(definition.name, path, span=span))
     hints = _hints(helper.function, definition, names, unit, scope)
     variables = dict(helper.part.variables)
     spans = annotation_spans(definition, unit)
     arguments, types = _arguments(helper, node, scope, names, hints, variables, spans)
     parameters = tuple(zip(names, types, strict=True))
-    return _Called(unit, definition, parameters, tuple(arguments), variables, hints["return"])
+    return _BoundCall(unit, definition, parameters, tuple(arguments), variables, hints["return"])
 
 
 def _result(
@@ -194,19 +196,19 @@ def _result(
     variables: dict[object, Type],
     scope: Scope,
     definition: ast.FunctionDef,
-    unit: Unit,
+    unit: SourceUnit,
 ) -> Type | None:
     if annotation in {None, type(None), Never, NoReturn}:
         return None
     span = annotation_spans(definition, unit)["return"]
-    return without_bounds(
-        type_of(annotation, scope.context, span, bounded=False, variables=variables)
+    return erase_bounds(
+        analyse_annotation(annotation, scope.context, span, bounded=False, variables=variables)
     )
 
 
-def _names(definition: ast.FunctionDef, unit: Unit, *, is_method: bool) -> list[str]:
+def _names(definition: ast.FunctionDef, unit: SourceUnit, *, is_method: bool) -> list[str]:
     """Give the names of the parameters that arguments are given for."""
-    given = check_plain(definition, unit, is_method=is_method)
+    given = check_positional_parameters(definition, unit, is_method=is_method)
     names = [each.arg for each in given.args]
     return names[1:] if is_method else names
 
@@ -215,7 +217,7 @@ def _hints(
     function: Callable[..., object],
     definition: ast.FunctionDef,
     names: list[str],
-    unit: Unit,
+    unit: SourceUnit,
     scope: Scope,
 ) -> dict[str, object]:
     span = unit.source.name_span(definition)
@@ -224,7 +226,9 @@ def _hints(
         if name not in hints:
             what = "a result" if name == "return" else f"the parameter `{name}`"
             problem = f"`{definition.name}` has {what} without a type"
-            raise Found(WrongSignature(problem, "annotate parameters and result", span=span))
+            raise LoweringError(
+                WrongSignature(problem, "annotate parameters and result", span=span)
+            )
     return hints
 
 
@@ -242,7 +246,7 @@ def _arguments(
     span = scope.span(node)
     if len(node.args) > len(names):
         problem = f"`{name}` takes {len(names)} arguments, and is given {len(node.args)}"
-        raise Found(WrongArguments(problem, takes, span=span))
+        raise LoweringError(WrongArguments(problem, takes, span=span))
     given = dict(zip(names, node.args, strict=False))
     for keyword in node.keywords:
         if keyword.arg not in names or keyword.arg in given:
@@ -251,7 +255,7 @@ def _arguments(
                 f"`{name}` {'is given' if twice else 'has no parameter'} `{keyword.arg}`"
                 f"{' twice' if twice else ''}"
             )
-            raise Found(WrongArguments(problem, takes, span=scope.span(keyword)))
+            raise LoweringError(WrongArguments(problem, takes, span=scope.span(keyword)))
         given[keyword.arg] = keyword.value
     arguments: list[Expr] = []
     types: list[Type] = []
@@ -262,15 +266,17 @@ def _arguments(
         variables |= helper.part.variables
         if not is_abstract(annotation):
             where = spans[parameter]
-            declared = type_of(annotation, scope.context, where, bounded=False, variables=variables)
+            declared = analyse_annotation(
+                annotation, scope.context, where, bounded=False, variables=variables
+            )
             if parameter in given and not getattr(annotation, "__parameters__", ()):
                 argument = dispatch.lower_expr(given[parameter], scope, declared)
-            types.append(without_bounds(declared))
-            dispatch.checked(argument, declared)
+            types.append(erase_bounds(declared))
+            dispatch.check_type(argument, declared)
         else:
             types.append(argument.type)
         arguments.append(argument)
-    check_order(node, scope, given, dict(zip(names, arguments, strict=True)))
+    check_evaluation_order(node, scope, given, dict(zip(names, arguments, strict=True)))
     return arguments, types
 
 
@@ -283,21 +289,21 @@ def _argument(
     declared = signature(helper.function).parameters
     given_default: object = declared[parameter].default
     has_default = given_default is not Parameter.empty
-    default = constant_of(given_default, scope.context, span) if has_default else None
+    default = to_ir_constant(given_default, scope.context, span) if has_default else None
     if default is None:
         problem = f"`{ast.unparse(node.func)}` needs `{parameter}`"
         takes = ", ".join(name for name in declared if helper.owner is None or name != "self")
-        raise Found(WrongArguments(problem, takes, span=span))
+        raise LoweringError(WrongArguments(problem, takes, span=span))
     return Literal(*default, span=span)
 
 
-def _lowered(helper: Helper, called: _Called, result: Type | None, scope: Scope) -> Function:
+def _lowered(helper: Helper, called: _BoundCall, result: Type | None, scope: Scope) -> Function:
     definition, parameters = called.definition, called.parameters
     first = () if helper.first is None else (_first(helper.first, definition),)
     key = (helper.function, helper.part, first + parameters, helper.old, scope.over_steps)
     known = scope.context.functions.get(key)
     if known is None:
-        call = helper.part.path(qualified(helper.function))
+        call = helper.part.path(qualified_name(helper.function))
         own = scope.inside(
             helper.part, called.unit, definition, helper.owner, old=helper.old, call=call
         )
@@ -314,7 +320,7 @@ def _variables(annotation: object) -> set[object]:
     return set(getattr(annotation, "__parameters__", ()))
 
 
-def lower_making(target: ast.expr, node: ast.stmt, scope: Scope) -> list[Stmt] | None:
+def lower_instantiation(target: ast.expr, node: ast.stmt, scope: Scope) -> list[Stmt] | None:
     """Give what a statement does that makes a component, or keeps what one is given.
 
     `None` for any other statement.
@@ -329,16 +335,18 @@ def lower_making(target: ast.expr, node: ast.stmt, scope: Scope) -> list[Stmt] |
     span = scope.span(node)
     if part.made_by is not node:
         problem = "another statement makes it"
-        raise Found(ComponentNotMade(target.attr, problem, _made_once(part, scope), span=span))
-    owner, unit, definition = maker_of(part, scope.context, span)
-    call = part.path(qualified(vars(owner)[MAKER]))
+        raise LoweringError(
+            ComponentNotInstantiated(target.attr, problem, _made_once(part, scope), span=span)
+        )
+    owner, unit, definition = constructor_of(part, scope.context, span)
+    call = part.path(qualified_name(vars(owner)[CONSTRUCTOR]))
     own = scope.inside(part, unit, definition, owner, old=False, call=call)
     own.given = part.given
     start = bodies.lower_function(definition, (), None, own)
-    return [Perform(Call(start, (), False, NONE, span=span), None, span=span)]  # `old`
+    return [CallStmt(Call(start, (), False, NONE, span=span), None, span=span)]  # `old`
 
 
-def _made_once(part: Part, scope: Scope) -> str:
+def _made_once(part: Instance, scope: Scope) -> str:
     """Give what to do about a second statement that makes a component."""
     if part.made_in is None or part.made_in is scope.owner:
         return "leave this out: a component is made once, and changed by its own methods"
@@ -352,19 +360,19 @@ def _first(operand: Expr, definition: ast.FunctionDef) -> tuple[str, Type]:
     return definition.args.args[0].arg, operand.type
 
 
-def lower_uncalled(method: Method, context: Context) -> None:
+def lower_uncalled(method: Method, context: LoweringContext) -> None:
     """Read a helper that nothing calls, for its findings; a generic one is left alone.
 
-    Raises: `Found` when its signature is not of the language.
+    Raises: `LoweringError` when its signature is not of the language.
     """
-    read = uncalled(method, context)
+    read = standalone_signature(method, context)
     if read is not None:
         parameters, result, own = read
         bodies.lower_function(method.definition, parameters, result, own)
 
 
-def uncalled(
-    method: Method, context: Context
+def standalone_signature(
+    method: Method, context: LoweringContext
 ) -> tuple[tuple[tuple[str, Type], ...], Type | None, Scope] | None:
     """Give the parameters, the result and the empty scope of a helper that nothing calls.
 
@@ -372,7 +380,9 @@ def uncalled(
     """
     names = _names(method.definition, method.unit, is_method=True)
     part = method.part
-    outer = Scope(context, part, method.unit, Body.HELPER, method.owner, None, over_steps=True)
+    outer = Scope(
+        context, part, method.unit, FunctionKind.HELPER, method.owner, None, over_steps=True
+    )
     hints = _hints(method.function, method.definition, names, method.unit, outer)
     known = method.part.variables.keys()
     if any(is_abstract(each) or not known >= _variables(each) for each in hints.values()):
@@ -381,14 +391,16 @@ def uncalled(
     parameters = tuple(
         (
             name,
-            without_bounds(
-                type_of(hints[name], context, spans[name], bounded=False, variables=part.variables)
+            erase_bounds(
+                analyse_annotation(
+                    hints[name], context, spans[name], bounded=False, variables=part.variables
+                )
             ),
         )
         for name in names
     )
     annotation = None if hints["return"] is Formula else hints["return"]
     result = _result(annotation, part.variables, outer, method.definition, method.unit)
-    call = part.path(qualified(method.function))
+    call = part.path(qualified_name(method.function))
     own = outer.inside(part, method.unit, method.definition, method.owner, old=False, call=call)
     return parameters, result, own

@@ -6,14 +6,14 @@ import ast
 from dataclasses import replace
 
 from modelcheck.frontend.errors.classes import WrongSignature
-from modelcheck.frontend.errors.refinements import AbstractFieldsUnset, NotAbstract
-from modelcheck.frontend.execution import LocalModule
+from modelcheck.frontend.errors.refinements import AbstractFieldsUnset, InvalidRefinementTarget
+from modelcheck.frontend.execution import UserModule
 from modelcheck.frontend.lowering import bodies
-from modelcheck.frontend.lowering.context import Context, Found
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.evaluated import annotations_of
 from modelcheck.frontend.lowering.marked import scope_of
 from modelcheck.frontend.lowering.members import Method
-from modelcheck.frontend.lowering.scope import Body, Mapped, Scope
+from modelcheck.frontend.lowering.scope import FunctionKind, RefinementTarget, Scope
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Local
 from modelcheck.ir.module import Claim, Refinement, Typed
@@ -23,7 +23,7 @@ from modelcheck.lang.marks import Mark
 from modelcheck.source.span import Span
 
 
-def place_of_mark(method: Method) -> Span:
+def decorator_span(method: Method) -> Span:
     """Give the span of what `@refines` is given."""
     match method.definition.decorator_list:
         case [ast.Call(args=[named])]:
@@ -32,61 +32,68 @@ def place_of_mark(method: Method) -> Span:
             return method.span
 
 
-def abstract_of(method: Method, mark: Mark, context: Context) -> tuple[type[Spec], LocalModule]:
+def resolve_abstract_spec(
+    method: Method, mark: Mark, context: LoweringContext
+) -> tuple[type[Spec], UserModule]:
     """Give the spec that `@refines` names, and the module that defines it.
 
-    Raises: `Found` with MC270 when it is none, or cannot be refined by the spec at hand.
+    Raises: `LoweringError` with MC270 when it is none, or cannot be refined by the spec at hand.
     """
-    named, span = mark.abstract, place_of_mark(method)
+    named, span = mark.abstract, decorator_span(method)
     if not isinstance(named, type) or not issubclass(named, Spec) or named is Spec:
         line = method.unit.source.line(span.line)
         name = line[span.column - 1 : span.end_column - 1]
-        raise Found(NotAbstract(name, "not a class that derives from `Spec`", span=span))
+        raise LoweringError(
+            InvalidRefinementTarget(name, "not a class that derives from `Spec`", span=span)
+        )
     module = context.loaded.source_of(named.__module__)
     if module is None:
         what, instead = "defined outside of the spec's folder", "put its file beside this one"
-        raise Found(NotAbstract(named.__name__, what, instead, span=span))
+        raise LoweringError(InvalidRefinementTarget(named.__name__, what, instead, span=span))
     return named, module
 
 
-def lower_mapping(
-    method: Method, mark: Mark, named: type[Spec], abstract: Typed, context: Context
+def lower_refinement_mapping(
+    method: Method, mark: Mark, named: type[Spec], abstract: Typed, context: LoweringContext
 ) -> Refinement:
     """Give the mapping to the states of `abstract`, the typed spec `named`.
 
-    Raises: `Found` when the method does not take `self` and such a state, or gives something.
+    Raises: `LoweringError` when the method does not take `self` and such a state, or gives
+    something.
     """
     if any("." in each.name for each in abstract.fields):
         instead = "refine a spec whose fields are all its own"
-        span = place_of_mark(method)
-        raise Found(NotAbstract(named.__name__, "made of components", instead, span=span))
-    scope = scope_of(method, context, Body.CLAIM)
+        span = decorator_span(method)
+        raise LoweringError(
+            InvalidRefinementTarget(named.__name__, "made of components", instead, span=span)
+        )
+    scope = scope_of(method, context, FunctionKind.CLAIM)
     fields = {each.name: each.type for each in abstract.fields}
-    scope.mapped = Mapped(_parameter(method, named, context), named.__name__, fields)
+    scope.mapped = RefinementTarget(_parameter(method, named, context), named.__name__, fields)
     function = bodies.lower_function(method.definition, (), None, scope)
     _check_all_set(method, scope.mapped, scope)
     return Refinement(function, abstract, scope.mapped.name, mark.compares_fairness)
 
 
-def _parameter(method: Method, named: type[Spec], context: Context) -> str:
+def _parameter(method: Method, named: type[Spec], context: LoweringContext) -> str:
     annotations = annotations_of(method.function, context)
     parameters = method.definition.args.args[1:]
     fits = len(parameters) == 1 and annotations.get(parameters[0].arg) is named
     if not fits or annotations.get("return", ...) is not None:
         problem = f"`{method.name}` must take `self` and a state of `{named.__name__}`"
         written = f"def {method.name}(self, abstract: {named.__name__}) -> None:"
-        raise Found(WrongSignature(problem, f"write `{written}`", span=method.span))
+        raise LoweringError(WrongSignature(problem, f"write `{written}`", span=method.span))
     return parameters[0].arg
 
 
-def _check_all_set(method: Method, mapped: Mapped, scope: Scope) -> None:
+def _check_all_set(method: Method, mapped: RefinementTarget, scope: Scope) -> None:
     unset = [each for each in mapped.fields if mapped.local(each) not in scope.assigned]
-    if unset and not _has_finding(method, scope.context):
+    if unset and not _has_diagnostic(method, scope.context):
         names = ", ".join(f"`{mapped.local(each)}`" for each in unset)
         scope.report(AbstractFieldsUnset(method.name, names, mapped.spec, span=method.span))
 
 
-def _has_finding(method: Method, context: Context) -> bool:
+def _has_diagnostic(method: Method, context: LoweringContext) -> bool:
     """Tell whether a statement of the mapping is wrong: it may be the one that sets a field."""
     first, last = method.definition.lineno, method.definition.end_lineno or 0
     path = method.span.path

@@ -17,26 +17,30 @@ from modelcheck.frontend.errors.classes import (
     UnknownActor,
     WrongSignature,
 )
-from modelcheck.frontend.errors.loading import MisusedMark
+from modelcheck.frontend.errors.loading import InvalidDecoratorArguments
 from modelcheck.frontend.errors.typing import UnsupportedParameter
-from modelcheck.frontend.iteration import iterate_in_order
+from modelcheck.frontend.iteration import canonicalise_iteration
 from modelcheck.frontend.lowering import bodies
-from modelcheck.frontend.lowering.annotations import type_of
-from modelcheck.frontend.lowering.choices import has_choice
+from modelcheck.frontend.lowering.annotations import analyse_annotation
+from modelcheck.frontend.lowering.choices import is_nondeterministic
 from modelcheck.frontend.lowering.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.context import Context, Found
-from modelcheck.frontend.lowering.definitions import check_plain, qualified, word_span
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.definitions import (
+    check_positional_parameters,
+    decorator_argument_span,
+    qualified_name,
+)
 from modelcheck.frontend.lowering.evaluated import annotations_of
 from modelcheck.frontend.lowering.members import Method
-from modelcheck.frontend.lowering.names import thing_of
-from modelcheck.frontend.lowering.scope import Body, Scope
-from modelcheck.frontend.lowering.telling import mismatch, told
-from modelcheck.ir.claims import IMPLIED, ClaimKind
+from modelcheck.frontend.lowering.names import lookup_qualified
+from modelcheck.frontend.lowering.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.telling import format_type, mismatch
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.size import cardinality
 from modelcheck.ir.stmt import Function
-from modelcheck.ir.type_relations.parts import element_of, options_of
+from modelcheck.ir.type_relations.parts import try_element_type, union_members
 from modelcheck.ir.types import (
     BOOL,
     NEVER,
@@ -51,12 +55,12 @@ from modelcheck.ir.types import (
 )
 from modelcheck.lang import require
 from modelcheck.lang.marks import Mark
-from modelcheck.passes.still import looks_back
+from modelcheck.passes.still import is_step_dependent
 
 PyDomain = Callable[..., Iterable[object]]
 """The container of a record parameter, as a function of the instance and earlier arguments."""
 
-_MOST_MEMBERS: Final = 12
+_MAX_POWERSET_BASE: Final = 12
 """Of how many elements all subsets are tried, as values of a parameter."""
 
 _WITHOUT_PARAMETERS: Final = {ClaimKind.FINAL, ClaimKind.ASSUME, ClaimKind.CONSTRAINT}
@@ -70,16 +74,21 @@ class LoweredAction:
     domains: dict[tuple[str, str], PyDomain]
 
 
-def scope_of(method: Method, context: Context, body: Body, *, over_steps: bool = False) -> Scope:
+def scope_of(
+    method: Method, context: LoweringContext, body: FunctionKind, *, over_steps: bool = False
+) -> Scope:
     """Give the scope in which a marked method's body is lowered.
 
-    Raises: `Found` when the method does not take `self`, or takes more than plain parameters.
+    Raises: `LoweringError` when the method does not take `self`, or takes more than plain
+    parameters.
     """
-    given = check_plain(method.definition, method.unit, is_method=True)
+    given = check_positional_parameters(method.definition, method.unit, is_method=True)
     if given.defaults:
         problem = f"`{method.name}` has a parameter with a default"
         instead = "leave the default out: every value of the parameter is tried"
-        raise Found(WrongSignature(problem, instead, span=method.unit.span(given.defaults[0])))
+        raise LoweringError(
+            WrongSignature(problem, instead, span=method.unit.span(given.defaults[0]))
+        )
     return Scope(
         context,
         method.part,
@@ -88,32 +97,32 @@ def scope_of(method: Method, context: Context, body: Body, *, over_steps: bool =
         method.owner,
         given.args[0].arg,
         over_steps=over_steps,
-        calls=(method.part.path(qualified(method.function)),),
+        calls=(method.part.path(qualified_name(method.function)),),
     )
 
 
-def lower_init(method: Method, context: Context) -> Function:
+def lower_init(method: Method, context: LoweringContext) -> Function:
     """Give the body that makes the initial states.
 
-    Raises: `Found` when it takes parameters.
+    Raises: `LoweringError` when it takes parameters.
     """
-    scope = scope_of(method, context, Body.INIT)
+    scope = scope_of(method, context, FunctionKind.INIT)
     parameters = parameters_of(method, context, None)
     if parameters:
         problem = f"`{method.name}` is marked @init and takes parameters"
         instead = "choose inside of it: `x = oneof(...)`"
-        raise Found(WrongSignature(problem, instead, span=method.span))
+        raise LoweringError(WrongSignature(problem, instead, span=method.span))
     return bodies.lower_function(method.definition, (), None, scope)
 
 
-def lower_action(method: Method, mark: Mark, context: Context) -> LoweredAction:
+def lower_action(method: Method, mark: Mark, context: LoweringContext) -> LoweredAction:
     """Give an action.
 
-    Raises: `Found` when its parameters are not bounded.
+    Raises: `LoweringError` when its parameters are not bounded.
     """
-    scope = scope_of(method, context, Body.STEP)
+    scope = scope_of(method, context, FunctionKind.STEP)
     parameters = parameters_of(method, context, None)
-    leading = _leading_domains(method, dict(parameters), scope)
+    leading = _domains_from_guards(method, dict(parameters), scope)
     for name, type_ in parameters:
         if name not in leading:
             check_enumerable(name, type_, method, records=True)
@@ -124,7 +133,7 @@ def lower_action(method: Method, mark: Mark, context: Context) -> LoweredAction:
     actor = by if by is not None and " " in by else None
     if by is not None and actor is None and not _is_parameter_path(by, dict(parameters)):
         decorators = method.definition.decorator_list
-        span = word_span(decorators, by, method.unit.source) or method.span
+        span = decorator_argument_span(decorators, by, method.unit.source) or method.span
         context.report(UnknownActor(by, method.name, span=span))
     _check_fairness(mark.fair, method, context)
     named = replace(function, name=method.path)
@@ -141,70 +150,72 @@ def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:
         types = [
             option.field_type(name) if isinstance(option, RecordType) else None
             for type_ in types
-            for option in options_of(type_ or NEVER)
+            for option in union_members(type_ or NEVER)
         ]
     return None not in types and all(name.isidentifier() for name in fields)
 
 
-def _check_fairness(fair: object, method: Method, context: Context) -> None:
+def _check_fairness(fair: object, method: Method, context: LoweringContext) -> None:
     """Report a fairness that there is not; type checkers would, but nobody has to run them."""
     if fair not in {None, "weak", "strong"}:
-        span = word_span(method.definition.decorator_list, str(fair), method.unit.source)
+        span = decorator_argument_span(
+            method.definition.decorator_list, str(fair), method.unit.source
+        )
         problem = f"`fair` is `{fair}`, and an action is fair in no such way"
         instead = 'write `fair="weak"` or `fair="strong"`, or leave it out'
-        context.report(MisusedMark(problem, instead, span=span or method.span))
+        context.report(InvalidDecoratorArguments(problem, instead, span=span or method.span))
 
 
-def lower_claim(method: Method, kind: ClaimKind, context: Context) -> Claim:
+def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Claim:
     """Give a claim.
 
-    Raises: `Found` when its parameters cannot be enumerated, or it is called as what every spec
-    is asked (MC165): results tell claims by name.
+    Raises: `LoweringError` when its parameters cannot be enumerated, or it is called as what every
+    spec is asked (MC165): results tell claims by name.
     """
-    if method.path in IMPLIED:
+    if method.path in IMPLICIT_CLAIMS:
         problem = "what results call something that every spec is asked"
         instead = "give the claim another name: `mc` tells claims by theirs"
-        raise Found(ReservedMethod(method.name, problem, instead, span=method.span))
+        raise LoweringError(ReservedMethod(method.name, problem, instead, span=method.span))
     may_look_back = kind in {ClaimKind.STEP_INVARIANT, ClaimKind.COVER, ClaimKind.CONSTRAINT}
-    body = Body.STEP_CLAIM if kind is ClaimKind.STEP_INVARIANT else Body.CLAIM
+    body = FunctionKind.STEP_CLAIM if kind is ClaimKind.STEP_INVARIANT else FunctionKind.CLAIM
     scope = scope_of(method, context, body, over_steps=may_look_back)
     parameters = parameters_of(method, context, bool)
     if parameters and kind in _WITHOUT_PARAMETERS:
         problem = f"`{method.name}` is marked @{kind.value} and takes parameters"
         instead = "quantify inside of it: `all(... for p in Process)`"
-        raise Found(WrongSignature(problem, instead, span=method.span))
+        raise LoweringError(WrongSignature(problem, instead, span=method.span))
     for name, type_ in parameters:
         check_enumerable(name, type_, method, records=False)
     function = bodies.lower_function(method.definition, parameters, BOOL, scope)
-    over_steps = kind is ClaimKind.STEP_INVARIANT or looks_back(function)
+    over_steps = kind is ClaimKind.STEP_INVARIANT or is_step_dependent(function)
     lemma = method.mark is not None and method.mark.lemma
     within = method.mark is not None and method.mark.within
     return Claim(kind, replace(function, name=method.path), over_steps, lemma, within)
 
 
 def parameters_of(
-    method: Method, context: Context, returns: type | None
+    method: Method, context: LoweringContext, returns: type | None
 ) -> tuple[tuple[str, Type], ...]:
     """Give the parameters of a marked method, which must be annotated to return `returns`.
 
-    Raises: `Found` when it is not, or a parameter has no type.
+    Raises: `LoweringError` when it is not, or a parameter has no type.
     """
     annotations = annotations_of(method.function, context)
     if annotations.get("return", ...) is not returns:
         result = "None" if returns is None else returns.__name__
         problem = f"`{method.name}` must be annotated to return `{result}`"
         instead = f"write `def {method.name}(self, ...) -> {result}:`"
-        raise Found(WrongSignature(problem, instead, span=method.span))
+        raise LoweringError(WrongSignature(problem, instead, span=method.span))
     found: list[tuple[str, Type]] = []
     for each in method.definition.args.args[1:]:
         span = method.unit.span(each)
         if each.annotation is None:
             problem = f"the parameter `{each.arg}` of `{method.name}` has no type"
             instead = f"write `{each.arg}: Type`: its values are all that the type has"
-            raise Found(WrongSignature(problem, instead, span=span))
+            raise LoweringError(WrongSignature(problem, instead, span=span))
         where = method.unit.span(each.annotation)
         annotation, known = annotations[each.arg], method.part.variables
-        type_ = type_of(annotation, context, where, bounded=True, variables=known)
+        type_ = analyse_annotation(annotation, context, where, bounded=True, variables=known)
         found.append((each.arg, type_))
     return tuple(found)
 
@@ -212,76 +223,86 @@ def parameters_of(
 def check_enumerable(name: str, type_: Type, method: Method, *, records: bool) -> None:
     """Make sure that a parameter has values to try; of a record only where `records` says so.
 
-    Raises: `Found` when it has not.
+    Raises: `LoweringError` when it has not.
     """
     span = next(method.unit.span(each) for each in method.definition.args.args if each.arg == name)
-    for option in options_of(type_):
+    for option in union_members(type_):
         match option:
             case BoolType() | EnumType() | SortType() | IntType() | NoneType():
                 pass
-            case SetType(element, frozen=True) if _has_few_subsets(element):
+            case SetType(element, frozen=True) if _is_powerset_enumerable(element):
                 pass
             case RecordType() if records:
-                raise Found(UnboundedParameter(name, told(type_), span=span))
+                raise LoweringError(UnboundedParameter(name, format_type(type_), span=span))
             case RecordType():
                 instead = (
                     "only actions have records as parameters: in a claim, write "
                     f"`all(... for {name} in ... if ...)`, or `any(...)`"
                 )
-                raise Found(UnsupportedParameter(name, told(type_), instead, span=span))
-            case SetType(element=element, frozen=False) if _has_few_subsets(element):
-                instead = f"write `{name}: frozenset[{told(element)}]`: every subset is tried"
-                raise Found(UnsupportedParameter(name, told(type_), instead, span=span))
+                raise LoweringError(
+                    UnsupportedParameter(name, format_type(type_), instead, span=span)
+                )
+            case SetType(element=element, frozen=False) if _is_powerset_enumerable(element):
+                instead = (
+                    f"write `{name}: frozenset[{format_type(element)}]`: every subset is tried"
+                )
+                raise LoweringError(
+                    UnsupportedParameter(name, format_type(type_), instead, span=span)
+                )
             case _:
                 instead = (
                     "parameters are sorts, enums, `bool`, bounded integers, unions of these, "
-                    f"sets of up to {_MOST_MEMBERS} of them, and, in actions, records"
+                    f"sets of up to {_MAX_POWERSET_BASE} of them, and, in actions, records"
                 )
-                raise Found(UnsupportedParameter(name, told(type_), instead, span=span))
+                raise LoweringError(
+                    UnsupportedParameter(name, format_type(type_), instead, span=span)
+                )
 
 
-def _has_few_subsets(element: Type) -> bool:
+def _is_powerset_enumerable(element: Type) -> bool:
     """Tell whether every set of such elements can be tried."""
     kinds = BoolType, EnumType, SortType, IntType, NoneType
-    is_listed = all(isinstance(each, kinds) for each in options_of(element))
-    return is_listed and cardinality(element) <= _MOST_MEMBERS
+    is_listed = all(isinstance(each, kinds) for each in union_members(element))
+    return is_listed and cardinality(element) <= _MAX_POWERSET_BASE
 
 
-def _leading_domains(
+def _domains_from_guards(
     method: Method, parameters: dict[str, Type], scope: Scope
 ) -> dict[str, tuple[ast.expr, Expr]]:
     """Give, for record parameters, the container that a leading `require(m in ...)` names."""
     with scope.bound({}):
         found: dict[str, tuple[ast.expr, Expr]] = {}
         names = list(parameters)
-        for member, container in _leading_members(method.definition.body, scope):
+        for member, container in _membership_guards(method.definition.body, scope):
             name = member.id
             if name not in parameters or name in found:
                 continue
-            if not any(isinstance(option, RecordType) for option in options_of(parameters[name])):
+            if not any(
+                isinstance(option, RecordType) for option in union_members(parameters[name])
+            ):
                 continue
             earlier = {each: parameters[each] for each in names[: names.index(name)]}
             scope.locals = dict(earlier)
             scope.assigned = set(earlier)
             lowered = lower_iterable(container, scope)
-            element = element_of(lowered.type) or NEVER
-            if not set(options_of(parameters[name])) <= set(options_of(element)):
+            element = try_element_type(lowered.type) or NEVER
+            if not set(union_members(parameters[name])) <= set(union_members(element)):
                 where = scope.span(member)
-                raise Found(mismatch(element, parameters[name], where))
+                raise LoweringError(mismatch(element, parameters[name], where))
             # What is chosen inside of a step bounds nothing outside of it.
-            if not has_choice(lowered):
+            if not is_nondeterministic(lowered):
                 found[name] = (container, lowered)
         return found
 
 
-def _leading_members(body: list[ast.stmt], scope: Scope) -> Iterator[tuple[ast.Name, ast.expr]]:
+def _membership_guards(body: list[ast.stmt], scope: Scope) -> Iterator[tuple[ast.Name, ast.expr]]:
     """Give the tests `name in container` that the guards at the start of a body begin with."""
     for statement in body:
         match statement:
             case ast.Expr(value=ast.Constant()):
                 continue
             case ast.Expr(value=ast.Call(func=function, args=[condition])):
-                if thing_of(function, scope) is not require:
+                if lookup_qualified(function, scope) is not require:
                     return
                 tests = condition.values if isinstance(condition, ast.BoolOp) else [condition]
                 if isinstance(condition, ast.BoolOp) and isinstance(condition.op, ast.Or):
@@ -306,7 +327,9 @@ def _compiled(
     for name, (container, _) in leading.items():
         earlier = [ast.arg(each) for each in names[: names.index(name)]]
         arguments = ast.arguments([], earlier, None, [], [], None, [])
-        function = iterate_in_order(ast.Expression(ast.Lambda(arguments, deepcopy(container))))
+        function = canonicalise_iteration(
+            ast.Expression(ast.Lambda(arguments, deepcopy(container)))
+        )
         code = compile(ast.fix_missing_locations(function), f"<domain of {name}>", "eval")
         domains[method.path, name] = _function(code, method)
     return domains

@@ -11,8 +11,8 @@ from typing import Final, Generic
 from modelcheck.frontend.errors.bodies import AsynchronousCode
 from modelcheck.frontend.errors.classes import (
     ClassAttribute,
-    ForeignBase,
-    NameTaken,
+    DuplicateName,
+    NonSpecBase,
     ReservedMethod,
     SourceNotFound,
     UndecoratedOverride,
@@ -22,21 +22,21 @@ from modelcheck.frontend.errors.classes import (
 from modelcheck.frontend.errors.components import UnsupportedComponent
 from modelcheck.frontend.errors.typing import UnboundedInt, UnboundedList
 from modelcheck.frontend.isolation import is_library
-from modelcheck.frontend.lowering.annotations import is_ghost, type_of
-from modelcheck.frontend.lowering.context import Context, Found, Unit
+from modelcheck.frontend.lowering.annotations import analyse_annotation, is_ghost
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.definitions import unit_of
-from modelcheck.frontend.lowering.evaluated import annotations_of, own_annotations
-from modelcheck.frontend.lowering.making import MAKER, component_of, made_part
-from modelcheck.frontend.lowering.parts import Part
-from modelcheck.frontend.scope import classes
-from modelcheck.frontend.words import find_words
+from modelcheck.frontend.lowering.evaluated import annotations_of, raw_annotations
+from modelcheck.frontend.lowering.making import CONSTRUCTOR, component_of, instantiate_component
+from modelcheck.frontend.lowering.parts import Instance
+from modelcheck.frontend.scope import module_classes
+from modelcheck.frontend.words import find_api_imports
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import show_type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.span import Span
 
-_INSTEAD: Final = {
+_HINTS: Final = {
     "property": "leave it out, and call the method: `self.name()`",
     "staticmethod": "write a function of the module, or a method with `self`",
     "classmethod": "write a function of the module, or a method with `self`",
@@ -52,12 +52,12 @@ _ARTICLES: Final = {Role.ACTION: "the action", Role.INIT: "the @init"}
 class Method:
     """A method of a spec or component: the class that defines it, and what it is marked as."""
 
-    part: Part
+    part: Instance
     name: str
     owner: type
     function: Callable[..., object]
     mark: Mark | None
-    unit: Unit
+    unit: SourceUnit
     definition: ast.FunctionDef
 
     @property
@@ -81,20 +81,20 @@ class Members:
     fields: tuple[Field, ...]
     methods: tuple[Method, ...]
 
-    def marked(self, role: Role) -> list[tuple[Method, Mark]]:
+    def with_role(self, role: Role) -> list[tuple[Method, Mark]]:
         """Give the methods that are marked as `role`, and their marks."""
         marks = [(each, each.mark) for each in self.methods]
         return [(each, mark) for each, mark in marks if mark is not None and mark.role is role]
 
 
-def read_members(context: Context) -> Members:
+def collect_members(context: LoweringContext) -> Members:
     """Give the members of the context's spec class; findings go to the context."""
     span = next(each.span for each in context.loaded.specs if each.cls is context.spec_class)
-    return _Reader(context, context.root, span).members(())
+    return _MemberCollector(context, context.root, span).members(())
 
 
 @dataclass(frozen=True)
-class _Taken:
+class _FirstDeclaration:
     """What a name of a spec was declared as first, and where."""
 
     kind: str
@@ -102,10 +102,13 @@ class _Taken:
     line: int
 
 
-def _check_free(statement: ast.stmt, cls: type, unit: Unit, taken: dict[str, _Taken]) -> None:
+def _check_unique_name(
+    statement: ast.stmt, cls: type, unit: SourceUnit, taken: dict[str, _FirstDeclaration]
+) -> None:
     """Check that a field or method has a name of its own; methods may override those of bases.
 
-    Raises: `Found` with MC178 when the name stands for something else already, with MC165 when
+    Raises: `LoweringError` with MC178 when the name stands for something else already, with MC165
+    when
     Python makes another of it.
     """
     match statement:
@@ -118,13 +121,15 @@ def _check_free(statement: ast.stmt, cls: type, unit: Unit, taken: dict[str, _Ta
     if name.startswith("__") and not name.endswith("__"):
         problem = f"`_{cls.__name__.lstrip('_')}{name}` to Python"
         instead = f"write `_{name.lstrip('_')}`, with one underscore"
-        raise Found(ReservedMethod(name, problem, instead, span=span))
-    now = _Taken(kind, cls, span.line)
+        raise LoweringError(ReservedMethod(name, problem, instead, span=span))
+    now = _FirstDeclaration(kind, cls, span.line)
     before = taken.setdefault(name, now)
     if before is now or (before.owner is not cls and before.kind == kind):
         return
     what = f"{before.kind} of `{before.owner.__name__}`"
-    raise Found(NameTaken(name, what, before.line, "use another name for one of them", span=span))
+    raise LoweringError(
+        DuplicateName(name, what, before.line, "use another name for one of them", span=span)
+    )
 
 
 def _names(statement: ast.stmt) -> set[str]:
@@ -140,47 +145,49 @@ def _names(statement: ast.stmt) -> set[str]:
             return set()
 
 
-def _class_of(cls: type, context: Context, span: Span) -> tuple[Unit, ast.ClassDef]:
+def _class_of(cls: type, context: LoweringContext, span: Span) -> tuple[SourceUnit, ast.ClassDef]:
     unit = unit_of(cls.__module__, context, cls.__name__, span)
-    nodes = [each for each in classes(unit.tree) if each.name == cls.__name__]
+    nodes = [each for each in module_classes(unit.tree) if each.name == cls.__name__]
     if not nodes:
-        raise Found(SourceNotFound(cls.__name__, span=span))
+        raise LoweringError(SourceNotFound(cls.__name__, span=span))
     return unit, nodes[-1]
 
 
-def _replaced(node: ast.FunctionDef, unit: Unit) -> Found:
+def _replaced(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
     """Give the finding that a class has something else under the name of a method."""
     problem = f"`{node.name}` is replaced or deleted after its class was made"
     instead = "write the method as it is meant, and set nothing on the class"
-    return Found(WrongSignature(problem, instead, span=unit.source.name_span(node)))
+    return LoweringError(WrongSignature(problem, instead, span=unit.source.name_span(node)))
 
 
-def _unknown_decorator(node: ast.FunctionDef, unit: Unit) -> Found:
+def _unknown_decorator(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
     """Give the finding about the decorators of a method that is not marked once, or plain."""
-    words = find_words(unit.tree)
-    others = [each for each in node.decorator_list if words.word(_called(each)) is None]
+    words = find_api_imports(unit.tree)
+    others = [each for each in node.decorator_list if words.resolve(_called(each)) is None]
     if not node.decorator_list:
-        return Found(UnknownDecorator(node.name, span=unit.source.name_span(node)))
+        return LoweringError(UnknownDecorator(node.name, span=unit.source.name_span(node)))
     if not others and len(node.decorator_list) == 1:
         return _replaced(node, unit)
     if not others:
         problem = f"`{node.name}` has {len(node.decorator_list)} marks"
         instead = "a method is one thing: write a method for each"
-        return Found(WrongSignature(problem, instead, span=unit.span(node.decorator_list[1])))
+        return LoweringError(
+            WrongSignature(problem, instead, span=unit.span(node.decorator_list[1]))
+        )
     name = ast.unparse(_called(others[0]))
     found = UnknownDecorator(name, span=unit.span(others[0]))
-    advice = _INSTEAD.get(name.rpartition(".")[2], found.instead)
-    return Found(replace(found, instead=advice))
+    advice = _HINTS.get(name.rpartition(".")[2], found.instead)
+    return LoweringError(replace(found, instead=advice))
 
 
 def _called(decorator: ast.expr) -> ast.expr:
     return decorator.func if isinstance(decorator, ast.Call) else decorator
 
 
-class _Reader:
+class _MemberCollector:
     """Reads the classes of one part: the spec, or a component that `span` declares."""
 
-    def __init__(self, context: Context, part: Part, span: Span) -> None:
+    def __init__(self, context: LoweringContext, part: Instance, span: Span) -> None:
         self.context = context
         self.part = part
         self.span = span
@@ -188,7 +195,7 @@ class _Reader:
         self.fields: dict[str, Field] = {}
         self.methods: dict[str, Method] = {}
         self.components: dict[str, tuple[object, Span]] = {}
-        self.taken: dict[str, _Taken] = {}
+        self.taken: dict[str, _FirstDeclaration] = {}
 
     def members(self, outside: tuple[type, ...]) -> Members:
         """Give the members of the part; `outside` are the components that it is in."""
@@ -196,7 +203,7 @@ class _Reader:
             if issubclass(cls, self.kind) and cls is not self.kind:
                 try:
                     unit, node = _class_of(cls, self.context, self.span)
-                except Found as found:
+                except LoweringError as found:
                     self.context.keep(found)
                     continue
                 self._check_bases(cls, unit, node)
@@ -207,30 +214,30 @@ class _Reader:
             (*self.methods.values(), *(each for one in inner for each in one.methods)),
         )
 
-    def _check_bases(self, cls: type, unit: Unit, node: ast.ClassDef) -> None:
+    def _check_bases(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
         """Report the bases that are not specs: their actions and claims would be passed over."""
         for base, written in zip(cls.__bases__, node.bases, strict=False):
             if not issubclass(base, self.kind) and base is not Generic:
                 for each in base.__mro__:
-                    names = {*vars(each), *own_annotations(each)}
+                    names = {*vars(each), *raw_annotations(each)}
                     self.part.broken |= {name for name in names if not name.startswith("__")}
                 span = unit.span(written)
-                self.context.report(ForeignBase(base.__name__, cls.__name__, span=span))
+                self.context.report(NonSpecBase(base.__name__, cls.__name__, span=span))
 
-    def _read_class(self, cls: type, unit: Unit, node: ast.ClassDef) -> None:
+    def _read_class(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
         annotations = annotations_of(cls, self.context)
         last = {each.name: each for each in node.body if isinstance(each, ast.FunctionDef)}
         for statement in node.body:
             try:
-                _check_free(statement, cls, unit, self.taken)
+                _check_unique_name(statement, cls, unit, self.taken)
                 if not isinstance(statement, ast.FunctionDef) or last[statement.name] is statement:
                     self._read(statement, cls, unit, annotations)
-            except Found as found:
+            except LoweringError as found:
                 self.part.broken |= _names(statement)
                 self.context.keep(found)
 
     def _read(
-        self, statement: ast.stmt, cls: type, unit: Unit, annotations: dict[str, object]
+        self, statement: ast.stmt, cls: type, unit: SourceUnit, annotations: dict[str, object]
     ) -> None:
         match statement:
             case ast.Expr(value=ast.Constant()) | ast.Pass():
@@ -240,26 +247,26 @@ class _Reader:
                     self.components[name] = annotations[name], unit.span(annotation)
                 elif name not in self.part.given and not self._is_narrowed(name, cls):
                     self._field(statement, name, cls, unit, annotations.get(name))
-            case ast.FunctionDef(name=name) if name == MAKER and self.kind is Component:
+            case ast.FunctionDef(name=name) if name == CONSTRUCTOR and self.kind is Component:
                 return
             case ast.FunctionDef(name=name):
                 self.methods[name] = self._method(statement, cls, unit)
             case ast.AsyncFunctionDef():
-                raise Found(AsynchronousCode("async", span=unit.span(statement)))
+                raise LoweringError(AsynchronousCode("async", span=unit.span(statement)))
             case ast.AnnAssign(target=target) | ast.Assign(targets=[target, *_]):
-                raise Found(ClassAttribute(ast.unparse(target), span=unit.span(target)))
+                raise LoweringError(ClassAttribute(ast.unparse(target), span=unit.span(target)))
             case _:
                 text = ast.unparse(statement).split("\n")[0]
-                raise Found(ClassAttribute(text, span=unit.span(statement)))
+                raise LoweringError(ClassAttribute(text, span=unit.span(statement)))
 
     def _is_narrowed(self, name: str, cls: type) -> bool:
         """Tell whether a class that derives from the component `cls` says the bounds of a field."""
         mro = self.part.cls.__mro__ if self.kind is Component else ()
         derived = mro[: mro.index(cls)] if cls in mro else ()
-        return any(name in own_annotations(each) for each in derived)
+        return any(name in raw_annotations(each) for each in derived)
 
     def _field(
-        self, node: ast.AnnAssign, name: str, cls: type, unit: Unit, annotation: object
+        self, node: ast.AnnAssign, name: str, cls: type, unit: SourceUnit, annotation: object
     ) -> None:
         known, where = self.part.variables, unit.span(node.target)
         # In a component of the library, a type is wrong by what the user says of it.
@@ -267,19 +274,21 @@ class _Reader:
         span = unit.span(node.annotation) if is_own else self.span
         self.part.broken.add(name)
         try:
-            type_ = type_of(annotation, self.context, span, bounded=True, variables=known)
-        except Found as found:
+            type_ = analyse_annotation(
+                annotation, self.context, span, bounded=True, variables=known
+            )
+        except LoweringError as found:
             if is_own or not isinstance(found.diagnostic, UnboundedInt | UnboundedList):
                 raise
             problem = f"`{cls.__name__}` leaves the bounds of `{name}` to those who use it"
             instead = f"derive a class from it, declare `{name}` there with bounds, and use that"
-            raise Found(UnsupportedComponent(problem, instead, span=span)) from None
+            raise LoweringError(UnsupportedComponent(problem, instead, span=span)) from None
         self.part.broken.discard(name)
         before = self.fields.get(name)
         if before is not None and before.type != type_:
             instead = "keep its type, or use another name"
             what = f"a field of type {show_type(before.type)}"
-            raise Found(NameTaken(name, what, before.span.line, instead, span=where))
+            raise LoweringError(DuplicateName(name, what, before.span.line, instead, span=where))
         self.fields[name] = Field(self.part.path(name), type_, is_ghost(annotation), span=where)
         self.part.fields[name] = type_
 
@@ -287,8 +296,8 @@ class _Reader:
         """Read the component that the field `name` is."""
         annotation, span = self.components[name]
         try:
-            part = made_part(name, annotation, self.part, self.context, span)
-        except Found as found:
+            part = instantiate_component(name, annotation, self.part, self.context, span)
+        except LoweringError as found:
             self.part.broken.add(name)
             self.context.keep(found)
             return Members((), ())
@@ -298,14 +307,14 @@ class _Reader:
             self.context.report(UnsupportedComponent(problem, instead, span=span))
             return Members((), ())
         self.part.parts[name] = part
-        return _Reader(self.context, part, span).members((*outside, part.cls))
+        return _MemberCollector(self.context, part, span).members((*outside, part.cls))
 
-    def _method(self, node: ast.FunctionDef, cls: type, unit: Unit) -> Method:
+    def _method(self, node: ast.FunctionDef, cls: type, unit: SourceUnit) -> Method:
         thing = vars(cls).get(node.name)
         before = self.methods.get(node.name)
         span = unit.source.name_span(node)
         if node.name.startswith("__") and node.name.endswith("__"):
-            raise Found(ReservedMethod(node.name, span=span))
+            raise LoweringError(ReservedMethod(node.name, span=span))
         mark = getattr(thing, MARK, None)
         decorators = len(node.decorator_list)
         if not isinstance(thing, FunctionType) or decorators != (1 if mark is not None else 0):
@@ -316,10 +325,10 @@ class _Reader:
             role = before.mark.role
             what = _ARTICLES.get(role, f"the @{role.value}")
             base = before.owner.__name__
-            raise Found(UndecoratedOverride(node.name, what, base, role.value, span=span))
+            raise LoweringError(UndecoratedOverride(node.name, what, base, role.value, span=span))
         kept = mark if isinstance(mark, Mark) else None
         if self.kind is Component and kept is not None and kept.role not in _OF_COMPONENTS:
             problem = f"a component has no @{kept.role.value}"
             instead = _INSTEAD_OF_ROLE.get(kept.role, "write it in the spec, about its fields")
-            raise Found(UnsupportedComponent(problem, instead, span=span))
+            raise LoweringError(UnsupportedComponent(problem, instead, span=span))
         return Method(self.part, node.name, cls, thing, kept, unit, node)

@@ -6,15 +6,19 @@ import ast
 from collections.abc import Mapping
 from typing import Final
 
-from modelcheck.frontend.errors.calls import ChangeInExpression, UnknownMethod
+from modelcheck.frontend.errors.calls import MutationInExpression, UnknownMethod
 from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering import dispatch, helpers
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.frontend.lowering.names import suggestion
 from modelcheck.frontend.lowering.primitives import counters, dicts, lists, sets
-from modelcheck.frontend.lowering.records import replaced
+from modelcheck.frontend.lowering.records import lower_record_update
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import kind_of, told, told_with_article
+from modelcheck.frontend.lowering.telling import (
+    collection_name,
+    format_type,
+    format_type_with_article,
+)
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import BagType, ListType, MapType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import is_tuple
@@ -25,14 +29,14 @@ def lower_method(
 ) -> Expr:
     """Give the value of `operand.method(...)`.
 
-    Raises: `Found` when the operand's type has no such method, or the method changes it.
+    Raises: `LoweringError` when the operand's type has no such method, or the method changes it.
     """
     del expected
     operand = dispatch.lower_expr(function.value, scope)
     name = function.attr
     if isinstance(operand.type, RecordType) and not is_tuple(operand.type.name):
         if name == "_replace" and not operand.type.by_class:
-            return replaced(operand, operand.type, node, scope)
+            return lower_record_update(operand, operand.type, node, scope)
         cls = scope.context.classes[operand.type.name]
         helper = helpers.record_helper(operand, cls, name, scope)
         if helper is not None:
@@ -40,16 +44,16 @@ def lower_method(
     value = _value(name, operand, node, scope)
     if value is not None:
         return value
-    if name in changing(operand.type):
-        raise change_in_expression(node, scope)
+    if name in mutating_methods(operand.type):
+        raise mutation_in_expression_error(node, scope)
     raise unknown_method(operand.type, function, scope)
 
 
-def change_in_expression(node: ast.Call, scope: Scope) -> Found:
+def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
     """Give the finding that a call changes its operand where a value is needed."""
     function = node.func
     if not isinstance(function, ast.Attribute):
-        return Found(None)
+        return LoweringError(None)
     text = ast.unparse(node)
     instead = f"write it as a statement of its own, `{text}`"
     if function.attr == "pop":
@@ -58,52 +62,54 @@ def change_in_expression(node: ast.Call, scope: Scope) -> Found:
         instead = f"write `{text}` as a statement of its own before, and then read the key"
     what = ast.unparse(function.value)
     span = scope.attribute_span(function)
-    return Found(ChangeInExpression(function.attr, what, instead, span=span))
+    return LoweringError(MutationInExpression(function.attr, what, instead, span=span))
 
 
-def changing(type_: Type) -> tuple[str, ...]:
+def mutating_methods(type_: Type) -> tuple[str, ...]:
     """Give the names of the methods that change a value of this type in place."""
     match type_:
         case SetType(frozen=False):
-            return tuple(sets.CHANGING)
+            return tuple(sets.MUTATING_METHODS)
         case MapType(frozen=False):
-            return tuple(dicts.CHANGING)
+            return tuple(dicts.MUTATING_METHODS)
         case ListType():
-            return tuple(lists.CHANGING)
+            return tuple(lists.MUTATING_METHODS)
         case BagType():
-            return tuple(counters.CHANGING)
+            return tuple(counters.MUTATING_METHODS)
         case _:
             return ()
 
 
-def _reading(type_: Type) -> tuple[str, ...]:
+def _pure_methods(type_: Type) -> tuple[str, ...]:
     """Give the names of the methods that give a value."""
     match type_:
         case SetType():
-            return tuple(sets.READING)
+            return tuple(sets.PURE_METHODS)
         case MapType():
-            return tuple(dicts.READING)
+            return tuple(dicts.PURE_METHODS)
         case ListType():
-            return tuple(lists.READING)
+            return tuple(lists.PURE_METHODS)
         case BagType():
-            return tuple(counters.READING)
+            return tuple(counters.PURE_METHODS)
         case _:
             return ()
 
 
-def unknown_method(type_: Type, function: ast.Attribute, scope: Scope) -> Found:
+def unknown_method(type_: Type, function: ast.Attribute, scope: Scope) -> LoweringError:
     """Give the finding that values of this type have no such method."""
     span = scope.attribute_span(function)
     if isinstance(type_, UnionType):
         what = f"a method `{function.attr}`"
-        return Found(NotNarrowed(told(type_), what, span=scope.span(function.value)))
-    known = [*_reading(type_), *changing(type_)]
-    advice = _SPECIAL.get((kind_of(type_), function.attr))
+        return LoweringError(NotNarrowed(format_type(type_), what, span=scope.span(function.value)))
+    known = [*_pure_methods(type_), *mutating_methods(type_)]
+    advice = _SPECIAL.get((collection_name(type_), function.attr))
     if advice is None:
         advice = suggestion(function.attr, known)
         if not advice.startswith("did you"):
             advice = f"it has {', '.join(known)}" if known else "it has no methods"
-    return Found(UnknownMethod(told_with_article(type_), function.attr, advice, span=span))
+    return LoweringError(
+        UnknownMethod(format_type_with_article(type_), function.attr, advice, span=span)
+    )
 
 
 _SPECIAL: Final[Mapping[tuple[str, str], str]] = {
@@ -122,31 +128,31 @@ _SPECIAL: Final[Mapping[tuple[str, str], str]] = {
 def _value(name: str, operand: Expr, node: ast.Call, scope: Scope) -> Expr | None:
     """Give what the reading method `name` gives; `None` if the type has no such method."""
     match operand.type:
-        case SetType() as type_ if name in sets.READING:
-            return sets.READING[name](operand, type_, node, scope)
-        case MapType() as type_ if name in dicts.READING:
-            return dicts.READING[name](operand, type_, node, scope)
-        case ListType() as type_ if name in lists.READING:
-            return lists.READING[name](operand, type_, node, scope)
-        case BagType() as type_ if name in counters.READING:
-            return counters.READING[name](operand, type_, node, scope)
+        case SetType() as type_ if name in sets.PURE_METHODS:
+            return sets.PURE_METHODS[name](operand, type_, node, scope)
+        case MapType() as type_ if name in dicts.PURE_METHODS:
+            return dicts.PURE_METHODS[name](operand, type_, node, scope)
+        case ListType() as type_ if name in lists.PURE_METHODS:
+            return lists.PURE_METHODS[name](operand, type_, node, scope)
+        case BagType() as type_ if name in counters.PURE_METHODS:
+            return counters.PURE_METHODS[name](operand, type_, node, scope)
         case _:
             return None
 
 
-def changed(name: str, now: Expr, node: ast.Call, scope: Scope) -> Expr | None:
+def lower_mutating_method(name: str, now: Expr, node: ast.Call, scope: Scope) -> Expr | None:
     """Give the value after the change that the method `name` makes; `None` if it makes none.
 
-    Raises: `Found` when its arguments do not fit.
+    Raises: `LoweringError` when its arguments do not fit.
     """
     match now.type:
-        case SetType(frozen=False) as type_ if name in sets.CHANGING:
-            return sets.CHANGING[name](now, type_, node, scope)
-        case MapType(frozen=False) as type_ if name in dicts.CHANGING:
-            return dicts.CHANGING[name](now, type_, node, scope)
-        case ListType() as type_ if name in lists.CHANGING:
-            return lists.CHANGING[name](now, type_, node, scope)
-        case BagType() as type_ if name in counters.CHANGING:
-            return counters.CHANGING[name](now, type_, node, scope)
+        case SetType(frozen=False) as type_ if name in sets.MUTATING_METHODS:
+            return sets.MUTATING_METHODS[name](now, type_, node, scope)
+        case MapType(frozen=False) as type_ if name in dicts.MUTATING_METHODS:
+            return dicts.MUTATING_METHODS[name](now, type_, node, scope)
+        case ListType() as type_ if name in lists.MUTATING_METHODS:
+            return lists.MUTATING_METHODS[name](now, type_, node, scope)
+        case BagType() as type_ if name in counters.MUTATING_METHODS:
+            return counters.MUTATING_METHODS[name](now, type_, node, scope)
         case _:
             return None

@@ -11,21 +11,25 @@ from typing import Final, TypeGuard
 
 from modelcheck import lang
 from modelcheck.frontend.errors.expressions import (
+    NonFinalGlobal,
     NotAValue,
     UnknownName,
     UnsupportedConstant,
-    VariableGlobal,
 )
 from modelcheck.frontend.errors.refinements import AbstractStateRead
-from modelcheck.frontend.errors.typing import MaybeUnset
-from modelcheck.frontend.lowering.annotations import type_of
-from modelcheck.frontend.lowering.constants import constant_of, is_expected_tuple, part_of
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.parts import Handler, Part
+from modelcheck.frontend.errors.typing import PossiblyUndefined
+from modelcheck.frontend.lowering.annotations import analyse_annotation
+from modelcheck.frontend.lowering.constants import (
+    is_expected_tuple,
+    to_ir_constant,
+    to_nested_constant,
+)
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.parts import Callback, Instance
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.frontend.lowering.telling import element_by_number
 from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local
-from modelcheck.ir.types import EnumType, SortType, StreamType, Type
+from modelcheck.ir.types import EnumType, IterableType, SortType, Type
 from modelcheck.lang import Ordered, Symmetric
 from modelcheck.source.span import Span
 from modelcheck.source.spelling import did_you_mean
@@ -37,99 +41,99 @@ MISSING: Final = object()
 def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Expr:
     """Give the value of a name; `expected` says whether a module's tuple is one value or a list.
 
-    Raises: `Found` when it has none, or may have none yet.
+    Raises: `LoweringError` when it has none, or may have none yet.
     """
     span = scope.span(node)
-    if scope.is_mapped(node):
-        raise Found(AbstractStateRead(node.id, span=span))
+    if scope.is_abstract_state(node):
+        raise LoweringError(AbstractStateRead(node.id, span=span))
     if node.id in scope.poisoned:
-        raise Found(None)
+        raise LoweringError(None)
     if node.id in scope.locals:
         if node.id not in scope.assigned:
-            raise Found(unset(node.id, scope, span))
+            raise LoweringError(undefined_local_error(node.id, scope, span))
         return Local(node.id, scope.locals[node.id], span=span)
     if node.id in scope.given:
-        return lower_given(node, node.id, scope.part, scope)
+        return lower_component_argument(node, node.id, scope.part, scope)
     if node.id in scope.own:
-        raise Found(_unset(node.id, scope, span))
-    thing = global_thing(node.id, scope)
+        raise LoweringError(_unset(node.id, scope, span))
+    thing = lookup_global(node.id, scope)
     if thing is MISSING:
-        sort = global_thing(node.id.rstrip("0123456789"), scope)
+        sort = lookup_global(node.id.rstrip("0123456789"), scope)
         if is_domain(sort) and sort.__name__ != node.id:
-            raise Found(element_by_number(lower_domain(sort, scope, span).of, span))
-        raise Found(UnknownName(node.id, _advice(node.id, scope), span=span))
-    return lower_thing(node, node.id, thing, scope, expected)
+            raise LoweringError(element_by_number(lower_domain(sort, scope, span).of, span))
+        raise LoweringError(UnknownName(node.id, _advice(node.id, scope), span=span))
+    return lower_global(node, node.id, thing, scope, expected)
 
 
-def lower_given(node: ast.expr, name: str, part: Part, scope: Scope) -> Expr:
+def lower_component_argument(node: ast.expr, name: str, part: Instance, scope: Scope) -> Expr:
     """Give the value of what the component `part` was given as `name`.
 
-    Raises: `Found` when it was given a method, which is not a value.
+    Raises: `LoweringError` when it was given a method, which is not a value.
     """
     thing, span = part.given[name], scope.span(node)
-    if isinstance(thing, Handler):
+    if isinstance(thing, Callback):
         instead = f"call it: `self.{name}(...)`"
-        raise Found(NotAValue(ast.unparse(node), "a method", instead, span=span))
+        raise LoweringError(NotAValue(ast.unparse(node), "a method", instead, span=span))
     if is_domain(thing):
         return lower_domain(thing, scope, span)
-    constant = constant_of(thing, scope.context, span)
+    constant = to_ir_constant(thing, scope.context, span)
     if constant is None:
-        raise Found(UnsupportedConstant(name, type(thing).__name__, span=span))
+        raise LoweringError(UnsupportedConstant(name, type(thing).__name__, span=span))
     known_as = part.names.get(name)
     if not known_as:
         return Literal(*constant, span=span)
     return Constant(known_as, *constant, given_in=part.named_in[name], span=span)
 
 
-def lower_thing(
+def lower_global(
     node: ast.expr, name: str, thing: object, scope: Scope, expected: Type | None = None
 ) -> Expr:
     """Give the value of a thing of a module: a constant, or the domain that a class is.
 
-    Raises: `Found` when it is not a value of the language.
+    Raises: `LoweringError` when it is not a value of the language.
     """
     span = scope.span(node)
     if is_domain(thing):
         return lower_domain(thing, scope, span)
     is_part = is_expected_tuple(thing, expected)
-    constant = (part_of if is_part else constant_of)(thing, scope.context, span)
+    constant = (to_nested_constant if is_part else to_ir_constant)(thing, scope.context, span)
     if constant is None:
         if callable(thing) or isinstance(thing, ModuleType):
-            raise Found(_no_value(name, thing, span))
-        raise Found(UnsupportedConstant(name, type(thing).__name__, span=span))
+            raise LoweringError(_no_value(name, thing, span))
+        raise LoweringError(UnsupportedConstant(name, type(thing).__name__, span=span))
     if isinstance(node, ast.Name) and not _is_final(node.id, scope):
-        raise Found(VariableGlobal(name, span=span))
+        raise LoweringError(NonFinalGlobal(name, span=span))
     return Constant(name, *constant, span=span)
 
 
 def lower_domain(cls: type, scope: Scope, span: Span) -> Domain:
     """Give the elements of a sort or enum.
 
-    Raises: `Found` when the class is outside of the language.
+    Raises: `LoweringError` when the class is outside of the language.
     """
-    type_ = type_of(cls, scope.context, span, bounded=False)
+    type_ = analyse_annotation(cls, scope.context, span, bounded=False)
     match type_:
         case SortType(symmetric=symmetric):
-            return Domain(type_, StreamType(type_, ordered=not symmetric), span=span)
+            return Domain(type_, IterableType(type_, ordered=not symmetric), span=span)
         case EnumType():
-            return Domain(type_, StreamType(type_, ordered=True), span=span)
+            return Domain(type_, IterableType(type_, ordered=True), span=span)
         case _:
-            raise Found(_no_value(cls.__name__, cls, span))
+            raise LoweringError(_no_value(cls.__name__, cls, span))
 
 
-def _unset(name: str, scope: Scope, span: Span) -> MaybeUnset | None:
+def _unset(name: str, scope: Scope, span: Span) -> PossiblyUndefined | None:
     """Give what is wrong with a local that is assigned to later only, if nothing says so yet."""
-    return None if constant_meaning(name, scope) else unset(name, scope, span)
+    return None if constant_meaning(name, scope) else undefined_local_error(name, scope, span)
 
 
-def unset(name: str, scope: Scope, span: Span) -> MaybeUnset:
+def undefined_local_error(name: str, scope: Scope, span: Span) -> PossiblyUndefined:
     """Give what is wrong with a local that may have no value, which may be meant for a field."""
-    found = MaybeUnset(name, span=span)
-    meant = of_self(name, scope)
+    found = PossiblyUndefined(name, span=span)
+    meant = suggest_self_member(name, scope)
     return replace(found, instead=f"{found.instead}, or write `{meant}`") if meant else found
 
 
-def of_self(name: str, scope: Scope) -> str | None:
+def suggest_self_member(name: str, scope: Scope) -> str | None:
     """Give the field or method that is meant by a name without `self`; `None` if there is none."""
     part = scope.part
     if scope.self_name is None or name.startswith("_"):
@@ -171,7 +175,7 @@ def is_domain(thing: object) -> TypeGuard[type]:
     )
 
 
-def global_thing(name: str, scope: Scope) -> object:
+def lookup_global(name: str, scope: Scope) -> object:
     """Give what a name stands for outside of the body, or `MISSING`."""
     if name.startswith("__") and not name.endswith("__") and scope.owner is not None:
         return MISSING  # within a class, Python makes another name of it
@@ -180,27 +184,29 @@ def global_thing(name: str, scope: Scope) -> object:
     return getattr(builtins, name, MISSING)
 
 
-def thing_of(node: ast.expr, scope: Scope) -> object:
+def lookup_qualified(node: ast.expr, scope: Scope) -> object:
     """Give what a dotted name stands for: `lang.require` through modules; `MISSING` otherwise.
 
-    Raises: `Found` when the name is a local that has no value yet, or the abstract state that a
-    mapping sets; without a finding when the statement that defines it has one.
+    Raises: `LoweringError` when the name is a local that has no value yet, or the abstract state
+    that a mapping sets; without a finding when the statement that defines it has one.
     """
     match node:
         case ast.Name(id=name) if name in scope.given and name not in scope.locals:
             return scope.given[name]
-        case ast.Name(id=name) if scope.is_mapped(node):
-            raise Found(AbstractStateRead(name, span=scope.span(node)))
+        case ast.Name(id=name) if scope.is_abstract_state(node):
+            raise LoweringError(AbstractStateRead(name, span=scope.span(node)))
         case ast.Name(id=name) if name in scope.poisoned:
-            raise Found(None)
+            raise LoweringError(None)
         case ast.Name(id=name) if name in scope.own and name not in scope.locals:
-            raise Found(_unset(name, scope, scope.span(node)))
+            raise LoweringError(_unset(name, scope, scope.span(node)))
         case ast.Name(id=name) if name not in scope.locals and not scope.is_self(node):
-            return global_thing(name, scope)
-        case ast.Attribute(value=value, attr=attr) if (part := scope.part_of(value)) is not None:
+            return lookup_global(name, scope)
+        case ast.Attribute(value=value, attr=attr) if (
+            part := scope.instance_of(value)
+        ) is not None:
             return part.given.get(attr, MISSING)
         case ast.Attribute(value=value, attr=attr):
-            owner = thing_of(value, scope)
+            owner = lookup_qualified(value, scope)
             return getattr(owner, attr, MISSING) if isinstance(owner, ModuleType) else MISSING
         case _:
             return MISSING
@@ -209,14 +215,14 @@ def thing_of(node: ast.expr, scope: Scope) -> object:
 def named_type(node: ast.expr, scope: Scope) -> Type:
     """Give the type that a class in a pattern or an `isinstance` names.
 
-    Raises: `Found` when it names none.
+    Raises: `LoweringError` when it names none.
     """
-    thing = thing_of(node, scope)
+    thing = lookup_qualified(node, scope)
     span = scope.span(node)
     if thing is MISSING:
         text = ast.unparse(node)
-        raise Found(UnknownName(text, suggestion(text, _known(scope)), span=span))
-    return type_of(thing, scope.context, span, bounded=False)
+        raise LoweringError(UnknownName(text, suggestion(text, _known(scope)), span=span))
+    return analyse_annotation(thing, scope.context, span, bounded=False)
 
 
 def to_import(name: str) -> str | None:
@@ -234,7 +240,7 @@ def _advice(name: str, scope: Scope) -> str:
     """Say what may be meant by an unknown name: one after `self`, a member, or a name like it."""
     if name == "self":
         return "make it the first parameter of a method: `def name(self, ...)`"
-    meant = of_self(name, scope)
+    meant = suggest_self_member(name, scope)
     if meant is not None:
         return f"write `{meant}`"
     for enum, thing in scope.unit.namespace.items():

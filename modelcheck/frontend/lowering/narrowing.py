@@ -9,6 +9,7 @@ from modelcheck.ir.expr import (
     Attribute,
     Compare,
     Expr,
+    FieldRead,
     IsInstance,
     Literal,
     Local,
@@ -16,26 +17,25 @@ from modelcheck.ir.expr import (
     Narrow,
     Not,
     Or,
-    Read,
     Relation,
 )
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import NEVER, NONE, Type, UnionType
 
-Facts: TypeAlias = dict[Expr, Type]
+TypeMap: TypeAlias = dict[Expr, Type]
 """Places, as expressions, and the types that they are known to have."""
 
 
-def facts_of(condition: Expr) -> tuple[Facts, Facts]:
+def narrowing_maps(condition: Expr) -> tuple[TypeMap, TypeMap]:
     """Give what is known where the condition is true, and where it is false."""
     match condition:
         case Not(operand=operand):
-            when_true, when_false = facts_of(operand)
+            when_true, when_false = narrowing_maps(operand)
             return when_false, when_true
         case And(operands=operands):
-            return _all_of([facts_of(operand)[0] for operand in operands]), {}
+            return _and_maps([narrowing_maps(operand)[0] for operand in operands]), {}
         case Or(operands=operands):
-            return {}, _all_of([facts_of(operand)[1] for operand in operands])
+            return {}, _and_maps([narrowing_maps(operand)[1] for operand in operands])
         case IsInstance(operand=operand, options=options):
             return _split(operand, options)
         case Compare(op=Relation.EQ, left=left, right=Literal(value=None)):
@@ -47,20 +47,20 @@ def facts_of(condition: Expr) -> tuple[Facts, Facts]:
             return {}, {}
 
 
-def _all_of(facts: list[Facts]) -> Facts:
-    known: Facts = {}
+def _and_maps(facts: list[TypeMap]) -> TypeMap:
+    known: TypeMap = {}
     for each in facts:
         known.update(each)
     return known
 
 
-def _split(operand: Expr, options: tuple[Type, ...]) -> tuple[Facts, Facts]:
+def _split(operand: Expr, options: tuple[Type, ...]) -> tuple[TypeMap, TypeMap]:
     inner = operand
     while isinstance(inner, Narrow):
         inner = inner.operand
     if not is_place(inner):
         return {}, {}
-    have = options_of(operand.type)
+    have = union_members(operand.type)
     return (
         {inner: _union(tuple(each for each in have if each in options))},
         {inner: _union(tuple(each for each in have if each not in options))},
@@ -80,7 +80,7 @@ def _union(options: tuple[Type, ...]) -> Type:
 def is_place(expr: Expr) -> bool:
     """Tell whether the expression names a place that keeps its value while nothing is assigned."""
     match expr:
-        case Read() | Local():
+        case FieldRead() | Local():
             return True
         case Attribute(operand=operand) | Narrow(operand=operand):
             return is_place(operand)
@@ -93,7 +93,7 @@ def is_place(expr: Expr) -> bool:
 def roots_of(place: Expr) -> frozenset[tuple[str, str]]:
     """Give the fields and locals that a place is made of, as ("field" or "local", name)."""
     match place:
-        case Read(name=name):
+        case FieldRead(name=name):
             return frozenset({("field", name)})
         case Local(name=name):
             return frozenset({("local", name)})

@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.frontend.lowering.names import thing_of
+from modelcheck.frontend.lowering.names import lookup_qualified
 
 if TYPE_CHECKING:
     from modelcheck.frontend.lowering.scope import Scope
 
-_LESS: Final = frozenset({"pop", "remove", "clear"})
+_SHRINKING_METHODS: Final = frozenset({"pop", "remove", "clear"})
 """The methods that leave less of what is not empty, or raise."""
 _NOT_MORE: Final = frozenset({"discard", "sort", "difference_update", "intersection_update"})
 _MORE: Final = frozenset({"append", "insert"})
@@ -29,7 +29,7 @@ _READS: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True)
-class _Change:
+class _Delta:
     """What a statement does to a number: it does not rise, or fall, or surely changes."""
 
     rises: bool
@@ -37,10 +37,10 @@ class _Change:
     surely: bool
 
 
-_UP: Final = _Change(rises=True, falls=False, surely=True)
-_DOWN: Final = _Change(rises=False, falls=True, surely=True)
-_NOT_UP: Final = _Change(rises=False, falls=True, surely=False)
-_ANY: Final = _Change(rises=True, falls=True, surely=False)
+_UP: Final = _Delta(rises=True, falls=False, surely=True)
+_DOWN: Final = _Delta(rises=False, falls=True, surely=True)
+_NOT_UP: Final = _Delta(rises=False, falls=True, surely=False)
+_ANY: Final = _Delta(rises=True, falls=True, surely=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +53,7 @@ class Length:
     """`del` leaves it as it is where there is no such element."""
 
 
-def direction(
+def monotonic_direction(
     place: ast.expr, body: list[ast.stmt], scope: Scope, length: Length | None = None
 ) -> int:
     """Give 1 if each round raises the number, -1 if each lowers it, 0 if nothing shows that.
@@ -64,18 +64,18 @@ def direction(
     root = root_of(place, scope)
     if root is None:
         return 0
-    number = _Number(ast.unparse(place), root, scope, length)
+    number = _RankingTerm(ast.unparse(place), root, scope, length)
     changes = list(number.changes(body))
     for rises in (True, False):
         keeps = not any(each.falls if rises else each.rises for each in changes)
-        if keeps and any(number.surely(body)):
+        if keeps and any(number.must_change(body)):
             return 1 if rises else -1
     return 0
 
 
-def is_filled_anew(name: str, loop: ast.stmt, scope: Scope) -> bool:
+def may_mutate_in_place(name: str, loop: ast.stmt, scope: Scope) -> bool:
     """Tell whether a loop may change the collection that a local has, without assigning to it."""
-    held = _Number(name, name, scope, Length(is_filled=False, is_bag=False))
+    held = _RankingTerm(name, name, scope, Length(is_filled=False, is_bag=False))
     return held.is_touched(loop)
 
 
@@ -93,13 +93,13 @@ def root_of(place: ast.expr, scope: Scope) -> str | None:
 
 
 @dataclass(frozen=True, slots=True)
-class _Number:
+class _RankingTerm:
     text: str
     root: str
     scope: Scope
     length: Length | None
 
-    def changes(self, statements: Iterable[ast.stmt]) -> Iterator[_Change]:
+    def changes(self, statements: Iterable[ast.stmt]) -> Iterator[_Delta]:
         """Give what each statement does to it, inner statements included."""
         for each in statements:
             heads = [node for node in ast.iter_child_nodes(each) if not isinstance(node, ast.stmt)]
@@ -115,7 +115,7 @@ class _Number:
             elif self.is_touched(each):
                 yield self._change(each)
 
-    def surely(self, body: Iterable[ast.stmt]) -> Iterator[bool]:
+    def must_change(self, body: Iterable[ast.stmt]) -> Iterator[bool]:
         """Tell of the statements that every round comes to whether they change it."""
         for each in body:
             yield any(change.surely for change in self.changes([each])) and not _has_blocks(each)
@@ -165,10 +165,10 @@ class _Number:
 
     def _is_authored(self, function: ast.Name) -> bool:
         """Tell whether the spec's author wrote a function: others change nothing."""
-        module = getattr(thing_of(function, self.scope), "__module__", None)
+        module = getattr(lookup_qualified(function, self.scope), "__module__", None)
         return module is not None and self.scope.context.loaded.source_of(module) is not None
 
-    def _change(self, statement: ast.stmt) -> _Change:
+    def _change(self, statement: ast.stmt) -> _Delta:
         """Tell what a statement without others in it does, which touches the root."""
         first, *others = self._touching(statement)
         if others:
@@ -201,7 +201,7 @@ def _has_blocks(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.If | ast.For | ast.While | ast.Match)
 
 
-def _counted(op: ast.operator, value: ast.expr) -> _Change:
+def _counted(op: ast.operator, value: ast.expr) -> _Delta:
     match op, value:
         case ast.Add(), ast.Constant(value=int(step)) if step > 0:
             return _UP
@@ -211,8 +211,8 @@ def _counted(op: ast.operator, value: ast.expr) -> _Change:
             return _ANY
 
 
-def _of_method(name: str, given: int, length: Length) -> _Change:
-    if name in _LESS:
+def _of_method(name: str, given: int, length: Length) -> _Delta:
+    if name in _SHRINKING_METHODS:
         may_do_nothing = given > 1 or (name == "clear" and not length.is_filled)
         return _NOT_UP if may_do_nothing else _DOWN  # `pop` may have a default
     if name in _MORE:

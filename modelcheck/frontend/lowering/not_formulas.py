@@ -7,10 +7,10 @@ from collections.abc import Callable
 from inspect import signature
 from typing import Final
 
-from modelcheck.frontend.errors.runs import FormulaInLogic, NotAFormula
+from modelcheck.frontend.errors.runs import BooleanOperatorOnFormula, NotAFormula
 from modelcheck.frontend.lowering import dispatch, helpers
 from modelcheck.frontend.lowering.evaluated import returns_formula
-from modelcheck.frontend.lowering.names import thing_of
+from modelcheck.frontend.lowering.names import lookup_qualified
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to
 from modelcheck.lang.marks import MARK, Mark, Role
@@ -23,13 +23,13 @@ def is_formula(node: ast.expr, scope: Scope) -> bool:
     """Tell whether an expression calls a word, or a helper, that gives a formula."""
     if not isinstance(node, ast.Call):
         return False
-    if any(thing_of(node.func, scope) is each for each in _WORDS):
+    if any(lookup_qualified(node.func, scope) is each for each in _WORDS):
         return True
-    helper = helpers.helper_of(node, scope)
+    helper = helpers.resolve_helper(node, scope)
     return helper is not None and returns_formula(helper.function, scope.context)
 
 
-def is_condition(node: ast.expr, scope: Scope) -> bool:
+def is_predicate(node: ast.expr, scope: Scope) -> bool:
     """Tell whether an expression is a lambda, or a method that is not called."""
     return isinstance(node, ast.Lambda) or method_of(node, scope) is not None
 
@@ -38,26 +38,28 @@ def method_of(node: ast.expr, scope: Scope) -> Callable[..., object] | None:
     """Give the method that an expression as `self.name` names."""
     if not isinstance(node, ast.Attribute):
         return None
-    part = scope.part_of(node.value)
+    part = scope.instance_of(node.value)
     method: object = None if part is None else getattr(part.cls, node.attr, None)
     return method if callable(method) else None
 
 
-def in_logic(node: ast.BoolOp | ast.UnaryOp, scope: Scope) -> FormulaInLogic:
+def boolean_operator_error(
+    node: ast.BoolOp | ast.UnaryOp, scope: Scope
+) -> BooleanOperatorOnFormula:
     """Say what to write for `and`, `or` or `not` of formulas, or of conditions."""
     span = scope.span(node)
     if isinstance(node, ast.UnaryOp):
         if is_formula(node.operand, scope):
             instead = f"implies({ast.unparse(node.operand)}, lambda: False)"
         else:
-            instead = f"lambda: not {_asked(node.operand, scope)}"
-        return FormulaInLogic("not", instead, span=span)
+            instead = f"lambda: not {_predicate_call_text(node.operand, scope)}"
+        return BooleanOperatorOnFormula("not", instead, span=span)
     operator, word = ("and", "all_of") if isinstance(node.op, ast.And) else ("or", "any_of")
     parts = ", ".join(_as_claim(each, scope) for each in node.values)
-    return FormulaInLogic(operator, f"{word}({parts})", span=span)
+    return BooleanOperatorOnFormula(operator, f"{word}({parts})", span=span)
 
 
-def not_a_condition(node: ast.Attribute, scope: Scope) -> NotAFormula | None:
+def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula | None:
     """Say why a method that is not called cannot be a condition, if it cannot."""
     method = method_of(node, scope)
     if method is None:
@@ -76,7 +78,7 @@ def not_a_condition(node: ast.Attribute, scope: Scope) -> NotAFormula | None:
     return NotAFormula(text, problem, f"write `{instead}`", span=scope.span(node))
 
 
-def not_a_formula(node: ast.expr, scope: Scope) -> NotAFormula:
+def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
     """Say why an expression is neither a formula nor a condition.
 
     Raises: `Found` when something in it is wrong by itself.
@@ -88,7 +90,7 @@ def not_a_formula(node: ast.expr, scope: Scope) -> NotAFormula:
             return NotAFormula(text, problem, f"write `all_of(*{text})`", span=span)
         case ast.Call(func=function, args=[ast.GeneratorExp(elt=each) | ast.ListComp(elt=each)]):
             for builtin, word in _JOINED:
-                if thing_of(function, scope) is builtin and is_formula(each, scope):
+                if lookup_qualified(function, scope) is builtin and is_formula(each, scope):
                     problem = "joins conditions, and these are formulas"
                     instead = f"write `{word}(*{ast.unparse(node.args[0])})`"
                     return NotAFormula(text, problem, instead, span=span)
@@ -104,11 +106,11 @@ def not_a_formula(node: ast.expr, scope: Scope) -> NotAFormula:
 
 def _as_claim(node: ast.expr, scope: Scope) -> str:
     text = ast.unparse(node)
-    claims = is_formula(node, scope) or is_condition(node, scope)
+    claims = is_formula(node, scope) or is_predicate(node, scope)
     return text if claims else f"lambda: {text}"
 
 
-def _asked(node: ast.expr, scope: Scope) -> str:
+def _predicate_call_text(node: ast.expr, scope: Scope) -> str:
     """Give the text of a condition where it is asked."""
     if isinstance(node, ast.Lambda):
         return f"({ast.unparse(node.body)})"

@@ -11,19 +11,19 @@ from modelcheck.frontend.errors.expressions import IdentityTest, UnsupportedOper
 from modelcheck.frontend.errors.typing import (
     BoolAsInt,
     Mismatch,
-    NeverEqual,
+    NonOverlappingComparison,
     NotIterable,
     NotNarrowed,
     NotOrdered,
 )
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.choices import has_choice
-from modelcheck.frontend.lowering.comprehensions import as_list, with_elements
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.displays import hashable
+from modelcheck.frontend.lowering.choices import is_nondeterministic
+from modelcheck.frontend.lowering.comprehensions import as_list, tuple_as_iterable
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.displays import check_hashable
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import confusion, mismatch, operand_types, told
-from modelcheck.frontend.lowering.tuples import is_tuple, no_tuple
+from modelcheck.frontend.lowering.telling import format_type, mismatch, operand_types, overlap_error
+from modelcheck.frontend.lowering.tuples import is_tuple_constant, reject_tuple_constant
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -49,12 +49,12 @@ from modelcheck.ir.expr import (
     SetBinary,
     SetOp,
 )
-from modelcheck.ir.type_relations.bounds import without_bounds
-from modelcheck.ir.type_relations.confusion import confusable
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.confusion import may_compare_equal
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.meeting import assignable, comparable
-from modelcheck.ir.type_relations.order import unordered_part
-from modelcheck.ir.type_relations.parts import element_of, options_of
+from modelcheck.ir.type_relations.meeting import is_assignable, is_comparable
+from modelcheck.ir.type_relations.order import unorderable_component
+from modelcheck.ir.type_relations.parts import try_element_type, union_members
 from modelcheck.ir.types import (
     BOOL,
     NEVER,
@@ -63,12 +63,12 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     Type,
     UnionType,
 )
@@ -102,7 +102,7 @@ _RELATIONS: Final[Mapping[type[ast.cmpop], Relation]] = {
 }
 _EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {ast.Is: ast.Eq(), ast.IsNot: ast.NotEq()}
 """What asks the same of members of enums, each of which there is once."""
-_SIGNS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
+_OPERATOR_SYMBOLS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
     ast.Div: ("/", "write `//`: integers stay integers"),
     ast.Pow: ("**", "write the product, or a constant at the module's top"),
     ast.LShift: ("<<", "write a product with a power of two"),
@@ -116,10 +116,12 @@ _SIGNS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
 def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) -> Expr:
     """Give `left op right`.
 
-    Raises: `Found` when the operands' types do not have the operator.
+    Raises: `LoweringError` when the operands' types do not have the operator.
     """
-    if type(node.op) in _SIGNS:
-        raise Found(UnsupportedOperator(*_SIGNS[type(node.op)], span=scope.span(node)))
+    if type(node.op) in _OPERATOR_SYMBOLS:
+        raise LoweringError(
+            UnsupportedOperator(*_OPERATOR_SYMBOLS[type(node.op)], span=scope.span(node))
+        )
     left = dispatch.lower_expr(node.left, scope, expected)
     right = dispatch.lower_expr(node.right, scope, left.type)
     return binary(left, node.op, right, node, scope)
@@ -132,15 +134,15 @@ def binary(
     span = scope.span(node)
     kind = type(op)
     left, right = _keys_as_sets(left, right)
-    if kind in _SIGNS:
-        sign, instead = _SIGNS[kind]
+    if kind in _OPERATOR_SYMBOLS:
+        sign, instead = _OPERATOR_SYMBOLS[kind]
         whole = sign if isinstance(node, ast.expr) else f"{sign}="
-        raise Found(UnsupportedOperator(whole, instead, span=span))
+        raise LoweringError(UnsupportedOperator(whole, instead, span=span))
     match left.type, right.type:
         case IntType() | BoolType(), IntType() | BoolType():
             for operand in (left, right):
                 if isinstance(operand.type, BoolType):
-                    raise Found(_bool_operand(kind, operand))
+                    raise LoweringError(_bool_operand(kind, operand))
             if kind in _ARITH:
                 return Arith(_ARITH[kind], left, right, span=span)
         case SetType(), SetType() if kind in _SETS:
@@ -159,7 +161,9 @@ def binary(
                 frozen=left.type.frozen,
             )
             return Merge(left, right, type_, span=span)
-        case ListType(), ListType() if kind is ast.Add and not (is_tuple(left) or is_tuple(right)):
+        case ListType(), ListType() if kind is ast.Add and not (
+            is_tuple_constant(left) or is_tuple_constant(right)
+        ):
             return Concat(
                 left,
                 right,
@@ -170,9 +174,11 @@ def binary(
             pass
     for operand in (left, right):
         if isinstance(operand.type, UnionType):
-            raise Found(NotNarrowed(told(operand.type), "this operator", span=operand.span))
+            raise LoweringError(
+                NotNarrowed(format_type(operand.type), "this operator", span=operand.span)
+            )
     sign = ast.unparse(ast.BinOp(ast.Name("a"), op, ast.Name("b")))[2:-2]
-    raise Found(operand_types(sign, left.type, right.type, span))
+    raise LoweringError(operand_types(sign, left.type, right.type, span))
 
 
 def _has_merge(left: MapType, right: MapType, node: ast.expr | ast.stmt) -> bool:
@@ -201,7 +207,7 @@ def lower_negation(node: ast.UnaryOp, scope: Scope) -> Expr:
     """Give `-operand`; the other unary operators are refused."""
     span = scope.span(node)
     if not isinstance(node.op, ast.USub):
-        raise Found(UnsupportedOperator(*_SIGNS[type(node.op)], span=span))
+        raise LoweringError(UnsupportedOperator(*_OPERATOR_SYMBOLS[type(node.op)], span=span))
     operand = dispatch.lower_int(node.operand, scope)
     if isinstance(operand, Literal) and isinstance(operand.value, int):
         return Literal(-operand.value, IntType(-operand.value, -operand.value), span=span)
@@ -211,7 +217,7 @@ def lower_negation(node: ast.UnaryOp, scope: Scope) -> Expr:
 def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
     """Give a comparison; a chain is unfolded into a conjunction.
 
-    Raises: `Found` when the sides do not have the comparison.
+    Raises: `LoweringError` when the sides do not have the comparison.
     """
     left = dispatch.lower_expr(node.left, scope)
     parts: list[Expr] = []
@@ -219,16 +225,16 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
         if isinstance(op, ast.In | ast.NotIn):
             right = dispatch.lower_expr(as_list(right_node), scope, _holding(left.type))
             if index == 0 and isinstance(node.left, ast.Name):  # a module's tuple may be a member
-                left = dispatch.lower_expr(node.left, scope, element_of(right.type))
+                left = dispatch.lower_expr(node.left, scope, try_element_type(right.type))
         else:
             right = dispatch.lower_expr(right_node, scope, left.type)
-        if index and has_choice(left):
+        if index and is_nondeterministic(left):
             instead = "choose in a statement of its own before"
-            raise Found(
+            raise LoweringError(
                 UnsupportedOperator("oneof in the middle of a chain", instead, span=left.span)
             )
         if isinstance(op, ast.Eq | ast.NotEq) and left.type != right.type:
-            left = _retyped(node.left, left, right, scope) if index == 0 else left
+            left = _infer_left_from_right(node.left, left, right, scope) if index == 0 else left
         parts.append(_comparison(left, op, right, node, scope))
         left = right
     return parts[0] if len(parts) == 1 else And(tuple(parts), span=scope.span(node))
@@ -238,7 +244,7 @@ def _holding(element: Type) -> Type:
     return UnionType((ListType(element), SetType(element)))
 
 
-def _retyped(node: ast.expr, left: Expr, right: Expr, scope: Scope) -> Expr:
+def _infer_left_from_right(node: ast.expr, left: Expr, right: Expr, scope: Scope) -> Expr:
     """Give an empty display, or a module's tuple, on the left the type that the right side has."""
     if isinstance(node, ast.Set | ast.List | ast.Dict | ast.Call | ast.Name):
         return dispatch.lower_expr(node, scope, right.type)
@@ -259,24 +265,42 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
             if isinstance(left.type, EnumType) or isinstance(right.type, EnumType):
                 return _comparison(left, _EQUALITY[type(op)], right, node, scope)
             if not _is_none(right):
-                raise Found(IdentityTest(span=span))
-            if not comparable(declared(left).type, right.type):
+                raise LoweringError(IdentityTest(span=span))
+            if not is_comparable(strip_narrowing(left).type, right.type):
                 wider = scope.wider.get(left.name) if isinstance(left, Local) else None
-                if wider is not None and comparable(wider, NONE):
+                if wider is not None and is_comparable(wider, NONE):
                     return Literal(isinstance(op, ast.IsNot), BOOL, span=span)
-                raise Found(NeverEqual(_told(left), _told(right), span=span))
+                raise LoweringError(
+                    NonOverlappingComparison(
+                        _format_operand(left), _format_operand(right), span=span
+                    )
+                )
             relation = Relation.EQ if isinstance(op, ast.Is) else Relation.NE
             return Compare(relation, left, right, span=span)
         case ast.Eq() | ast.NotEq():
             _check_streams(left, right)
-            if is_tuple(left) != is_tuple(right) and isinstance(left.type, type(right.type)):
+            if is_tuple_constant(left) != is_tuple_constant(right) and isinstance(
+                left.type, type(right.type)
+            ):
                 instead = "write `list(...)` around the tuple"
-                raise Found(NeverEqual(_told(left), _told(right), instead, span=span))
-            if not comparable(left.type, right.type) or is_tuple(left) != is_tuple(right):
-                sides = without_bounds(left.type), without_bounds(right.type)
-                if all(isinstance(each, RecordType) for each in sides) and confusable(*sides):
-                    raise Found(confusion(*sides, span))
-                raise Found(NeverEqual(told(left.type), told(right.type), span=span))
+                raise LoweringError(
+                    NonOverlappingComparison(
+                        _format_operand(left), _format_operand(right), instead, span=span
+                    )
+                )
+            if not is_comparable(left.type, right.type) or is_tuple_constant(
+                left
+            ) != is_tuple_constant(right):
+                sides = erase_bounds(left.type), erase_bounds(right.type)
+                if all(isinstance(each, RecordType) for each in sides) and may_compare_equal(
+                    *sides
+                ):
+                    raise LoweringError(overlap_error(*sides, span))
+                raise LoweringError(
+                    NonOverlappingComparison(
+                        format_type(left.type), format_type(right.type), span=span
+                    )
+                )
             return Compare(_RELATIONS[type(op)], left, right, span=span)
         case _:
             return _ordering(left, _RELATIONS[type(op)], right, node, scope)
@@ -291,7 +315,7 @@ def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
     are_sets = all(isinstance(each, Keys) or isinstance(each.type, SetType) for each in sides)
     if not are_sets or not any(isinstance(each, Keys) for each in sides):
         return sides
-    as_sets = (SetType(element_of(each.type) or NEVER) for each in sides)
+    as_sets = (SetType(try_element_type(each.type) or NEVER) for each in sides)
     one, other = (
         Convert(each, type_, span=each.span) for each, type_ in zip(sides, as_sets, strict=True)
     )
@@ -301,51 +325,60 @@ def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
 def _check_streams(left: Expr, right: Expr) -> None:
     """Check that neither side is something to iterate over that CPython compares by identity.
 
-    Raises: `Found` when one is, or is compared with what only CPython knows it to be equal to.
+    Raises: `LoweringError` when one is, or is compared with what only CPython knows it to be equal
+    to.
     """
     for side, other in ((left, right), (right, left)):
-        if not isinstance(side.type, StreamType):
+        if not isinstance(side.type, IterableType):
             continue
         if isinstance(side, Items) and isinstance(other.type, SetType):
-            raise Found(Mismatch(told(other.type), told(side.type), _AS_SET, span=side.span))
+            raise LoweringError(
+                Mismatch(format_type(other.type), format_type(side.type), _AS_SET, span=side.span)
+            )
         if not isinstance(side, Keys | Items | Domain | Range):
             instead = "write `sorted(...)` or `list(...)` around both"
-            raise Found(NeverEqual(told(left.type), told(right.type), instead, span=left.span))
+            raise LoweringError(
+                NonOverlappingComparison(
+                    format_type(left.type), format_type(right.type), instead, span=left.span
+                )
+            )
 
 
 _AS_SET: Final = "write `set(...)` around it"
 
 
-def _told(side: Expr) -> str:
-    return "a tuple" if is_tuple(side) else told(side.type)
+def _format_operand(side: Expr) -> str:
+    return "a tuple" if is_tuple_constant(side) else format_type(side.type)
 
 
 def _is_none(expr: Expr) -> bool:
     return isinstance(expr, Literal) and expr.value is None
 
 
-def declared(expr: Expr) -> Expr:
+def strip_narrowing(expr: Expr) -> Expr:
     """Give a place without what tests before have shown about its type."""
-    return declared(expr.operand) if isinstance(expr, Narrow) else expr
+    return strip_narrowing(expr.operand) if isinstance(expr, Narrow) else expr
 
 
 def membership(element: Expr, container: Expr, scope: Scope, node: ast.expr) -> Expr:
     """Give `element in container`.
 
-    Raises: `Found` when the container has no elements, none of that type, or none that is
+    Raises: `LoweringError` when the container has no elements, none of that type, or none that is
     found by this one.
     """
-    container = with_elements(container)
-    holds = element_of(container.type)
+    container = tuple_as_iterable(container)
+    holds = try_element_type(container.type)
     if holds is None:
         if isinstance(container.type, UnionType):
-            raise Found(NotNarrowed(told(container.type), "elements", span=container.span))
-        raise Found(NotIterable(told(container.type), span=container.span))
-    if not comparable(element.type, holds):
-        raise Found(mismatch(holds, element.type, element.span))
-    no_tuple(element)
+            raise LoweringError(
+                NotNarrowed(format_type(container.type), "elements", span=container.span)
+            )
+        raise LoweringError(NotIterable(format_type(container.type), span=container.span))
+    if not is_comparable(element.type, holds):
+        raise LoweringError(mismatch(holds, element.type, element.span))
+    reject_tuple_constant(element)
     if isinstance(container, Keys) or isinstance(container.type, MapType | BagType):
-        hashable(element.type, "a key", element)  # in a set, CPython looks for what equals it
+        check_hashable(element.type, "a key", element)  # in a set, CPython looks for what equals it
     return Membership(element, container, span=scope.span(node))
 
 
@@ -354,32 +387,32 @@ def _ordering(left: Expr, relation: Relation, right: Expr, node: ast.Compare, sc
     if isinstance(left.type, SetType) and isinstance(right.type, SetType):
         return Compare(relation, left, right, span=span)
     if isinstance(left.type, SetType) or isinstance(right.type, SetType):
-        raise Found(mismatch(left.type, right.type, right.span))
+        raise LoweringError(mismatch(left.type, right.type, right.span))
     for side in (left, right):
-        ordered(side.type, side)
-    if not (assignable(left.type, right.type) or assignable(right.type, left.type)):
-        raise Found(mismatch(left.type, right.type, right.span))
+        check_orderable(side.type, side)
+    if not (is_assignable(left.type, right.type) or is_assignable(right.type, left.type)):
+        raise LoweringError(mismatch(left.type, right.type, right.span))
     return Compare(relation, left, right, span=span)
 
 
-def ordered(type_: Type, expr: Expr) -> None:
+def check_orderable(type_: Type, expr: Expr) -> None:
     """Check that values of `type_` have an order.
 
-    Raises: `Found` with MC211 (MC216 for a union) when they have none.
+    Raises: `LoweringError` with MC211 (MC216 for a union) when they have none.
     """
-    part = unordered_part(type_)
+    part = unorderable_component(type_)
     if part is None:
         return
     match part:
         case UnionType():
-            if any(unordered_part(option) is None for option in options_of(part)):
-                raise Found(NotNarrowed(told(part), "an order", span=expr.span))
+            if any(unorderable_component(option) is None for option in union_members(part)):
+                raise LoweringError(NotNarrowed(format_type(part), "an order", span=expr.span))
             instead = "compare with `==`"
         case SortType(name=name):
             instead = (
                 f"`{name}` is symmetric: use `==`, or declare `class {name}(Ordered, size=...)`"
             )
-        case StreamType():
+        case IterableType():
             instead = f"{_AS_SET}, or `sorted(...)`"
         case EnumType():
             instead = "compare with `==`, or use bounded integers"
@@ -387,4 +420,4 @@ def ordered(type_: Type, expr: Expr) -> None:
             instead = (
                 "compare what has an order: integers, ordered sorts, records and lists of these"
             )
-    raise Found(NotOrdered(told(part), instead, span=expr.span))
+    raise LoweringError(NotOrdered(format_type(part), instead, span=expr.span))

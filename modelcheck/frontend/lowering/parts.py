@@ -15,15 +15,15 @@ from modelcheck.lang.components import Wiring
 
 
 @dataclass(frozen=True, eq=False)
-class Handler:
+class Callback:
     """A method that a component was given: the method `name` of the part `of`."""
 
-    of: Part
+    of: Instance
     name: str
 
 
 @dataclass(eq=False)
-class Part:
+class Instance:
     """The spec, or a component in it, made in one place: one class may be several parts."""
 
     cls: type
@@ -36,12 +36,12 @@ class Part:
     broken: set[str] = field(default_factory=set[str])
     """Members that have a finding: what uses them is not reported again."""
     given: dict[str, object] = field(default_factory=dict[str, object])
-    """What it was given when it was made, as `Handler` if it is a method."""
+    """What it was given when it was made, as `Callback` if it is a method."""
     names: dict[str, str] = field(default_factory=dict[str, str])
     """By what name the spec knows each constant that it was given."""
     named_in: dict[str, str] = field(default_factory=dict[str, str])
     """The file in which it has that name."""
-    parts: dict[str, Part] = field(default_factory=dict[str, "Part"])
+    parts: dict[str, Instance] = field(default_factory=dict[str, "Instance"])
     made_by: ast.Assign | None = None
     """The statement that makes it."""
     made_in: type | None = None
@@ -51,8 +51,8 @@ class Part:
         """Give the name by which the whole spec knows the member `name` of this part."""
         return f"{self.wiring.path}.{name}" if self.wiring else name
 
-    def inner(self) -> Iterator[Part]:
+    def child(self) -> Iterator[Instance]:
         """Give the components in it, each before those that are in it in turn."""
         for part in self.parts.values():
             yield part
-            yield from part.inner()
+            yield from part.child()

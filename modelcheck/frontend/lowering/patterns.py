@@ -10,14 +10,14 @@ from modelcheck.frontend.errors.bodies import UnreachableStatement, UnsupportedP
 from modelcheck.frontend.errors.typing import UnknownAttribute
 from modelcheck.frontend.lowering import dispatch
 from modelcheck.frontend.lowering.assigned import assigned_names
-from modelcheck.frontend.lowering.branches import Known, joined, known, restore
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.names import MISSING, global_thing, named_type, thing_of
-from modelcheck.frontend.lowering.narrowing import facts_of, is_place, roots_of
-from modelcheck.frontend.lowering.places import assigned_to, fresh, local_target
-from modelcheck.frontend.lowering.records import by_place
+from modelcheck.frontend.lowering.branches import FlowState, merge_states, restore, snapshot
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.names import MISSING, lookup_global, lookup_qualified, named_type
+from modelcheck.frontend.lowering.narrowing import is_place, narrowing_maps, roots_of
+from modelcheck.frontend.lowering.places import fresh, local_target, record_assignment
+from modelcheck.frontend.lowering.records import positional_fields
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.telling import changes_type, mismatch, told
+from modelcheck.frontend.lowering.telling import format_type, mismatch, redefinition_error
 from modelcheck.ir.expr import (
     And,
     Attribute,
@@ -31,9 +31,9 @@ from modelcheck.ir.expr import (
     Relation,
 )
 from modelcheck.ir.stmt import Assign, If, LocalPlace, Stmt
-from modelcheck.ir.type_relations.bounds import without_bounds
-from modelcheck.ir.type_relations.meeting import assignable, comparable
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.meeting import is_assignable, is_comparable
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     BOOL,
     NEVER,
@@ -49,7 +49,7 @@ from modelcheck.ir.walk import rewrite
 
 
 @dataclass(frozen=True)
-class Test:
+class PatternTest:
     """What a pattern asks of its subject, and the names that it gives to parts of it."""
 
     conditions: tuple[Expr, ...]
@@ -63,13 +63,13 @@ def lower_match(node: ast.Match, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     # The names that a case binds may be those of the subject, which it takes apart all the same.
     if not is_place(subject) or _locals_of(subject) & _captures(node):
         name = fresh("subject", scope)
-        type_ = without_bounds(subject.type)
+        type_ = erase_bounds(subject.type)
         scope.declare(name, type_)
         before = (Assign(LocalPlace(name, type_, span=subject.span), subject, span=subject.span),)
         subject = Local(name, type_, span=subject.span)
-    ends: list[tuple[Known, bool]] = []
+    ends: list[tuple[FlowState, bool]] = []
     chain = _cases(node.cases, subject, scope, ends, frozenset())
-    restore(scope, joined(ends, known(scope)))
+    restore(scope, merge_states(ends, snapshot(scope)))
     return (*before, *chain), any(goes_on for _, goes_on in ends)
 
 
@@ -86,30 +86,30 @@ def _cases(
     cases: list[ast.match_case],
     subject: Expr,
     scope: Scope,
-    ends: list[tuple[Known, bool]],
+    ends: list[tuple[FlowState, bool]],
     seen: frozenset[object],
 ) -> tuple[Stmt, ...]:
     """Give the chain of the cases; `seen` are the enum members that cases before have taken."""
     if not cases:
-        ends.append((known(scope), not _is_exhausted(subject, scope, seen)))
+        ends.append((snapshot(scope), not _is_exhaustive(subject, scope, seen)))
         return ()
     case, *rest = cases
-    now = dispatch.known_as(_bare(subject), scope)
+    now = dispatch.apply_narrowing(_bare(subject), scope)
     test = _test(case.pattern, now, scope)
-    before = known(scope)
+    before = snapshot(scope)
     condition = _all_of(test.conditions, case.pattern, scope)
     if condition is not None:
-        restore(scope, before, facts_of(condition)[0])
+        restore(scope, before, narrowing_maps(condition)[0])
     captured = _captured(test, scope)
     guard, bound = None, tuple[Stmt, ...]()
     if case.guard is not None:
         _check_guard(case, subject, scope)
         asked = dispatch.lower_condition(case.guard, scope)
-        restore(scope, known(scope), facts_of(asked)[0])
-        guard = _with_parts(asked, dict(test.captures))
-        bound, captured = _bound_first(test, captured, condition, before)
+        restore(scope, snapshot(scope), narrowing_maps(asked)[0])
+        guard = _substitute_captures(asked, dict(test.captures))
+        bound, captured = _bind_before_guard(test, captured, condition, before)
     then, goes_on = dispatch.lower_block(case.body, scope)
-    ends.append((known(scope), goes_on))
+    ends.append((snapshot(scope), goes_on))
     tests = tuple(each for each in (condition, guard) if each is not None)
     if not tests:
         if rest and not _is_wildcard(rest[0].pattern):
@@ -117,11 +117,11 @@ def _cases(
             scope.report(UnreachableStatement(why, span=scope.span(rest[0].pattern)))
         return (*captured, *then)
     whole = tests[0] if len(tests) == 1 else And(tests, span=tests[0].span)
-    restore(scope, before, facts_of(whole)[1])
+    restore(scope, before, narrowing_maps(whole)[1])
     for name in _captures(case.pattern) if bound else ():
-        scope.forget("local", name)
+        scope.invalidate("local", name)
     taken = seen if guard is not None else seen | _members(whole)
-    if not rest and guard is None and _is_exhausted(subject, scope, taken):
+    if not rest and guard is None and _is_exhaustive(subject, scope, taken):
         return (*captured, *then)  # what is left: names have values on this path as well
     otherwise = _cases(rest, subject, scope, ends, taken)
     chosen = If(whole, (*captured, *then), otherwise, span=scope.span(case.pattern))
@@ -138,11 +138,11 @@ def _check_guard(case: ast.match_case, subject: Expr, scope: Scope) -> None:
         if isinstance(each.ctx, ast.Store) and each.id in names & read:
             problem = f"`{each.id}` is a name of this case already"
             instead = "give the comprehension's variable another name"
-            raise Found(UnsupportedPattern(problem, instead, span=scope.span(each)))
+            raise LoweringError(UnsupportedPattern(problem, instead, span=scope.span(each)))
 
 
-def _bound_first(
-    test: Test, captured: tuple[Stmt, ...], condition: Expr | None, before: Known
+def _bind_before_guard(
+    test: PatternTest, captured: tuple[Stmt, ...], condition: Expr | None, before: FlowState
 ) -> tuple[tuple[Stmt, ...], tuple[Stmt, ...]]:
     """Give what binds a case's names before its guard is tested, and what does so afterwards.
 
@@ -161,17 +161,17 @@ def _is_wildcard(pattern: ast.pattern) -> bool:
     return isinstance(pattern, ast.MatchAs) and pattern.pattern is None
 
 
-def _test(pattern: ast.pattern, subject: Expr, scope: Scope) -> Test:
+def _test(pattern: ast.pattern, subject: Expr, scope: Scope) -> PatternTest:
     """Give what a case asks; of a case with a finding nothing, so that the others are read."""
     try:
         return _pattern(pattern, subject, scope)
-    except Found as found:
+    except LoweringError as found:
         scope.context.keep(found)
         scope.poisoned |= {*assigned_names(pattern)} - scope.locals.keys()
-        return Test((Literal(False, BOOL, span=scope.span(pattern)),))
+        return PatternTest((Literal(False, BOOL, span=scope.span(pattern)),))
 
 
-def _with_parts(guard: Expr, parts: dict[str, Expr]) -> Expr:
+def _substitute_captures(guard: Expr, parts: dict[str, Expr]) -> Expr:
     """Give a case's guard over the subject's parts: it is tested before the names are bound."""
 
     def part(expr: Expr) -> Expr:
@@ -184,8 +184,8 @@ def _bare(subject: Expr) -> Expr:
     return _bare(subject.operand) if isinstance(subject, Narrow) else subject
 
 
-def _is_exhausted(subject: Expr, scope: Scope, seen: frozenset[object]) -> bool:
-    now = dispatch.known_as(_bare(subject), scope)
+def _is_exhaustive(subject: Expr, scope: Scope, seen: frozenset[object]) -> bool:
+    now = dispatch.apply_narrowing(_bare(subject), scope)
     if now.type == NEVER:
         return True
     if not isinstance(now.type, EnumType):
@@ -217,53 +217,55 @@ def _all_of(conditions: tuple[Expr, ...], pattern: ast.pattern, scope: Scope) ->
             return And(conditions, span=scope.span(pattern))
 
 
-def _captured(test: Test, scope: Scope) -> tuple[Stmt, ...]:
+def _captured(test: PatternTest, scope: Scope) -> tuple[Stmt, ...]:
     statements: list[Stmt] = []
     for name, part in test.captures:
-        type_ = without_bounds(part.type)
+        type_ = erase_bounds(part.type)
         if name in scope.assigned and (known_type := scope.locals.get(name)) is not None:
-            if not assignable(type_, known_type):
-                raise Found(changes_type(name, known_type, type_, part.span))
+            if not is_assignable(type_, known_type):
+                raise LoweringError(redefinition_error(name, known_type, type_, part.span))
             type_ = known_type
         scope.declare(name, type_)
         place = LocalPlace(name, type_, span=part.span)
-        assigned_to(place, part, scope)
+        record_assignment(place, part, scope)
         statements.append(Assign(place, part, span=part.span))
     return tuple(statements)
 
 
-def _pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> Test:
+def _pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> PatternTest:
     """Give what a pattern asks of `subject`.
 
-    Raises: `Found` when the pattern is outside of the language, or can never match.
+    Raises: `LoweringError` when the pattern is outside of the language, or can never match.
     """
     span = scope.span(pattern)
     match pattern:
         case ast.MatchAs(pattern=None, name=None):
-            return Test(())
+            return PatternTest(())
         case ast.MatchAs(pattern=inner, name=name):
-            test = Test(()) if inner is None else _pattern(inner, subject, scope)
+            test = PatternTest(()) if inner is None else _pattern(inner, subject, scope)
             if name is None:
                 return test
             local_target(name, scope, pattern)
             if inner is None:
                 _check_capture(name, subject, pattern, scope)
-            return Test(test.conditions, (*test.captures, (name, _narrowed(subject, test))))
+            return PatternTest(test.conditions, (*test.captures, (name, _narrowed(subject, test))))
         case ast.MatchSingleton(value=None):
             none = Literal(None, NONE, span=span)
-            return Test((Compare(Relation.EQ, subject, none, span=span),))
+            return PatternTest((Compare(Relation.EQ, subject, none, span=span),))
         case ast.MatchSingleton(value=value):
             return _equals(subject, Literal(value, BOOL, span=span))
         case ast.MatchValue(value=value):
             return _equals(subject, dispatch.lower_expr(value, scope))
         case ast.MatchOr(patterns=patterns):
-            return _either(pattern, [_pattern(each, subject, scope) for each in patterns], scope)
+            return _or_pattern(
+                pattern, [_pattern(each, subject, scope) for each in patterns], scope
+            )
         case ast.MatchClass():
             return _class(pattern, subject, scope)
         case ast.MatchSequence(patterns=patterns):
             return _sequence(pattern, patterns, subject, scope)
         case _:
-            raise Found(UnsupportedPattern(span=span))
+            raise LoweringError(UnsupportedPattern(span=span))
 
 
 def _check_capture(name: str, subject: Expr, pattern: ast.pattern, scope: Scope) -> None:
@@ -271,55 +273,55 @@ def _check_capture(name: str, subject: Expr, pattern: ast.pattern, scope: Scope)
     enum = subject.type
     if isinstance(enum, EnumType) and name in enum.members:
         instead = f"write `{enum.name}.{name}`"
-    elif name.isupper() and global_thing(name, scope) is not MISSING:
+    elif name.isupper() and lookup_global(name, scope) is not MISSING:
         instead = f"write `case each if each == {name}`"
     else:
         return
     problem = f"`{name}` is a new name here, which takes every value"
-    raise Found(UnsupportedPattern(problem, instead, span=scope.span(pattern)))
+    raise LoweringError(UnsupportedPattern(problem, instead, span=scope.span(pattern)))
 
 
-def _narrowed(subject: Expr, test: Test) -> Expr:
+def _narrowed(subject: Expr, test: PatternTest) -> Expr:
     """Give the subject as the pattern that stands before `as` has shown it to be."""
     place = _bare(subject)
-    known = (facts_of(condition)[0].get(place) for condition in test.conditions)
+    known = (narrowing_maps(condition)[0].get(place) for condition in test.conditions)
     fact = next((each for each in known if each is not None), None)
     return subject if fact is None else Narrow(place, fact, span=subject.span)
 
 
-def _equals(subject: Expr, value: Expr) -> Test:
-    if not comparable(subject.type, value.type):
-        raise Found(mismatch(subject.type, value.type, value.span))
-    return Test((Compare(Relation.EQ, subject, value, span=value.span),))
+def _equals(subject: Expr, value: Expr) -> PatternTest:
+    if not is_comparable(subject.type, value.type):
+        raise LoweringError(mismatch(subject.type, value.type, value.span))
+    return PatternTest((Compare(Relation.EQ, subject, value, span=value.span),))
 
 
-def _either(pattern: ast.pattern, tests: list[Test], scope: Scope) -> Test:
+def _or_pattern(pattern: ast.pattern, tests: list[PatternTest], scope: Scope) -> PatternTest:
     if any(test.captures for test in tests):
         problem = "these alternatives give names to what they find"
         instead = "write a `case` for each of them, or leave the names out"
-        raise Found(UnsupportedPattern(problem, instead, span=scope.span(pattern)))
+        raise LoweringError(UnsupportedPattern(problem, instead, span=scope.span(pattern)))
     if any(not test.conditions for test in tests):
-        return Test(())
+        return PatternTest(())
     kinds = [test.conditions[0] for test in tests if len(test.conditions) == 1]
     instances = [kind for kind in kinds if isinstance(kind, IsInstance)]
     if len(instances) == len(tests):
         options = tuple(option for each in instances for option in each.options)
-        return Test((replace(instances[0], options=options, span=scope.span(pattern)),))
+        return PatternTest((replace(instances[0], options=options, span=scope.span(pattern)),))
     parts = tuple(
         test.conditions[0]
         if len(test.conditions) == 1
         else And(test.conditions, span=scope.span(pattern))
         for test in tests
     )
-    return Test((Or(parts, span=scope.span(pattern)),))
+    return PatternTest((Or(parts, span=scope.span(pattern)),))
 
 
 def _sequence(
     pattern: ast.MatchSequence, patterns: list[ast.pattern], subject: Expr, scope: Scope
-) -> Test:
+) -> PatternTest:
     """Give what `(a, b)` asks of a tuple, or of a `NamedTuple`, which is one."""
     span = scope.span(pattern)
-    options = options_of(subject.type)
+    options = union_members(subject.type)
     sequences = [
         each
         for each in options
@@ -328,7 +330,9 @@ def _sequence(
     record = sequences[0] if len(sequences) == 1 else None
     if not isinstance(record, RecordType):
         instead = "name the class, as in `Name(a, b)`; of a list, test its length with `if`"
-        raise Found(UnsupportedPattern("only a tuple is taken apart so", instead, span=span))
+        raise LoweringError(
+            UnsupportedPattern("only a tuple is taken apart so", instead, span=span)
+        )
     conditions = tuple[Expr, ...]()
     if len(options) > 1:
         conditions = (IsInstance(subject, (record,), span=span),)
@@ -336,27 +340,27 @@ def _sequence(
     fields = record.fields
     if len(fields) != len(patterns) or any(isinstance(each, ast.MatchStar) for each in patterns):
         problem = f"the value has {len(fields)} parts, whatever happens"
-        raise Found(UnsupportedPattern(problem, "write a pattern for each part", span=span))
+        raise LoweringError(UnsupportedPattern(problem, "write a pattern for each part", span=span))
     tests = [
         _pattern(each, Attribute(subject, name, type_, span=scope.span(each)), scope)
         for (name, type_), each in zip(fields, patterns, strict=True)
     ]
-    return Test(
+    return PatternTest(
         (*conditions, *(condition for test in tests for condition in test.conditions)),
         tuple(capture for test in tests for capture in test.captures),
     )
 
 
-def _class(pattern: ast.MatchClass, subject: Expr, scope: Scope) -> Test:
+def _class(pattern: ast.MatchClass, subject: Expr, scope: Scope) -> PatternTest:
     span = scope.span(pattern)
     type_ = named_type(pattern.cls, scope)
     if not isinstance(type_, RecordType | SortType | EnumType):
-        raise Found(UnsupportedPattern(span=span))
-    if type_ not in options_of(subject.type) and type_ in options_of(_bare(subject).type):
-        why = f"the value is {told(subject.type)} here, as is shown before"
-        raise Found(UnreachableStatement(why, span=span))
-    if type_ not in options_of(subject.type):
-        raise Found(mismatch(subject.type, type_, span))
+        raise LoweringError(UnsupportedPattern(span=span))
+    if type_ not in union_members(subject.type) and type_ in union_members(_bare(subject).type):
+        why = f"the value is {format_type(subject.type)} here, as is shown before"
+        raise LoweringError(UnreachableStatement(why, span=span))
+    if type_ not in union_members(subject.type):
+        raise LoweringError(mismatch(subject.type, type_, span))
     conditions: list[Expr] = []
     if subject.type != type_:
         conditions.append(IsInstance(subject, (type_,), span=span))
@@ -367,22 +371,22 @@ def _class(pattern: ast.MatchClass, subject: Expr, scope: Scope) -> Test:
         part = _pattern(inner, Attribute(subject, name, part_type, span=scope.span(inner)), scope)
         conditions += part.conditions
         captures += part.captures
-    return Test(tuple(conditions), tuple(captures))
+    return PatternTest(tuple(conditions), tuple(captures))
 
 
 def _parts(pattern: ast.MatchClass, type_: Type, scope: Scope) -> list[tuple[str, ast.pattern]]:
     named = list(zip(pattern.kwd_attrs, pattern.kwd_patterns, strict=True))
     if not isinstance(type_, RecordType):
         if pattern.patterns or named:
-            raise Found(UnsupportedPattern(span=scope.span(pattern)))
+            raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
         return []
     names = [name for name, _ in type_.fields]
-    unnamed = by_place(cast("type", thing_of(pattern.cls, scope)))
+    unnamed = positional_fields(cast("type", lookup_qualified(pattern.cls, scope)))
     by_number = names if unnamed is None else unnamed
     if len(pattern.patterns) > len(by_number):
-        raise Found(UnsupportedPattern(span=scope.span(pattern)))
+        raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
     for name, inner in named:
         if name not in names:
             advice = f"its fields are {', '.join(names) or 'none'}"
-            raise Found(UnknownAttribute(type_.name, name, advice, span=scope.span(inner)))
+            raise LoweringError(UnknownAttribute(type_.name, name, advice, span=scope.span(inner)))
     return [*zip(by_number, pattern.patterns, strict=False), *named]

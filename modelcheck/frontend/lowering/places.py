@@ -7,19 +7,24 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from modelcheck.frontend.errors.bodies import BadTarget, ParameterReassigned
-from modelcheck.frontend.errors.components import ChangedFromOutside
+from modelcheck.frontend.errors.bodies import InvalidAssignmentTarget, ParameterReassigned
+from modelcheck.frontend.errors.components import EncapsulationViolation
 from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.refinements import AbstractStateRead
 from modelcheck.frontend.lowering import dispatch
 from modelcheck.frontend.lowering.access import field_type
-from modelcheck.frontend.lowering.choices import has_choice, root_of
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.names import MISSING, suggestion, thing_of, unset
+from modelcheck.frontend.lowering.choices import is_nondeterministic, root_of
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.names import (
+    MISSING,
+    lookup_qualified,
+    suggestion,
+    undefined_local_error,
+)
 from modelcheck.frontend.lowering.record_updates import record_update_advice
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.frontend.lowering.telling import not_indexable
-from modelcheck.ir.expr import At, CountOf, Expr, Local, Lookup, Read
+from modelcheck.ir.expr import CountOf, Expr, FieldRead, Index, Local, Lookup
 from modelcheck.ir.stmt import (
     Assign,
     FieldPlace,
@@ -28,7 +33,7 @@ from modelcheck.ir.stmt import (
     Place,
     Stmt,
 )
-from modelcheck.ir.type_relations.meeting import assignable
+from modelcheck.ir.type_relations.meeting import is_assignable
 from modelcheck.ir.types import INT, BagType, ListType, MapType, RecordType, Type, UnionType
 
 _GIVEN: Final = "components, and what they are given, are set where they are made, and stay"
@@ -37,21 +42,23 @@ _GIVEN: Final = "components, and what they are given, are set where they are mad
 def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Place:
     """Give the place that an expression names, for something to be put there, or changed.
 
-    Raises: `Found` when it is not a place, or one that cannot be changed.
+    Raises: `LoweringError` when it is not a place, or one that cannot be changed.
     """
     span = scope.span(node)
     match node:
         case ast.Name(id=name) if name in scope.poisoned:
-            raise Found(None)
+            raise LoweringError(None)
         case ast.Name(id=name) if name in scope.locals:
             if name not in scope.assigned:
-                raise Found(unset(name, scope, span))
+                raise LoweringError(undefined_local_error(name, scope, span))
             return LocalPlace(name, scope.locals[name], span=span)
-        case ast.Attribute(value=ast.Name(id=name) as value) if scope.is_mapped(value):
-            raise Found(AbstractStateRead(name, span=span))
+        case ast.Attribute(value=ast.Name(id=name) as value) if scope.is_abstract_state(value):
+            raise LoweringError(AbstractStateRead(name, span=span))
         case ast.Attribute(value=value, attr=name) if scope.is_self(value) and not scope.old:
             if name in scope.part.given or name in scope.part.parts:
-                raise Found(ChangedFromOutside(ast.unparse(node), verb, _GIVEN, span=span))
+                raise LoweringError(
+                    EncapsulationViolation(ast.unparse(node), verb, _GIVEN, span=span)
+                )
             path = scope.part.path(name)
             return FieldPlace(path, field_type(node, scope.part, scope), span=span)
         case ast.Subscript(value=value, slice=key) if not isinstance(key, ast.Slice):
@@ -62,13 +69,13 @@ def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Plac
             raise _no_place(node, scope, verb)
 
 
-def mapped_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
+def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
     """Give the place of `abstract.field`, which a mapping sets; `None` for everything else.
 
-    Raises: `Found` when the abstract spec has no such field.
+    Raises: `LoweringError` when the abstract spec has no such field.
     """
     if scope.mapped is None or not (
-        isinstance(node, ast.Attribute) and scope.is_mapped(node.value)
+        isinstance(node, ast.Attribute) and scope.is_abstract_state(node.value)
     ):
         return None
     fields = scope.mapped.fields
@@ -77,51 +84,59 @@ def mapped_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
         if not advice.startswith("did you"):
             advice = f"its fields are {', '.join(fields)}"
         span = scope.attribute_span(node)
-        raise Found(UnknownField(node.attr, scope.mapped.spec, advice, span=span))
+        raise LoweringError(UnknownField(node.attr, scope.mapped.spec, advice, span=span))
     name = scope.mapped.local(node.attr)
     return LocalPlace(name, fields[node.attr], span=scope.span(node))
 
 
-def _no_place(node: ast.expr, scope: Scope, verb: str) -> Found:
+def _no_place(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
     """Give the finding that an expression is not a place, with what to write if that is clear."""
-    if (foreign := foreign_place(node, scope, verb)) is not None:
-        return Found(foreign)
+    if (foreign := encapsulation_error(node, scope, verb)) is not None:
+        return LoweringError(foreign)
     span = scope.span(node)
     match node:
         case ast.Attribute(value=value) if not scope.is_self(value):
             try:
                 owner = dispatch.lower_expr(value, scope)
-            except Found as found:
-                return found if _is_unknown(found) else Found(BadTarget(verb, span=span))
+            except LoweringError as found:
+                return (
+                    found
+                    if _is_unknown(found)
+                    else LoweringError(InvalidAssignmentTarget(verb, span=span))
+                )
             if isinstance(owner.type, RecordType):
                 instead = f"records are values: {record_update_advice(node, scope)}"
-                return Found(BadTarget(verb, instead, span=span))
+                return LoweringError(InvalidAssignmentTarget(verb, instead, span=span))
         case ast.Name():
             try:
                 dispatch.lower_expr(node, scope)
-            except Found as found:
-                return found if _is_unknown(found) else Found(BadTarget(verb, span=span))
+            except LoweringError as found:
+                return (
+                    found
+                    if _is_unknown(found)
+                    else LoweringError(InvalidAssignmentTarget(verb, span=span))
+                )
         case ast.Subscript(value=value):
             text = ast.unparse(value)
             instead = f"make the list anew, as `{text} = {text}[:i] + [x] + {text}[j:]`"
-            return Found(BadTarget(verb, instead, span=span))
+            return LoweringError(InvalidAssignmentTarget(verb, instead, span=span))
         case _:
             pass
-    return Found(BadTarget(verb, span=span))
+    return LoweringError(InvalidAssignmentTarget(verb, span=span))
 
 
-def foreign_place(node: ast.expr, scope: Scope, verb: str) -> ChangedFromOutside | None:
+def encapsulation_error(node: ast.expr, scope: Scope, verb: str) -> EncapsulationViolation | None:
     """Give the finding that an expression names state of a component that is not `self`."""
     while isinstance(node, ast.Subscript):
         node = node.value
-    part = scope.part_of(node.value) if isinstance(node, ast.Attribute) else None
+    part = scope.instance_of(node.value) if isinstance(node, ast.Attribute) else None
     if part is None or part is scope.part or not isinstance(node, ast.Attribute):
         return None
     instead = f"call a method of it that does: `{ast.unparse(node.value)}.request(...)`"
-    return ChangedFromOutside(ast.unparse(node), verb, instead, span=scope.span(node))
+    return EncapsulationViolation(ast.unparse(node), verb, instead, span=scope.span(node))
 
 
-def _is_unknown(found: Found) -> bool:
+def _is_unknown(found: LoweringError) -> bool:
     """Tell whether a finding says more than that its expression is not a place."""
     return found.diagnostic is None or isinstance(found.diagnostic, UnknownName | UnknownField)
 
@@ -135,9 +150,11 @@ def _keyed(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
         case BagType(element=element):
             return element, INT
         case MapType():
-            raise Found(BadTarget("changed: a Map is frozen", span=scope.span(node)))
+            raise LoweringError(
+                InvalidAssignmentTarget("changed: a Map is frozen", span=scope.span(node))
+            )
         case other:
-            raise Found(not_indexable(other, ast.unparse(node), scope.span(node)))
+            raise LoweringError(not_indexable(other, ast.unparse(node), scope.span(node)))
 
 
 def place_type(place: Place, scope: Scope) -> Type:
@@ -148,32 +165,32 @@ def place_type(place: Place, scope: Scope) -> Type:
 def read_of(place: Place) -> Expr:
     """Give the expression that reads a place.
 
-    Requires: keys make no choice (see `settled`).
+    Requires: keys make no choice (see `hoist_choices`).
     """
     match place:
         case FieldPlace(name=name, type=type_):
-            return Read(name, old=False, type=type_, span=place.span)
+            return FieldRead(name, old=False, type=type_, span=place.span)
         case LocalPlace(name=name, type=type_):
             return Local(name, type_, span=place.span)
         case KeyPlace(base=base, key=key, type=type_):
             match base.type:
                 case ListType():
-                    return At(read_of(base), key, type_, span=place.span)
+                    return Index(read_of(base), key, type_, span=place.span)
                 case BagType():
                     return CountOf(read_of(base), key, span=place.span)
                 case _:
                     return Lookup(read_of(base), key, type_, span=place.span)
 
 
-def settled(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
+def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
     """Give statements that make the choices in a place's keys, and the place without them.
 
     A place that is read and then written names its keys twice: a choice is made once.
     """
     if not isinstance(place, KeyPlace):
         return [], place
-    before, base = settled(place.base, scope)
-    if not has_choice(place.key):
+    before, base = hoist_choices(place.base, scope)
+    if not is_nondeterministic(place.key):
         return before, replace(place, base=base)
     if isinstance(base, KeyPlace):
         before.append(_held(base, scope))
@@ -200,20 +217,20 @@ def fresh(name: str, scope: Scope) -> str:
         name in scope.locals
         or name in scope.own
         or name in scope.poisoned
-        or thing_of(ast.Name(name), scope) is not MISSING
+        or lookup_qualified(ast.Name(name), scope) is not MISSING
     ):
         index += 1
         name = f"{name.rstrip('0123456789_')}_{index}"
     return name
 
 
-def kept_as(name: str, type_: Type, scope: Scope) -> str:
+def local_name_for(name: str, type_: Type, scope: Scope) -> str:
     """Give the name of the local that a value assigned to `name` gets.
 
     `_` is a name for what nobody reads: where that is so, it may be of a type after the other.
     """
     known = scope.locals.get(name)
-    if name != "_" or known is None or assignable(type_, known):
+    if name != "_" or known is None or is_assignable(type_, known):
         return name
     inner = (each for statement in scope.statements for each in ast.walk(statement))
     is_read = any(isinstance(each, ast.Name) and each.id == name for each in inner if _reads(each))
@@ -224,29 +241,29 @@ def _reads(node: ast.AST) -> bool:
     return isinstance(getattr(node, "ctx", None), ast.Load)
 
 
-def assigned_to(place: Place, value: Expr, scope: Scope) -> None:
+def record_assignment(place: Place, value: Expr, scope: Scope) -> None:
     """Note what an assignment does to what is known: earlier tests no longer hold of the place."""
     root = root_of(place)
-    scope.forget("field" if isinstance(root, FieldPlace) else "local", root.name)
+    scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
     if isinstance(place.type, UnionType) and not isinstance(place, KeyPlace):
         scope.facts = {**scope.facts, read_of(place): value.type}
 
 
-def forget_changed(changes: Iterable[Stmt], scope: Scope) -> None:
+def invalidate_mutated(changes: Iterable[Stmt], scope: Scope) -> None:
     """Note that places were changed in place: earlier tests no longer hold of what is in them."""
     for change in changes:
         if isinstance(change, Assign):
             root = root_of(change.place)
-            scope.forget("field" if isinstance(root, FieldPlace) else "local", root.name)
+            scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
 
 
 def local_target(name: str, scope: Scope, node: ast.expr | ast.pattern) -> None:
     """Check that a name may be assigned to.
 
-    Raises: `Found` with MC147 when it is a parameter, or the body's `self`; with MC273 when it is
-    the state that a mapping sets.
+    Raises: `LoweringError` with MC147 when it is a parameter, or the body's `self`; with MC273 when
+    it is the state that a mapping sets.
     """
     if scope.mapped is not None and name == scope.mapped.name:
-        raise Found(AbstractStateRead(name, span=scope.span(node)))
+        raise LoweringError(AbstractStateRead(name, span=scope.span(node)))
     if name in scope.parameters or name in scope.given or name == scope.self_name:
-        raise Found(ParameterReassigned(name, span=scope.span(node)))
+        raise LoweringError(ParameterReassigned(name, span=scope.span(node)))

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.context import Found
+from modelcheck.frontend.lowering.context import LoweringError
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.types import RecordType
 
@@ -39,7 +39,7 @@ def record_update_advice(target: ast.Attribute, scope: Scope) -> str:
 
 def _outermost_update(target: ast.expr, value: str, scope: Scope) -> tuple[ast.expr, str]:
     """Turn `a.b.c = value` into `a` and `a._replace(b=a.b._replace(c=value))`."""
-    while isinstance(target, ast.Attribute) and scope.part_of(target.value) is None:
+    while isinstance(target, ast.Attribute) and scope.instance_of(target.value) is None:
         value = f"{_copier(target.value, scope)}({target.attr}={value})"
         target = target.value
     return target, value
@@ -47,7 +47,7 @@ def _outermost_update(target: ast.expr, value: str, scope: Scope) -> tuple[ast.e
 
 def _copier(record: ast.expr, scope: Scope) -> str:
     """Return `record._replace`, or the class of a one-field record, where MC219 rejects that."""
-    with suppress(Found):
+    with suppress(LoweringError):
         kind = dispatch.lower_expr(record, scope).type
         if isinstance(kind, RecordType) and len(kind.fields) == 1:
             return kind.name

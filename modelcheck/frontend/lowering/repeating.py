@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.errors.bodies import LoopElse, WhileLoop
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.assigned import names_of_body
+from modelcheck.frontend.lowering.assigned import block_locals
 from modelcheck.frontend.lowering.branches import else_span, lower_for, written_fields
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.nearing import Length, direction, is_filled_anew
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.nearing import Length, may_mutate_in_place, monotonic_direction
 from modelcheck.frontend.lowering.places import fresh
 from modelcheck.ir.types import BagType, IntType
 from modelcheck.passes.facts import is_total
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from modelcheck.frontend.lowering.scope import Scope
     from modelcheck.ir.stmt import Stmt
 
-_TURNED: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
+_SWAPPED_RELATION: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
     ast.Lt: ast.Gt,
     ast.LtE: ast.GtE,
     ast.Gt: ast.Lt,
@@ -43,32 +43,32 @@ _TURNED: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
 def lower_while(node: ast.While, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     """Give the `for` that a `while` is; the body may go on after it.
 
-    Raises: `Found` when nothing shows that it ends, or it has an `else`.
+    Raises: `LoweringError` when nothing shows that it ends, or it has an `else`.
     """
     if node.orelse:
-        raise Found(LoopElse("while", span=else_span(node, scope)))
-    rounds = next(_rounds(node, scope), None)
+        raise LoweringError(LoopElse("while", span=else_span(node, scope)))
+    rounds = next(_trip_count_bounds(node, scope), None)
     if rounds is None:
         dispatch.lower_condition(node.test, scope)
-        raise Found(WhileLoop(span=scope.span(node)))
+        raise LoweringError(WhileLoop(span=scope.span(node)))
     leave = ast.If(ast.UnaryOp(ast.Not(), node.test), [ast.Break()], [])
     several = ast.Call(ast.Name("range", ast.Load()), [rounds], [])
     target = ast.Name(fresh("round_", scope), ast.Store())
     loop = ast.For(target, several, [leave, *node.body], [])
-    _locate(leave, node.test)
-    _locate(several, node.test)
-    _locate(loop, node)
+    _copy_location(leave, node.test)
+    _copy_location(several, node.test)
+    _copy_location(loop, node)
     return lower_for(loop, scope)
 
 
-def _locate(made: ast.AST, at: ast.AST) -> None:
+def _copy_location(made: ast.AST, at: ast.AST) -> None:
     """Give what is new in a tree the place of another node."""
     for each in ast.walk(made):
         if isinstance(each, ast.expr | ast.stmt) and not hasattr(each, "lineno"):
             ast.copy_location(each, at)
 
 
-def _rounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
+def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
     """Give expressions for how many rounds there are at the most."""
     test = node.test
     joined = isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And)
@@ -78,24 +78,26 @@ def _rounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
             case ast.Name() | ast.Attribute() | ast.Subscript():
                 size = ast.Call(ast.Name("len", ast.Load()), [condition], [])
                 none = ast.Constant(0)
-                _locate(size, condition)
-                _locate(none, condition)
-                found = (each for each in (_towards(size, ast.Gt, none, node, scope),))
-            case ast.Compare(left=left, ops=[op], comparators=[right]) if type(op) in _TURNED:
-                sides = ((left, type(op), right), (right, _TURNED[type(op)], left))
-                found = (_towards(*each, node, scope) for each in sides)
+                _copy_location(size, condition)
+                _copy_location(none, condition)
+                found = (each for each in (_ranking_function(size, ast.Gt, none, node, scope),))
+            case ast.Compare(left=left, ops=[op], comparators=[right]) if (
+                type(op) in _SWAPPED_RELATION
+            ):
+                sides = ((left, type(op), right), (right, _SWAPPED_RELATION[type(op)], left))
+                found = (_ranking_function(*each, node, scope) for each in sides)
             case _:
                 continue
         for rounds in found:
             if rounds is None:
                 continue
-            _locate(rounds, condition)
+            _copy_location(rounds, condition)
             # What stands first is evaluated before anything else in any case.
             if number == 0 or is_total(dispatch.lower_int(rounds, scope)):
                 yield rounds
 
 
-def _towards(
+def _ranking_function(
     number: ast.expr, relation: type[ast.cmpop], bound: ast.expr, loop: ast.While, scope: Scope
 ) -> ast.expr | None:
     """Give how far a number is from its bound, if each round brings it nearer."""
@@ -104,15 +106,15 @@ def _towards(
     match number:
         case ast.Call(func=ast.Name(id="len"), args=[place], keywords=[]):
             is_not_empty = relation is ast.NotEq and ast.unparse(bound) == "0"
-            is_filled = is_not_empty or _is_above_none(relation, bound, scope)
+            is_filled = is_not_empty or _implies_positive(relation, bound, scope)
             is_bag = isinstance(dispatch.lower_expr(place, scope).type, BagType)
-            way = direction(place, loop.body, scope, Length(is_filled, is_bag))
+            way = monotonic_direction(place, loop.body, scope, Length(is_filled, is_bag))
             if way < 0 and (relation in {ast.Gt, ast.GtE} or is_not_empty):
                 # It does not fall below 0, whatever the bound is: where nothing is left, the next
                 # round raises.
                 return number if is_filled else ast.BinOp(number, ast.Add(), ast.Constant(1))
         case _:
-            way = direction(number, loop.body, scope)
+            way = monotonic_direction(number, loop.body, scope)
     if way == 0 or _may_change(bound, loop, scope):
         return None
     if way > 0 and relation in {ast.Lt, ast.LtE}:
@@ -128,7 +130,7 @@ def _is_elsewhere(place: ast.expr, loop: ast.While, scope: Scope) -> bool:
     return any(_may_change(each, loop, scope) for each in keys)
 
 
-def _is_above_none(relation: type[ast.cmpop], bound: ast.expr, scope: Scope) -> bool:
+def _implies_positive(relation: type[ast.cmpop], bound: ast.expr, scope: Scope) -> bool:
     """Tell whether a number that has this relation to the bound is more than 0."""
     if relation not in {ast.Gt, ast.GtE}:
         return False
@@ -144,11 +146,11 @@ def _distance(high: ast.expr, low: ast.expr, *, is_reached: bool) -> ast.expr:
 
 def _may_change(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
     """Tell whether an expression may have another value in a later round."""
-    names = set(names_of_body([loop]))
+    names = set(block_locals([loop]))
     fields, calls_helper = written_fields(loop, scope)
     for each in ast.walk(value):
         match each:
-            case ast.Name(id=name) if name in names or _is_refilled(name, loop, scope):
+            case ast.Name(id=name) if name in names or _is_mutated_in_loop(name, loop, scope):
                 return True
             case ast.Attribute(value=owner, attr=name) if scope.is_self(owner):
                 if calls_helper or scope.part.path(name) in fields:
@@ -162,7 +164,7 @@ def _may_change(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
     return False
 
 
-def _is_refilled(name: str, loop: ast.While, scope: Scope) -> bool:
+def _is_mutated_in_loop(name: str, loop: ast.While, scope: Scope) -> bool:
     """Tell whether a name stands for a collection that the loop may change."""
     type_ = scope.locals.get(name)
-    return not isinstance(type_, IntType | None) and is_filled_anew(name, loop, scope)
+    return not isinstance(type_, IntType | None) and may_mutate_in_place(name, loop, scope)

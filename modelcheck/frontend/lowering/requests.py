@@ -13,12 +13,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from modelcheck.ir.expr import Compare, Expr, Local, Membership, Relation, SetDisplay
+from modelcheck.ir.expr import Compare, Expr, Local, Membership, Relation, SetLiteral
 from modelcheck.ir.stmt import Fail, Function, If
-from modelcheck.passes.facts import chooses
+from modelcheck.passes.facts import is_nondeterministic
 
 
-def why_refused(request: Function, arguments: tuple[Expr, ...]) -> str | None:
+def violated_precondition(request: Function, arguments: tuple[Expr, ...]) -> str | None:
     """Give why a call of `request` fails always, `None` if it does not, or nothing tells.
 
     Requires: there is an argument for each parameter.
@@ -38,16 +38,16 @@ def why_refused(request: Function, arguments: tuple[Expr, ...]) -> str | None:
 def _is_always_true(test: Expr, values: Mapping[str, Expr]) -> bool:
     match test:
         case Compare(Relation.EQ, Local(one), Local(other)):
-            return _is_one_value(values[one], values[other])
+            return _is_same_value(values[one], values[other])
         case Membership(Local(one), Local(others)):
             display = values[others]
-            return isinstance(display, SetDisplay) and any(
-                _is_one_value(values[one], each) for each in display.elements
+            return isinstance(display, SetLiteral) and any(
+                _is_same_value(values[one], each) for each in display.elements
             )
         case _:
             return False
 
 
-def _is_one_value(left: Expr, right: Expr) -> bool:
+def _is_same_value(left: Expr, right: Expr) -> bool:
     """Tell whether both are written alike, and evaluated in one state; choices are made anew."""
-    return left == right and not chooses(left)
+    return left == right and not is_nondeterministic(left)

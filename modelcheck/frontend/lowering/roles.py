@@ -10,7 +10,7 @@ from typing import Final
 from modelcheck.frontend.errors.classes import NoActions, NoInit, SeveralInits
 from modelcheck.frontend.loading import SpecClass
 from modelcheck.frontend.lowering import helpers
-from modelcheck.frontend.lowering.context import Context, Found
+from modelcheck.frontend.lowering.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.evaluated import returns_formula
 from modelcheck.frontend.lowering.marked import (
     PyDomain,
@@ -19,19 +19,19 @@ from modelcheck.frontend.lowering.marked import (
     lower_init,
 )
 from modelcheck.frontend.lowering.members import Members
-from modelcheck.frontend.lowering.runs import lower_fair, lower_helper, lower_temporal
+from modelcheck.frontend.lowering.runs import check_formula_helper, lower_fairness, lower_temporal
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Function
-from modelcheck.ir.temporal import FairSet, Temporal
+from modelcheck.ir.temporal import FairnessConstraint, Temporal
 from modelcheck.lang.marks import Mark, Role
 
-_KINDS: Final = {Role(each.value): each for each in ClaimKind if each.is_marked}
+_KINDS: Final = {Role(each.value): each for each in ClaimKind if each.has_decorator}
 
 
-def lower_start(members: Members, spec: SpecClass, context: Context) -> Function | None:
+def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext) -> Function | None:
     """Give what sets the fields of the spec; without it, or with several, there is a finding."""
-    inits = members.marked(Role.INIT)
+    inits = members.with_role(Role.INIT)
     if not inits:
         if not context.root.broken:
             context.report(NoInit(spec.name, span=spec.span))
@@ -42,24 +42,24 @@ def lower_start(members: Members, spec: SpecClass, context: Context) -> Function
         context.report(SeveralInits(spec.name, names, span=others[0][0].span))
     try:
         return lower_init(first, context)
-    except Found as found:
+    except LoweringError as found:
         context.keep(found)
         return None
 
 
 def lower_actions(
-    members: Members, spec: SpecClass, context: Context
+    members: Members, spec: SpecClass, context: LoweringContext
 ) -> tuple[tuple[Action, ...], dict[tuple[str, str], PyDomain]]:
     """Give the actions of the spec, and the domains of their parameters, by both names."""
     actions: list[Action] = []
     domains: dict[tuple[str, str], PyDomain] = {}
-    marked = members.marked(Role.ACTION)
+    marked = members.with_role(Role.ACTION)
     if not marked and not context.root.broken:
         context.report(NoActions(spec.name, span=spec.span))
     for method, mark in marked:
         try:
             lowered = lower_action(method, mark, context)
-        except Found as found:
+        except LoweringError as found:
             context.keep(found)
             continue
         actions.append(lowered.action)
@@ -67,7 +67,7 @@ def lower_actions(
     return tuple(actions), domains
 
 
-def lower_claims(members: Members, context: Context) -> tuple[Claim, ...]:
+def lower_claims(members: Members, context: LoweringContext) -> tuple[Claim, ...]:
     """Give the claims of the spec, in the order of the source."""
     claims: list[Claim] = []
     for method in members.methods:
@@ -76,40 +76,40 @@ def lower_claims(members: Members, context: Context) -> tuple[Claim, ...]:
             continue
         try:
             claims.append(lower_claim(method, kind, context))
-        except Found as found:
+        except LoweringError as found:
             context.keep(found)
     return tuple(claims)
 
 
-def lower_runs(
-    members: Members, context: Context
-) -> tuple[tuple[Temporal, ...], tuple[FairSet, ...]]:
+def lower_temporal_claims(
+    members: Members, context: LoweringContext
+) -> tuple[tuple[Temporal, ...], tuple[FairnessConstraint, ...]]:
     """Give the claims about whole runs, and the sets of steps that runs are fair to."""
     claims: list[Temporal] = []
-    sets: list[FairSet] = []
+    sets: list[FairnessConstraint] = []
     for method in members.methods:
         try:
             match method.mark:
                 case Mark(role=Role.TEMPORAL):
                     claims.append(lower_temporal(method, context))
                 case Mark(role=Role.FAIR) as mark:
-                    sets.append(lower_fair(method, mark, context))
+                    sets.append(lower_fairness(method, mark, context))
                 case _:
                     pass
-        except Found as found:
+        except LoweringError as found:
             context.keep(found)
     return tuple(claims), tuple(sets)
 
 
-def lower_unused(members: Members, context: Context) -> None:
+def check_unused_helpers(members: Members, context: LoweringContext) -> None:
     """Read helpers that nothing calls as well: what is wrong in them is wrong."""
     called = {key[0] for key in context.functions}
     for method in members.methods:
         if method.mark is None and method.function not in called:
             try:
                 if returns_formula(method.function, context):
-                    lower_helper(method, context)
+                    check_formula_helper(method, context)
                 else:
                     helpers.lower_uncalled(method, context)
-            except Found as found:
+            except LoweringError as found:
                 context.keep(found)

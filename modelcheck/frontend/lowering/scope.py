@@ -8,16 +8,16 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import Enum
 
-from modelcheck.frontend.lowering.context import Context, Unit
-from modelcheck.frontend.lowering.narrowing import Facts, roots_of
-from modelcheck.frontend.lowering.parts import Part
+from modelcheck.frontend.lowering.context import LoweringContext, SourceUnit
+from modelcheck.frontend.lowering.narrowing import TypeMap, roots_of
+from modelcheck.frontend.lowering.parts import Instance
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import Type
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import Located, Span
+from modelcheck.source.span import HasLocation, Span
 
 
-class Body(Enum):
+class FunctionKind(Enum):
     """What a body belongs to, in the words of messages."""
 
     INIT = "@init"
@@ -28,7 +28,7 @@ class Body(Enum):
 
 
 @dataclass(frozen=True)
-class Mapped:
+class RefinementTarget:
     """What a mapping sets: the state of the spec `spec`, which its body calls `name`."""
 
     name: str
@@ -44,11 +44,11 @@ class Mapped:
 class Scope:
     """The names of one body while it is lowered, statement by statement."""
 
-    context: Context
-    part: Part
+    context: LoweringContext
+    part: Instance
     """What `self` is: the spec, or a component in it."""
-    unit: Unit
-    body: Body
+    unit: SourceUnit
+    body: FunctionKind
     owner: type | None
     """The class whose method this is; `None` for a function of a module."""
     self_name: str | None
@@ -66,7 +66,7 @@ class Scope:
     locals: dict[str, Type] = field(default_factory=dict[str, Type])
     assigned: set[str] = field(default_factory=set[str])
     poisoned: set[str] = field(default_factory=set[str])
-    facts: Facts = field(default_factory=dict[Expr, Type])
+    facts: TypeMap = field(default_factory=dict[Expr, Type])
     wider: dict[str, Type] = field(default_factory=dict[str, Type])
     """Of locals whose first value was shown to be of a part of its type: that type.  Type checkers
     may not know what was shown, and ask for the test again."""
@@ -74,10 +74,10 @@ class Scope:
     """The helpers that are being unfolded, outermost first."""
     given: Mapping[str, object] = field(default_factory=dict[str, object])
     """In the `__init__` of a component: what its parameters stand for."""
-    mapped: Mapped | None = None
+    mapped: RefinementTarget | None = None
     """In a mapping: the abstract state that it sets."""
 
-    def span(self, node: Located) -> Span:
+    def span(self, node: HasLocation) -> Span:
         """Give the span of a node of this body."""
         return self.unit.span(node)
 
@@ -97,7 +97,7 @@ class Scope:
             isinstance(node, ast.Name) and self.self_name is not None and node.id == self.self_name
         )
 
-    def is_mapped(self, node: ast.expr) -> bool:
+    def is_abstract_state(self, node: ast.expr) -> bool:
         """Tell whether the expression is the abstract state that the body sets."""
         return (
             isinstance(node, ast.Name) and self.mapped is not None and node.id == self.mapped.name
@@ -109,7 +109,7 @@ class Scope:
         self.assigned.add(name)
         self.poisoned.discard(name)
 
-    def forget(self, kind: str, name: str) -> None:
+    def invalidate(self, kind: str, name: str) -> None:
         """Drop what tests have shown about places made of a field or local."""
         kept = {
             place: type_
@@ -126,13 +126,13 @@ class Scope:
             if all(kind != "field" for kind, _ in roots_of(place))
         }
 
-    def part_of(self, node: ast.expr) -> Part | None:
+    def instance_of(self, node: ast.expr) -> Instance | None:
         """Give the part that an expression names: `self`, or a component as `self.links`."""
         if self.is_self(node):
             return self.part
         match node:
             case ast.Attribute(value=value, attr=name):
-                owner = self.part_of(value)
+                owner = self.instance_of(value)
                 return owner.parts.get(name) if owner is not None else None
             case _:
                 return None
@@ -143,12 +143,12 @@ class Scope:
             case ast.Call(func=ast.Name(id="super")):
                 return True
             case _:
-                return self.part_of(node) is not None
+                return self.instance_of(node) is not None
 
     def inside(
         self,
-        part: Part,
-        unit: Unit,
+        part: Instance,
+        unit: SourceUnit,
         definition: ast.FunctionDef,
         owner: type | None,
         *,
@@ -160,7 +160,7 @@ class Scope:
             self.context,
             part,
             unit,
-            Body.HELPER,
+            FunctionKind.HELPER,
             owner,
             definition.args.args[0].arg if owner is not None else None,
             old=old,
@@ -169,7 +169,7 @@ class Scope:
         )
 
     @contextmanager
-    def bound(self, names: dict[str, Type], facts: Facts | None = None) -> Generator[None]:
+    def bound(self, names: dict[str, Type], facts: TypeMap | None = None) -> Generator[None]:
         """Bind a comprehension's variables, or add facts, for the inner expressions alone."""
         outer = (self.locals, self.assigned, self.poisoned, self.facts, self.parameters)
         self.locals = {**self.locals, **names}

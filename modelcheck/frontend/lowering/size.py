@@ -7,18 +7,18 @@ from typing import Final
 
 from modelcheck.frontend.errors.typing import StateTooLarge
 from modelcheck.frontend.loading import SpecClass
-from modelcheck.frontend.lowering.context import Context
+from modelcheck.frontend.lowering.context import LoweringContext
 from modelcheck.ir.module import Field
-from modelcheck.ir.size import CEILING, bits
+from modelcheck.ir.size import SATURATION_LIMIT, bit_width
 
 STATE_LIMIT_BITS: Final = 8 << 20
 """A state of 1 MiB would fill any memory after some thousands."""
 
 
-def check_size(fields: Sequence[Field], spec: SpecClass, context: Context) -> None:
+def check_state_size(fields: Sequence[Field], spec: SpecClass, context: LoweringContext) -> None:
     """Report a state that is larger than the limit, at its largest field."""
-    sizes = [(bits(each.type), each) for each in fields]
-    total = min(sum(size for size, _ in sizes), CEILING)
+    sizes = [(bit_width(each.type), each) for each in fields]
+    total = min(sum(size for size, _ in sizes), SATURATION_LIMIT)
     if total > STATE_LIMIT_BITS:
         share, largest = max(sizes, key=lambda pair: pair[0])
         words = (_size(total), largest.name, _size(share), _size(STATE_LIMIT_BITS))
@@ -26,8 +26,8 @@ def check_size(fields: Sequence[Field], spec: SpecClass, context: Context) -> No
 
 
 def _size(count: int) -> str:
-    if count >= CEILING:
-        return f"more than {CEILING:,} bits"
+    if count >= SATURATION_LIMIT:
+        return f"more than {SATURATION_LIMIT:,} bits"
     units = [("GiB", 33), ("MiB", 23), ("KiB", 13)]
     for unit, shift in units:
         if count >> shift:

@@ -7,22 +7,22 @@ from typing import Final
 
 from modelcheck.frontend.errors.bodies import (
     AsynchronousCode,
-    BadTarget,
     ExpressionWithoutEffect,
-    FailWithoutText,
+    FailWithoutMessage,
     GlobalStatement,
     ImportInBody,
+    InvalidAssignmentTarget,
     MissingReturn,
     NestedDefinition,
     RaiseStatement,
-    ReturnInStep,
     TryStatement,
+    UnexpectedReturnValue,
     UnreachableStatement,
     WithStatement,
 )
-from modelcheck.frontend.errors.calls import ChangeInExpression
+from modelcheck.frontend.errors.calls import MutationInExpression
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import arguments
+from modelcheck.frontend.lowering.arguments import match_arguments
 from modelcheck.frontend.lowering.assigned import assigned_names
 from modelcheck.frontend.lowering.assigning import (
     lower_annotated,
@@ -31,22 +31,22 @@ from modelcheck.frontend.lowering.assigning import (
 )
 from modelcheck.frontend.lowering.branches import lower_for, lower_if
 from modelcheck.frontend.lowering.calls import lower_call_or_helper
-from modelcheck.frontend.lowering.changes import is_change, lower_change, removal
+from modelcheck.frontend.lowering.changes import is_mutating_call, lower_delete, lower_mutation
 from modelcheck.frontend.lowering.choices import has_effect
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.names import thing_of
-from modelcheck.frontend.lowering.narrowing import facts_of
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.names import lookup_qualified
+from modelcheck.frontend.lowering.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.patterns import lower_match
-from modelcheck.frontend.lowering.places import foreign_place, forget_changed, lower_place
+from modelcheck.frontend.lowering.places import encapsulation_error, invalidate_mutated, lower_place
 from modelcheck.frontend.lowering.repeating import lower_while
-from modelcheck.frontend.lowering.scope import Body, Scope
+from modelcheck.frontend.lowering.scope import FunctionKind, Scope
 from modelcheck.ir.expr import Call, Expr
-from modelcheck.ir.stmt import Break, Continue, Fail, If, Perform, Require, Return, Stmt
+from modelcheck.ir.stmt import Break, CallStmt, Continue, Fail, If, Require, Return, Stmt
 from modelcheck.ir.types import NEVER
 from modelcheck.lang import fail, require
 from modelcheck.source.diagnostic import Diagnostic
 
-_REFUSED: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
+_UNSUPPORTED: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.Try: TryStatement,
     ast.TryStar: TryStatement,
     ast.With: WithStatement,
@@ -77,7 +77,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         leaves_round = isinstance(node, ast.Break | ast.Continue)
         try:
             lowered, falls = lower_statement(node, scope)
-        except Found as found:
+        except LoweringError as found:
             scope.context.keep(found)
             for name in assigned_names(node):
                 if name not in scope.locals:
@@ -94,7 +94,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
 def lower_statement(node: ast.stmt, scope: Scope) -> Block:
     """Give the statements that one statement of Python stands for.
 
-    Raises: `Found` when it is outside of the language.
+    Raises: `LoweringError` when it is outside of the language.
     """
     span = scope.span(node)
     match node:
@@ -121,8 +121,8 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.Delete(targets=targets):
             removed: list[Stmt] = []
             for target in targets:
-                removed += removal(lower_place(target, scope, "deleted"), scope, node)
-            forget_changed(removed, scope)
+                removed += lower_delete(lower_place(target, scope, "deleted"), scope, node)
+            invalidate_mutated(removed, scope)
             return tuple(removed), True
         case ast.Pass():
             return (), True
@@ -131,10 +131,10 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.Continue():
             return (Continue(span=span),), False
         case _:
-            raise Found(_refusal(node, scope))
+            raise LoweringError(_unsupported_error(node, scope))
 
 
-def _refusal(node: ast.stmt, scope: Scope) -> Diagnostic:
+def _unsupported_error(node: ast.stmt, scope: Scope) -> Diagnostic:
     span = scope.span(node)
     match node:
         case ast.FunctionDef() | ast.ClassDef():
@@ -144,17 +144,17 @@ def _refusal(node: ast.stmt, scope: Scope) -> Diagnostic:
             return GlobalStatement(word, span=span)
         case ast.AsyncFor() | ast.AsyncWith() | ast.AsyncFunctionDef():
             return AsynchronousCode("async", span=span)
-        case _ if type(node) in _REFUSED:
-            return _REFUSED[type(node)](span=span)
+        case _ if type(node) in _UNSUPPORTED:
+            return _UNSUPPORTED[type(node)](span=span)
         case _:
             return ExpressionWithoutEffect("leave it out", span=span)
 
 
-def _without_effect(value: ast.expr, scope: Scope) -> Found:
+def _unused_value_error(value: ast.expr, scope: Scope) -> LoweringError:
     instead = "assign it, `require` it, or leave it out"
     if scope.result is not None:
         instead = f"write `return {ast.unparse(value)}`, assign it to a local, or leave it out"
-    return Found(ExpressionWithoutEffect(instead, span=scope.span(value)))
+    return LoweringError(ExpressionWithoutEffect(instead, span=scope.span(value)))
 
 
 def _expression(value: ast.expr, scope: Scope) -> Block:
@@ -163,12 +163,12 @@ def _expression(value: ast.expr, scope: Scope) -> Block:
         return (), True
     if not isinstance(value, ast.Call):
         dispatch.lower_expr(value, scope)
-        raise _without_effect(value, scope)
-    thing = thing_of(value.func, scope)
+        raise _unused_value_error(value, scope)
+    thing = lookup_qualified(value.func, scope)
     if thing is require:
-        (condition,), _ = arguments(value, scope, "require(condition)", least=1)
+        (condition,), _ = match_arguments(value, scope, "require(condition)", least=1)
         test = dispatch.lower_condition(condition, scope)
-        scope.facts = {**scope.facts, **facts_of(test)[0]}
+        scope.facts = {**scope.facts, **narrowing_maps(test)[0]}
         ends = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not ends
     if thing is fail:
@@ -176,38 +176,38 @@ def _expression(value: ast.expr, scope: Scope) -> Block:
             case ast.Call(args=[ast.Constant(value=str(why))], keywords=[]):
                 return (Fail(why, span=span),), False
             case ast.Call(args=[other, *_]) if not isinstance(other, ast.Constant):
-                raise Found(FailWithoutText(span=scope.span(other)))
+                raise LoweringError(FailWithoutMessage(span=scope.span(other)))
             case _:
-                raise Found(FailWithoutText(span=span))
-    if isinstance(value.func, ast.Attribute) and is_change(value, scope):
-        changes = lower_change(value, value.func, scope)
-        forget_changed(changes, scope)
+                raise LoweringError(FailWithoutMessage(span=span))
+    if isinstance(value.func, ast.Attribute) and is_mutating_call(value, scope):
+        changes = lower_mutation(value, value.func, scope)
+        invalidate_mutated(changes, scope)
         return changes, True
-    called = _called(value, scope)
+    called = _call_statement(value, scope)
     if isinstance(called, Call) and has_effect(called.function):
         scope.forget_fields()
-        return (Perform(called, None, span=span),), True
+        return (CallStmt(called, None, span=span),), True
     if isinstance(called, Call) and called.function.result is None:
-        return (Perform(called, None, span=span),), True
-    raise _without_effect(value, scope)
+        return (CallStmt(called, None, span=span),), True
+    raise _unused_value_error(value, scope)
 
 
-def _called(value: ast.Call, scope: Scope) -> Expr:
+def _call_statement(value: ast.Call, scope: Scope) -> Expr:
     try:
         return lower_call_or_helper(value, scope, None)
-    except Found as found:
+    except LoweringError as found:
         changed = value.func
-        if not isinstance(found.diagnostic, ChangeInExpression) or not (
+        if not isinstance(found.diagnostic, MutationInExpression) or not (
             isinstance(changed, ast.Attribute)
             and found.diagnostic.span == scope.attribute_span(changed)
         ):
             raise
         verb = "changed in place"
-        if (foreign := foreign_place(changed.value, scope, verb)) is not None:
-            raise Found(foreign) from None
+        if (foreign := encapsulation_error(changed.value, scope, verb)) is not None:
+            raise LoweringError(foreign) from None
         instead = "change a field, what is under a key of a field, or a local"
-        finding = BadTarget(verb, instead, span=scope.span(changed.value))
-        raise Found(finding) from None
+        finding = InvalidAssignmentTarget(verb, instead, span=scope.span(changed.value))
+        raise LoweringError(finding) from None
 
 
 def _assertion(node: ast.Assert, scope: Scope) -> Block:
@@ -220,11 +220,11 @@ def _assertion(node: ast.Assert, scope: Scope) -> Block:
         case ast.Constant(value=str(said)):
             why = said
         case other:
-            raise Found(FailWithoutText(span=scope.span(other)))
+            raise LoweringError(FailWithoutMessage(span=scope.span(other)))
     if isinstance(node.test, ast.Constant) and node.test.value is False:
         return (Fail(why, asserted=True, span=span),), False
     test = dispatch.lower_condition(node.test, scope)
-    when_true, when_false = facts_of(test)
+    when_true, when_false = narrowing_maps(test)
     scope.facts = {**scope.facts, **when_true}
     if NEVER in when_false.values():  # only a type checker has to be told
         return (), True
@@ -239,9 +239,11 @@ def _return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stm
         if not isinstance(value, ast.Call):
             dispatch.lower_expr(value, scope)
         instead = "end it with `return` alone, or write its effect as assignments"
-        if scope.body is Body.HELPER:
+        if scope.body is FunctionKind.HELPER:
             instead = "annotate its result with the type of what it returns"
-        raise Found(ReturnInStep(scope.body.value, instead, span=scope.span(value)))
+        raise LoweringError(
+            UnexpectedReturnValue(scope.body.value, instead, span=scope.span(value))
+        )
     if value is None:
-        raise Found(MissingReturn(scope.calls[-1].rpartition(".")[2], span=span))
+        raise LoweringError(MissingReturn(scope.calls[-1].rpartition(".")[2], span=span))
     return (Return(dispatch.lower_as(value, scope, scope.result), span=span),)

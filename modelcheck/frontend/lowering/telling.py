@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 from modelcheck.frontend.errors.typing import (
-    ConfusableRecords,
-    ConfusableUnion,
     ElementByNumber,
     LocalChangesType,
     Mismatch,
     NeedsAnnotation,
     NotIndexable,
     OperandTypes,
+    OverlappingRecords,
+    OverlappingUnion,
 )
-from modelcheck.ir.type_relations.bounds import without_bounds
-from modelcheck.ir.type_relations.confusion import confusable
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.confusion import may_compare_equal
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     NONE,
     BagType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -27,7 +28,6 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     show_type,
@@ -37,31 +37,31 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 
-def told(type_: Type) -> str:
+def format_type(type_: Type) -> str:
     """Give the type as an author thinks of it: without the bounds of what is in it."""
     match type_:
-        case StreamType(element=element):
-            return f"iterable of {told(element)}"
+        case IterableType(element=element):
+            return f"iterable of {format_type(element)}"
         case TupleType(items=items):
-            return f"({', '.join(told(item) for item in items)})"
+            return f"({', '.join(format_type(item) for item in items)})"
         case _:
-            return show_type(without_bounds(type_))
+            return show_type(erase_bounds(type_))
 
 
-def told_with_article(type_: Type) -> str:
+def format_type_with_article(type_: Type) -> str:
     """Give the type as in "this is an int"."""
-    text = told(type_)
+    text = format_type(type_)
     return f"{'an' if text[0] in 'aeiouAEIOU' else 'a'} {text}"
 
 
-def kind_of(type_: Type) -> str:
+def collection_name(type_: Type) -> str:
     """Give the name of a collection type, without its elements: `set`, `Counter`."""
     return show_type(type_).split("[")[0]
 
 
 def mismatch(expected: Type, found: Type, span: Span) -> Mismatch:
     """Give the finding that a value of one type stands where another is expected."""
-    return Mismatch(told(expected), told(found), _instead(expected, found), span=span)
+    return Mismatch(format_type(expected), format_type(found), _hint(expected, found), span=span)
 
 
 def not_indexable(type_: Type, text: str, span: Span) -> NotIndexable:
@@ -75,21 +75,21 @@ def not_indexable(type_: Type, text: str, span: Span) -> NotIndexable:
             names = ", ".join(f"`.{name}`" for name, _ in fields)
             instead = f"name the field: {names or 'it has none'}"
         case _:
-            return NotIndexable(told(type_), span=span)
-    return NotIndexable(told(type_), instead, span=span)
+            return NotIndexable(format_type(type_), span=span)
+    return NotIndexable(format_type(type_), instead, span=span)
 
 
-def changes_type(name: str, before: Type, after: Type, span: Span) -> LocalChangesType:
+def redefinition_error(name: str, before: Type, after: Type, span: Span) -> LocalChangesType:
     """Give the finding that a local of one type is given a value of another."""
-    options = dict.fromkeys((*options_of(before), *options_of(after)))
+    options = dict.fromkeys((*union_members(before), *union_members(after)))
     ordered = sorted(options, key=lambda option: isinstance(option, NoneType))
-    both = " | ".join(told(option) for option in ordered)
-    return LocalChangesType(name, told(before), told(after), both, span=span)
+    both = " | ".join(format_type(option) for option in ordered)
+    return LocalChangesType(name, format_type(before), format_type(after), both, span=span)
 
 
 def needs_annotation(type_: Type, name: str, span: Span) -> NeedsAnnotation:
     """Give the finding that nothing says what is in an empty collection, assigned to `name`."""
-    kind = kind_of(type_)
+    kind = collection_name(type_)
     inner = "Key, Value" if isinstance(type_, MapType) else "Type"
     empty = {"set": "set()", "list": "[]", "dict": "{}"}.get(kind, f"{kind}()")
     return NeedsAnnotation(kind, f"{name}: {kind}[{inner}] = {empty}", span=span)
@@ -118,9 +118,9 @@ def operand_types(sign: str, left: Type, right: Type, span: Span) -> OperandType
             instead = "write `|` for the union of sets"
         case "+" | "|" | "-", SetType(element=element), _ if element == right:
             instead = "put the element in braces: `{...}`"
-        case _, SetType(), ListType() | StreamType():
+        case _, SetType(), ListType() | IterableType():
             instead = "write `set(...)` around the right side"
-        case _, StreamType(), SetType():
+        case _, IterableType(), SetType():
             instead = "write `set(...)` around the left side"
         case "+", ListType(element=element), _ if element == right:
             instead = "put the element in brackets: `[...]`"
@@ -135,30 +135,34 @@ def operand_types(sign: str, left: Type, right: Type, span: Span) -> OperandType
         case "&" | "|" | "^", IntType(), IntType():
             instead = "use a set, or a `bool` per bit"
         case _, EnumType() | SortType(), _:
-            instead = f"a {told(left)} is not a number: compare it with `==`"
+            instead = f"a {format_type(left)} is not a number: compare it with `==`"
         case _:
             instead = "give it two integers, two sets, two lists or two Counters"
-    return OperandTypes(sign, told(left), told(right), instead, span=span)
+    return OperandTypes(sign, format_type(left), format_type(right), instead, span=span)
 
 
-def _instead(expected: Type, found: Type) -> str:
-    wanted = next((each for each in options_of(expected) if not isinstance(each, NoneType)), NONE)
+def _hint(expected: Type, found: Type) -> str:
+    wanted = next(
+        (each for each in union_members(expected) if not isinstance(each, NoneType)), NONE
+    )
     match [wanted, found]:
         case _, NoneType():
-            return f"give a value; what may be missing is declared as `{told(expected)} | None`"
+            return (
+                f"give a value; what may be missing is declared as `{format_type(expected)} | None`"
+            )
         case (
             (SetType(element=element), SetType())
             | (ListType(element=element), ListType())
             | (BagType(element=element), BagType())
-        ) if kind_of(wanted) == kind_of(found):
-            return f"give it elements of type {told(element)}"
+        ) if collection_name(wanted) == collection_name(found):
+            return f"give it elements of type {format_type(element)}"
         case SetType(frozen=frozen), MapType(key=NeverType()):
             return f"write `{'frozenset' if frozen else 'set'}()`: `{{}}` is an empty dict"
-        case SetType(frozen=False), SetType() | ListType() | StreamType():
+        case SetType(frozen=False), SetType() | ListType() | IterableType():
             return "write `set(...)` around it, with elements of that type"
-        case SetType(frozen=True), SetType() | ListType() | StreamType():
+        case SetType(frozen=True), SetType() | ListType() | IterableType():
             return "write `frozenset(...)` around it, with elements of that type"
-        case ListType(), SetType() | ListType() | StreamType():
+        case ListType(), SetType() | ListType() | IterableType():
             return "write a list, as `[x, y]`, with elements of that type"
         case BagType(), _:
             return "write `Counter(xs)`, with the elements one by one"
@@ -166,15 +170,15 @@ def _instead(expected: Type, found: Type) -> str:
             return "write `Map(...)` around it"
         case MapType(frozen=False), MapType(frozen=True):
             return "write `dict(...)` around it"
-        case SortType(name=name), StreamType(element=SortType(name=other)) if name == other:
+        case SortType(name=name), IterableType(element=SortType(name=other)) if name == other:
             return f"name one element: a parameter, a constant, or `oneof({name})`"
         case EnumType(name=name, members=members), _:
             return f"name a member, as `{name}.{members[0]}`"
         case _:
-            return f"give a value of type {told(expected)}"
+            return f"give a value of type {format_type(expected)}"
 
 
-def confusion(left: Type, right: Type, span: Span, *, compared: bool = False) -> Diagnostic:
+def overlap_error(left: Type, right: Type, span: Span, *, compared: bool = False) -> Diagnostic:
     """Give the finding that a union, or a comparison, has two types with values in common."""
     if isinstance(left, RecordType) and isinstance(right, RecordType):
         named = next((each.name for each in (left, right) if not is_tuple(each.name)), "")
@@ -184,11 +188,11 @@ def confusion(left: Type, right: Type, span: Span, *, compared: bool = False) ->
             else f"write each as `@dataclass(frozen=True)` above `class {named}:`, without "
             "`NamedTuple`: those compare by their class"
         )
-        return ConfusableRecords(told(left), told(right), instead, span=span)
-    if not confusable(left, right):  # `bool` and integers other than 0 and 1
-        left, right = without_bounds(left), without_bounds(right)
+        return OverlappingRecords(format_type(left), format_type(right), instead, span=span)
+    if not may_compare_equal(left, right):  # `bool` and integers other than 0 and 1
+        left, right = erase_bounds(left), erase_bounds(right)
     if compared:
-        mine, theirs = told(left), told(right)
+        mine, theirs = format_type(left), format_type(right)
         instead = f"ask first which it is: `isinstance(x, {theirs})`, or `x is not None`"
-        return ConfusableUnion(mine, theirs, "are compared here, and", instead, span=span)
-    return ConfusableUnion(show_type(left), show_type(right), span=span)
+        return OverlappingUnion(mine, theirs, "are compared here, and", instead, span=span)
+    return OverlappingUnion(show_type(left), show_type(right), span=span)

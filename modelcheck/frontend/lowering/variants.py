@@ -4,30 +4,30 @@ from __future__ import annotations
 
 from modelcheck.frontend.errors.classes import UnknownClaim
 from modelcheck.frontend.loading import SpecClass
-from modelcheck.frontend.lowering.context import Context
-from modelcheck.frontend.lowering.definitions import word_span
+from modelcheck.frontend.lowering.context import LoweringContext
+from modelcheck.frontend.lowering.definitions import decorator_argument_span
 from modelcheck.frontend.lowering.members import Members
-from modelcheck.ir.claims import IMPLIED
+from modelcheck.ir.claims import IMPLICIT_CLAIMS
 from modelcheck.lang.marks import Role
 from modelcheck.source.spelling import did_you_mean
 
 
-def check_variant(spec: SpecClass, members: Members, context: Context) -> None:
+def check_variant(spec: SpecClass, members: Members, context: LoweringContext) -> None:
     """Report each name in `breaks` that no claim of the variant has."""
     if spec.variant is None:
         return
-    known = [each.path for each, _ in members.marked(Role.INVARIANT)]
-    known += [each.name for each, _ in members.marked(Role.STEP_INVARIANT)]
-    known += [each.name for each, _ in members.marked(Role.TEMPORAL)]
-    known += [each.name for each, _ in members.marked(Role.REFINES)]
+    known = [each.path for each, _ in members.with_role(Role.INVARIANT)]
+    known += [each.name for each, _ in members.with_role(Role.STEP_INVARIANT)]
+    known += [each.name for each, _ in members.with_role(Role.TEMPORAL)]
+    known += [each.name for each, _ in members.with_role(Role.REFINES)]
     for name in spec.variant.breaks:
-        if name in known or name in IMPLIED:
+        if name in known or name in IMPLICIT_CLAIMS:
             continue
-        listed = ", ".join(f"`{each}`" for each in [*known, *IMPLIED])
+        listed = ", ".join(f"`{each}`" for each in [*known, *IMPLICIT_CLAIMS])
         advice = (
             did_you_mean(name, known, any_case=False)
             or f"`breaks` names claims that a run can break; there are {listed}"
         )
         decorators = spec.node.decorator_list
-        span = word_span(decorators, name, context.loaded.source) or spec.span
+        span = decorator_argument_span(decorators, name, context.loaded.source) or spec.span
         context.report(UnknownClaim(name, spec.name, advice, span=span))

@@ -12,24 +12,24 @@ from modelcheck.frontend.errors.expressions import SelfAsValue
 from modelcheck.frontend.errors.runs import FormulaAsValue
 from modelcheck.frontend.lowering import dispatch
 from modelcheck.frontend.lowering.access import is_old
-from modelcheck.frontend.lowering.arguments import arguments, wrong
+from modelcheck.frontend.lowering.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.comprehensions import as_list, lower_iterable
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.displays import expected_map, hashable
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.displays import check_hashable, expected_map
 from modelcheck.frontend.lowering.moments import lower_happened, lower_possible
-from modelcheck.frontend.lowering.names import thing_of
+from modelcheck.frontend.lowering.names import lookup_qualified
 from modelcheck.frontend.lowering.records import lower_replace
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.ir.expr import Convert, Expr, Literal, MapDisplay, OneOf, Subsets, The
+from modelcheck.ir.expr import Convert, Expr, Literal, MapLiteral, OneOf, Subsets, UniqueElement
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.type_relations.parts import element_type
 from modelcheck.ir.types import (
     NEVER,
     IntType,
+    IterableType,
     ListType,
     MapType,
     SetType,
-    StreamType,
     Type,
 )
 from modelcheck.lang import (
@@ -52,14 +52,14 @@ from modelcheck.lang import (
     the,
 )
 
-Lower: TypeAlias = Callable[[ast.Call, Scope, Type | None], Expr]
+CallLowering: TypeAlias = Callable[[ast.Call, Scope, Type | None], Expr]
 """Gives the value of a call, of which a type may be expected."""
 
 
 def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    (options,), _ = arguments(node, scope, "oneof(options)", least=1)
-    hint = None if expected is None else StreamType(expected, ordered=False)
-    if thing_of(options, scope) is bool:
+    (options,), _ = match_arguments(node, scope, "oneof(options)", least=1)
+    hint = None if expected is None else IterableType(expected, ordered=False)
+    if lookup_qualified(options, scope) is bool:
         both = [ast.copy_location(ast.Constant(value=each), options) for each in (False, True)]
         options = ast.copy_location(ast.List([*both], ast.Load()), options)
     if isinstance(options, ast.GeneratorExp):
@@ -70,19 +70,19 @@ def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     else:
         lowered = lower_iterable(options, scope)
     element = element_type(lowered.type)
-    hashable(element, "an option of `oneof`", lowered)
+    check_hashable(element, "an option of `oneof`", lowered)
     return OneOf(lowered, element, span=scope.span(node))
 
 
 def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     takes = "subsets(elements, size=, min=, max=)"
-    (operand,), named = arguments(node, scope, takes, least=1, named=("size", "min", "max"))
+    (operand,), named = match_arguments(node, scope, takes, least=1, named=("size", "min", "max"))
     if "size" in named and len(named) > 1:
-        raise wrong(node, scope, takes)
+        raise signature_error(node, scope, takes)
     elements = lower_iterable(operand, scope)
     element = element_type(elements.type)
-    hashable(element, "a member of a subset", elements)
+    check_hashable(element, "a member of a subset", elements)
     span = scope.span(node)
     zero = Literal(0, IntType(0, 0), span=span)
     least = named.get("size", named.get("min"))
@@ -99,49 +99,49 @@ def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 def _the(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     takes = "the(elements, default=)"
-    (operand,), named = arguments(node, scope, takes, least=1, named=("default",))
+    (operand,), named = match_arguments(node, scope, takes, least=1, named=("default",))
     elements = lower_iterable(operand, scope)
     element = element_type(elements.type)
-    hashable(element, "found by `the`", elements)
+    check_hashable(element, "found by `the`", elements)
     default = dispatch.lower_expr(named["default"], scope, element) if named else None
     type_ = element if default is None else assignable_join(element, default.type)
-    return The(elements, default, type_, span=scope.span(node))
+    return UniqueElement(elements, default, type_, span=scope.span(node))
 
 
 def _map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     takes = "Map({key: value, ...})"
-    operands, _ = arguments(node, scope, takes, least=0, most=1)
+    operands, _ = match_arguments(node, scope, takes, least=0, most=1)
     span = scope.span(node)
     hint = expected_map(expected)
     if not operands:
-        return MapDisplay((), hint or MapType(NEVER, NEVER, frozen=True), span=span)
+        return MapLiteral((), hint or MapType(NEVER, NEVER, frozen=True), span=span)
     mutable = None if hint is None else MapType(hint.key, hint.value)
     items = dispatch.lower_expr(operands[0], scope, mutable)
     if not isinstance(items.type, MapType):
-        raise wrong(node, scope, takes)
+        raise signature_error(node, scope, takes)
     value = items.type.value
-    hashable(value, "a value of a Map", items)
+    check_hashable(value, "a value of a Map", items)
     return Convert(items, MapType(items.type.key, value, frozen=True), span=span)
 
 
 def _old(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     is_old(node, scope)
-    raise Found(SelfAsValue(ast.unparse(node), span=scope.span(node)))
+    raise LoweringError(SelfAsValue(ast.unparse(node), span=scope.span(node)))
 
 
 def _statement(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     word = ast.unparse(node.func).rpartition(".")[2]
-    raise Found(UnsupportedCall(word, _ELSEWHERE[word], span=scope.span(node)))
+    raise LoweringError(UnsupportedCall(word, _MISPLACED_HINTS[word], span=scope.span(node)))
 
 
 def _formula(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    raise Found(FormulaAsValue(ast.unparse(node), span=scope.span(node)))
+    raise LoweringError(FormulaAsValue(ast.unparse(node), span=scope.span(node)))
 
 
-_ELSEWHERE: Final = {
+_MISPLACED_HINTS: Final = {
     "require": "write it in a statement of its own, before what it guards",
     "fail": "write it in a statement of its own, under an `if`",
     "one": "name the element at the module's top: `NAME: Final = one(...)`",
@@ -149,7 +149,7 @@ _ELSEWHERE: Final = {
 }
 """Where the words go that are not expressions of a body."""
 
-WORDS: Final[tuple[tuple[object, Lower], ...]] = (
+INTRINSICS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (oneof, _oneof),
     (subsets, _subsets),
     (the, _the),

@@ -10,44 +10,44 @@ from typing import TypeAlias
 
 from modelcheck.ir.expr.binding import (
     Call,
-    Extreme,
     Fold,
     Generator,
     Let,
-    ListOf,
-    MapOf,
+    ListComprehension,
+    MapComprehension,
+    MinMax,
     OneOf,
     Quantified,
-    SetOf,
+    SetComprehension,
     Subsets,
     Sum,
-    The,
+    UniqueElement,
 )
 from modelcheck.ir.expr.gathered import (
-    At,
     BagBinary,
     Concat,
     Convert,
     CountOf,
     GetOr,
+    Index,
+    IndexOf,
     Items,
     Keys,
-    ListDisplay,
+    ListLiteral,
     Lookup,
-    MapDisplay,
+    MapLiteral,
     MapValues,
     Merge,
-    PositionOf,
     Range,
     Removed,
     Reversed,
     SetBinary,
-    SetDisplay,
+    SetLiteral,
     Size,
     Slice,
     Sorted,
+    Store,
     Total,
-    Updated,
 )
 from modelcheck.ir.expr.moments import Happened, Possible
 from modelcheck.ir.expr.operators import ArithOp, BagOp, Extremum, Quantifier, Relation, SetOp
@@ -56,100 +56,100 @@ from modelcheck.ir.expr.plain import (
     Arith,
     Attribute,
     Compare,
-    Component,
     Conditional,
     Constant,
-    Construct,
+    CoverageProbe,
     Domain,
+    FieldRead,
     IsInstance,
     Literal,
     Local,
-    Marked,
+    MakeRecord,
+    MakeTuple,
     Membership,
     Narrow,
     Negate,
     Not,
     Or,
-    Read,
-    TupleOf,
+    TupleItem,
 )
 
 __all__ = [
     "And",
     "Arith",
     "ArithOp",
-    "At",
     "Attribute",
     "BagBinary",
     "BagOp",
     "Call",
     "Compare",
-    "Component",
     "Concat",
     "Conditional",
     "Constant",
-    "Construct",
     "Convert",
     "CountOf",
+    "CoverageProbe",
     "Domain",
     "Expr",
-    "Extreme",
     "Extremum",
+    "FieldRead",
     "Fold",
     "Generator",
     "GetOr",
     "Happened",
+    "Index",
+    "IndexOf",
     "IsInstance",
     "Items",
     "Keys",
     "Let",
-    "ListDisplay",
-    "ListOf",
+    "ListComprehension",
+    "ListLiteral",
     "Literal",
     "Local",
     "Lookup",
-    "MapDisplay",
-    "MapOf",
+    "MakeRecord",
+    "MakeTuple",
+    "MapComprehension",
+    "MapLiteral",
     "MapValues",
-    "Marked",
     "Membership",
     "Merge",
+    "MinMax",
     "Narrow",
     "Negate",
     "Not",
     "OneOf",
     "Or",
-    "PositionOf",
     "Possible",
     "Quantified",
     "Quantifier",
     "Range",
-    "Read",
     "Relation",
     "Removed",
     "Reversed",
     "SetBinary",
-    "SetDisplay",
-    "SetOf",
+    "SetComprehension",
+    "SetLiteral",
     "SetOp",
     "Size",
     "Slice",
     "Sorted",
+    "Store",
     "Subsets",
     "Sum",
-    "The",
     "Total",
-    "TupleOf",
-    "Updated",
+    "TupleItem",
+    "UniqueElement",
 ]
 
 Expr: TypeAlias = (
     Literal
     | Constant
-    | Read
+    | FieldRead
     | Local
     | Domain
-    | Construct
+    | MakeRecord
     | Attribute
     | Not
     | And
@@ -159,7 +159,7 @@ Expr: TypeAlias = (
     | Membership
     | IsInstance
     | Narrow
-    | Marked
+    | CoverageProbe
     | Arith
     | Negate
     | SetBinary
@@ -170,20 +170,20 @@ Expr: TypeAlias = (
     | Total
     | Lookup
     | GetOr
-    | At
+    | Index
     | Slice
     | CountOf
-    | PositionOf
-    | SetDisplay
-    | ListDisplay
-    | MapDisplay
-    | SetOf
-    | ListOf
-    | MapOf
+    | IndexOf
+    | SetLiteral
+    | ListLiteral
+    | MapLiteral
+    | SetComprehension
+    | ListComprehension
+    | MapComprehension
     | Quantified
     | Sum
-    | Extreme
-    | The
+    | MinMax
+    | UniqueElement
     | Keys
     | MapValues
     | Items
@@ -191,15 +191,15 @@ Expr: TypeAlias = (
     | Sorted
     | Reversed
     | Convert
-    | Updated
+    | Store
     | Removed
     | Call
     | OneOf
     | Subsets
     | Let
     | Fold
-    | TupleOf
-    | Component
+    | MakeTuple
+    | TupleItem
     | Happened
     | Possible
 )

@@ -10,14 +10,14 @@ from modelcheck.ir.types import (
     INT,
     BoolType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     SetType,
-    StreamType,
     TupleType,
     Type,
 )
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
@@ -33,38 +33,38 @@ class Generator:
     unpack: bool
     iterable: Expr
     conditions: tuple[Expr, ...]
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class SetOf:
+class SetComprehension:
     """A set comprehension."""
 
     element: Expr
     generators: tuple[Generator, ...]
     type: SetType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class ListOf:
+class ListComprehension:
     """A list comprehension, or a generator that another expression takes in."""
 
     element: Expr
     generators: tuple[Generator, ...]
-    type: ListType | StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: ListType | IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class MapOf:
+class MapComprehension:
     """A dict comprehension; of several with one key the last counts."""
 
     key: Expr
     value: Expr
     generators: tuple[Generator, ...]
     type: MapType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class Quantified:
     body: Expr
     generators: tuple[Generator, ...]
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,28 +84,28 @@ class Sum:
 
     operand: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Extreme:
+class MinMax:
     """`min(operand)` or `max(operand)`; of nothing, the default or an evaluation error."""
 
     extremum: Extremum
     operand: Expr
     default: Expr | None
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class The:
+class UniqueElement:
     """The only element of `operand`; of nothing, the default or an evaluation error."""
 
     operand: Expr
     default: Expr | None
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +116,7 @@ class Call:
     arguments: tuple[Expr, ...]
     old: bool
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +125,7 @@ class OneOf:
 
     options: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +136,7 @@ class Subsets:
     minimum: Expr
     maximum: Expr | None
     type: ListType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +147,7 @@ class Let:
     value: Expr
     body: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,4 +167,4 @@ class Fold:
     until: Expr | None
     type: TupleType
     unpack: bool = field(default=False, kw_only=True)
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)

@@ -5,8 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.types import INT, BagType, IntType, ListType, MapType, SetType, StreamType, Type
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.ir.types import (
+    INT,
+    BagType,
+    IntType,
+    IterableType,
+    ListType,
+    MapType,
+    SetType,
+    Type,
+)
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
@@ -21,7 +30,7 @@ class SetBinary:
     left: Expr
     right: Expr
     type: SetType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +41,7 @@ class BagBinary:
     left: Expr
     right: Expr
     type: BagType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +51,7 @@ class Merge:
     left: Expr
     right: Expr
     type: MapType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +61,7 @@ class Concat:
     left: Expr
     right: Expr
     type: ListType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +70,7 @@ class Size:
 
     operand: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +79,7 @@ class Total:
 
     operand: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +89,7 @@ class Lookup:
     operand: Expr
     key: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,17 +100,17 @@ class GetOr:
     key: Expr
     default: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class At:
+class Index:
     """`operand[index]` of a list, negative from the end; outside it is an evaluation error."""
 
     operand: Expr
     index: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +121,7 @@ class Slice:
     start: Expr | None
     stop: Expr | None
     type: ListType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,44 +131,44 @@ class CountOf:
     operand: Expr
     element: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class PositionOf:
+class IndexOf:
     """`operand.index(element)`; not there is an evaluation error."""
 
     operand: Expr
     element: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class SetDisplay:
+class SetLiteral:
     """`{a, b}`; empty it is `set()`."""
 
     elements: tuple[Expr, ...]
     type: SetType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class ListDisplay:
+class ListLiteral:
     """`[a, b]`."""
 
     elements: tuple[Expr, ...]
     type: ListType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class MapDisplay:
+class MapLiteral:
     """`{k: v}`; of several with one key the last counts."""
 
     items: tuple[tuple[Expr, Expr], ...]
     type: MapType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,8 +176,8 @@ class Keys:
     """`operand.keys()`, or the map itself where it is iterated."""
 
     operand: Expr
-    type: StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,8 +185,8 @@ class MapValues:
     """`operand.values()`."""
 
     operand: Expr
-    type: StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,8 +194,8 @@ class Items:
     """`operand.items()`: pairs of a key and its value."""
 
     operand: Expr
-    type: StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,8 +205,8 @@ class Range:
     start: Expr
     stop: Expr
     step: Expr
-    type: StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,7 +216,7 @@ class Sorted:
     operand: Expr
     descending: bool
     type: ListType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -215,8 +224,8 @@ class Reversed:
     """`reversed(operand)` of a list."""
 
     operand: Expr
-    type: StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,18 +234,18 @@ class Convert:
 
     operand: Expr
     type: SetType | ListType | MapType | BagType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Updated:
+class Store:
     """The map, list or bag that has `value` under `key`, and is otherwise `operand`."""
 
     operand: Expr
     key: Expr
     value: Expr
     type: MapType | ListType | BagType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -246,4 +255,4 @@ class Removed:
     operand: Expr
     key: Expr
     type: SetType | MapType | ListType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.types import BOOL, BoolType
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
@@ -22,7 +22,7 @@ class Happened:
     action: str | None
     arguments: tuple[Expr, ...]
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,4 +37,4 @@ class Possible:
     arguments: tuple[Expr, ...]
     old: bool = False
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)

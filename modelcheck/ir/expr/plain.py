@@ -11,13 +11,13 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     RecordType,
     SortType,
-    StreamType,
     TupleType,
     Type,
 )
-from modelcheck.source.span import NOWHERE, Span
+from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
@@ -31,7 +31,7 @@ class Literal:
 
     value: Value
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Constant:
     value: Value
     type: Type
     given_in: str | None = field(default=None, kw_only=True, compare=False, repr=False)
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
     @property
     def path(self) -> str:
@@ -54,13 +54,13 @@ class Constant:
 
 
 @dataclass(frozen=True, slots=True)
-class Read:
+class FieldRead:
     """The field `name` of the state; `old` is the state before the step that is looked at."""
 
     name: str
     old: bool
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ class Local:
 
     name: str
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,17 +77,17 @@ class Domain:
     """All values of a sort or enum: `Process` in `for p in Process`."""
 
     of: SortType | EnumType
-    type: StreamType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    type: IterableType
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Construct:
+class MakeRecord:
     """A record, its fields in order."""
 
     values: tuple[Expr, ...]
     type: RecordType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +97,7 @@ class Attribute:
     operand: Expr
     name: str
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ class Not:
 
     operand: Expr
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +115,7 @@ class And:
 
     operands: tuple[Expr, ...]
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +124,7 @@ class Or:
 
     operands: tuple[Expr, ...]
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +135,7 @@ class Conditional:
     then: Expr
     otherwise: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +146,7 @@ class Compare:
     left: Expr
     right: Expr
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +156,7 @@ class Membership:
     element: Expr
     container: Expr
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,7 +166,7 @@ class IsInstance:
     operand: Expr
     options: tuple[Type, ...]
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,17 +175,17 @@ class Narrow:
 
     operand: Expr
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Marked:
+class CoverageProbe:
     """`operand`, where it is seen that it is asked: made by passes, never written."""
 
     operand: Expr
     number: int
     type: BoolType = BOOL
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,7 +196,7 @@ class Arith:
     left: Expr
     right: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,23 +205,23 @@ class Negate:
 
     operand: Expr
     type: IntType = INT
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class TupleOf:
+class MakeTuple:
     """Several values at once, as `Fold` steps take them."""
 
     items: tuple[Expr, ...]
     type: TupleType
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class Component:
+class TupleItem:
     """The item `index` of a tuple."""
 
     operand: Expr
     index: int
     type: Type
-    span: Span = field(default=NOWHERE, kw_only=True, compare=False, repr=False)
+    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)

@@ -1,7 +1,7 @@
 """One type for the values of two; the joins differ in what becomes of bounds.
 
                      0..3 and 2..5   list[0..3] and list[2..5]
-`hull`               0..5            list[0..5]
+`interval_join`               0..5            list[0..5]
 `assignable_join`    0..5            list[2..5]
 `unbounded_join`     int             list[int]
 """
@@ -10,27 +10,27 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from modelcheck.ir.type_relations.bounds import longest, same_kind
-from modelcheck.ir.type_relations.meeting import assignable
-from modelcheck.ir.type_relations.parts import options_of
+from modelcheck.ir.type_relations.bounds import max_bound, same_erased_type
+from modelcheck.ir.type_relations.meeting import is_assignable
+from modelcheck.ir.type_relations.parts import union_members
 from modelcheck.ir.types import (
     INT,
     NONE,
     BagType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
     RecordType,
     SetType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
 )
 
 
-def hull(left: Type, right: Type) -> Type:
+def interval_join(left: Type, right: Type) -> Type:
     """Give the narrowest type that has the values of both, bounds included."""
     match left, right:
         case (NeverType(), other) | (other, NeverType()):
@@ -40,35 +40,39 @@ def hull(left: Type, right: Type) -> Type:
             high = None if left.high is None or right.high is None else max(left.high, right.high)
             return IntType(low, high)
         case SetType(), SetType():
-            return SetType(hull(left.element, right.element), frozen=left.frozen)
+            return SetType(interval_join(left.element, right.element), frozen=left.frozen)
         case ListType(), ListType():
-            bound = longest(left.max_length, right.max_length)
-            return ListType(hull(left.element, right.element), bound)
+            bound = max_bound(left.max_length, right.max_length)
+            return ListType(interval_join(left.element, right.element), bound)
         case MapType(), MapType():
             return MapType(
-                hull(left.key, right.key), hull(left.value, right.value), frozen=left.frozen
+                interval_join(left.key, right.key),
+                interval_join(left.value, right.value),
+                frozen=left.frozen,
             )
         case BagType(), BagType():
-            most = longest(left.max_count, right.max_count)
-            return BagType(hull(left.element, right.element), most)
+            most = max_bound(left.max_count, right.max_count)
+            return BagType(interval_join(left.element, right.element), most)
         case RecordType(), RecordType() if left.name == right.name:
             pairs = zip(left.fields, right.fields, strict=True)
-            return replace(left, fields=tuple((name, hull(a, b)) for (name, a), (_, b) in pairs))
+            return replace(
+                left, fields=tuple((name, interval_join(a, b)) for (name, a), (_, b) in pairs)
+            )
         case TupleType(), TupleType():
-            return TupleType(tuple(map(hull, left.items, right.items)))
-        case StreamType(), StreamType():
+            return TupleType(tuple(map(interval_join, left.items, right.items)))
+        case IterableType(), IterableType():
             both = left.ordered and right.ordered
-            return StreamType(hull(left.element, right.element), ordered=both)
+            return IterableType(interval_join(left.element, right.element), ordered=both)
         case _:
             return left if left == right else _union(left, right)
 
 
 def _union(left: Type, right: Type) -> Type:
     options: list[Type] = []
-    for option in (*options_of(left), *options_of(right)):
+    for option in (*union_members(left), *union_members(right)):
         for index, other in enumerate(options):
-            if same_kind(option, other):
-                options[index] = hull(option, other)
+            if same_erased_type(option, other):
+                options[index] = interval_join(option, other)
                 break
         else:
             options.append(option)
@@ -81,12 +85,12 @@ def assignable_join(left: Type, right: Type) -> Type:
     Bounds count for integers themselves, not for those in containers.
     """
     if isinstance(left, IntType) and isinstance(right, IntType):
-        return hull(left, right)
-    if assignable(left, right):
+        return interval_join(left, right)
+    if is_assignable(left, right):
         return right
-    if assignable(right, left):
+    if is_assignable(right, left):
         return left
-    return UnionType(tuple(dict.fromkeys((*options_of(left), *options_of(right)))))
+    return UnionType(tuple(dict.fromkeys((*union_members(left), *union_members(right)))))
 
 
 def unbounded_join(one: Type, other: Type) -> Type:
@@ -110,10 +114,10 @@ def unbounded_join(one: Type, other: Type) -> Type:
             key = unbounded_join(one.key, other.key)
             return MapType(key, unbounded_join(one.value, other.value), one.frozen)
         case _:
-            options = tuple(dict.fromkeys((*options_of(one), *options_of(other))))
+            options = tuple(dict.fromkeys((*union_members(one), *union_members(other))))
             return options[0] if len(options) == 1 else UnionType(options)
 
 
-def or_none(type_: Type | None) -> Type:
+def make_optional(type_: Type | None) -> Type:
     """Give `type_ | None`."""
     return NONE if type_ is None else unbounded_join(type_, NONE)

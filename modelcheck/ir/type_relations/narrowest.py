@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import BOOL, NEVER, IntType, ListType, MapType, RecordType, SetType, Type
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 
@@ -19,19 +19,19 @@ def type_of_value(value: Value, declared: Type) -> Type:
         case tuple() if isinstance(declared, ListType):
             found: Type = NEVER
             for item in value:
-                found = hull(found, type_of_value(item, declared.element))
+                found = interval_join(found, type_of_value(item, declared.element))
             return ListType(found, len(value))
         case frozenset() if isinstance(declared, SetType):
             found = NEVER
             for member in value:
-                found = hull(found, type_of_value(member, declared.element))
+                found = interval_join(found, type_of_value(member, declared.element))
             return SetType(found, frozen=declared.frozen)
         case MapValue(items=items) if isinstance(declared, MapType):
             key: Type = NEVER
             inner: Type = NEVER
             for name, under in items:
-                key = hull(key, type_of_value(name, declared.key))
-                inner = hull(inner, type_of_value(under, declared.value))
+                key = interval_join(key, type_of_value(name, declared.key))
+                inner = interval_join(inner, type_of_value(under, declared.value))
             return MapType(key, inner, frozen=declared.frozen)
         case Record(values=values) if isinstance(declared, RecordType):
             parts = zip(declared.fields, values, strict=True)

@@ -7,6 +7,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -14,14 +15,13 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
 )
 
 
-def allows_less_than(type_: Type) -> bool:
+def supports_less_than(type_: Type) -> bool:
     """Tell whether `<` means something between values of the type, if only inclusion."""
     match type_:
         case IntType() | BoolType() | SetType() | NeverType():
@@ -29,21 +29,21 @@ def allows_less_than(type_: Type) -> bool:
         case SortType(symmetric=symmetric):
             return not symmetric
         case RecordType(fields=fields, ordered=ordered):
-            return ordered and all(allows_less_than(each) for _, each in fields)
+            return ordered and all(supports_less_than(each) for _, each in fields)
         case TupleType(items):
-            return all(map(allows_less_than, items))
+            return all(map(supports_less_than, items))
         case ListType(element):
-            return allows_less_than(element)
+            return supports_less_than(element)
         case UnionType(options):
-            return all(map(allows_less_than, options))
-        case NoneType() | EnumType() | MapType() | BagType() | StreamType():
+            return all(map(supports_less_than, options))
+        case NoneType() | EnumType() | MapType() | BagType() | IterableType():
             return False
 
 
-def unordered_part(type_: Type) -> Type | None:
+def unorderable_component(type_: Type) -> Type | None:
     """Give the part that keeps a spec from putting values of the type in a row; `None` if none.
 
-    Stricter than `allows_less_than`: sets and unions are in no row.
+    Stricter than `supports_less_than`: sets and unions are in no row.
     """
     match type_:
         case IntType() | BoolType() | NeverType():
@@ -53,15 +53,15 @@ def unordered_part(type_: Type) -> Type | None:
         case RecordType(ordered=False):
             return type_
         case RecordType(fields=fields):
-            parts = (unordered_part(part) for _, part in fields)
+            parts = (unorderable_component(part) for _, part in fields)
             return next((part for part in parts if part is not None), None)
         case ListType(element):
-            return unordered_part(element)
+            return unorderable_component(element)
         case _:
             return type_
 
 
-def iterates_in_order(type_: Type) -> bool:
+def has_iteration_order(type_: Type) -> bool:
     """Tell whether the elements of such a value come in an order that means something.
 
     Where the value comes from is not looked at: `modelcheck.ir.ordered` does that.
@@ -69,7 +69,7 @@ def iterates_in_order(type_: Type) -> bool:
     match type_:
         case ListType():
             return True
-        case StreamType(ordered=ordered):
+        case IterableType(ordered=ordered):
             return ordered
         case _:
             return False

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.report.ci.problems import Problem
 
-_MOST: Final = 10
+_MAX_ANNOTATIONS: Final = 10
 """How many errors GitHub shows of a step, and how many warnings."""
 
 
@@ -26,7 +26,7 @@ def annotation(problem: Problem) -> str:
             "endLine": str(span.end_line),
             "endColumn": str(span.end_column),
         }
-    named["title"] = f"{problem.code} in {visible(problem.spec)}"
+    named["title"] = f"{problem.code} in {escape_controls(problem.spec)}"
     escaped = (
         f"{name}={_escaped(text).replace(':', '%3A').replace(',', '%2C')}"
         for name, text in named.items()
@@ -40,7 +40,7 @@ def notice(text: str) -> str:
     return f"::notice::{_escaped(text)}"
 
 
-def shown(lines: Iterable[str]) -> str:
+def join_annotations(lines: Iterable[str]) -> str:
     """Join commands: of errors and of warnings, one for each place and code, ten at most."""
     found: dict[str, dict[str, str]] = {"error": {}, "warning": {}}
     others: list[str] = []
@@ -52,11 +52,14 @@ def shown(lines: Iterable[str]) -> str:
         else:
             others.append(each)
     for kind, each in found.items():
-        if len(each) > _MOST:
-            rest = f"{len(each) - _MOST} more {kind}s are in the summary of the job"
+        if len(each) > _MAX_ANNOTATIONS:
+            rest = f"{len(each) - _MAX_ANNOTATIONS} more {kind}s are in the summary of the job"
             others.append(notice(rest))
     return "\n".join(
-        [*(line for each in found.values() for line in [*each.values()][:_MOST]), *others]
+        [
+            *(line for each in found.values() for line in [*each.values()][:_MAX_ANNOTATIONS]),
+            *others,
+        ]
     )
 
 

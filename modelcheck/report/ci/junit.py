@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 from xml.etree import ElementTree as ET
 
-from modelcheck.report.outcome import only
+from modelcheck.report.outcome import filter_outcome
 from modelcheck.semantics.verdict import Inconclusive, Violated
-from modelcheck.source.visible import visible, visible_lines
+from modelcheck.source.visible import escape_controls, escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 _HEAD: Final = "<?xml version='1.0' encoding='utf-8'?>"
 
 
-def junit_part(outcome: Outcome, text_of: Callable[[Outcome], str]) -> str:
+def junit_suite(outcome: Outcome, text_of: Callable[[Outcome], str]) -> str:
     """Give the suite of a spec, with the texts of reports on parts of it.
 
     What is violated or not reached is a failure; what is not known is an error, and never skipped,
@@ -25,21 +25,21 @@ def junit_part(outcome: Outcome, text_of: Callable[[Outcome], str]) -> str:
     """
     suite = _suite(outcome.spec, outcome.seconds.total)
     for name, kind, message in _cases(outcome):
-        case = ET.SubElement(suite, "testcase", classname=visible(outcome.spec), name=name)
+        case = ET.SubElement(suite, "testcase", classname=escape_controls(outcome.spec), name=name)
         if kind is not None:
-            problem = ET.SubElement(case, kind, message=visible(message), type=kind)
+            problem = ET.SubElement(case, kind, message=escape_controls(message), type=kind)
             names = {name} if outcome.declared is None else {*_names(outcome)}
-            problem.text = visible_lines(text_of(only(outcome, names)))
-    return _written(suite)
+            problem.text = escape_controls_multiline(text_of(filter_outcome(outcome, names)))
+    return _serialize(suite)
 
 
-def junit_without_result(spec: str, text: str) -> str:
+def junit_error_suite(spec: str, text: str) -> str:
     """Give the suite of what has no verdict."""
     suite = _suite(spec, 0)
-    case = ET.SubElement(suite, "testcase", classname=visible(spec), name="check")
-    first, _, rest = visible_lines(text).partition("\n")
+    case = ET.SubElement(suite, "testcase", classname=escape_controls(spec), name="check")
+    first, _, rest = escape_controls_multiline(text).partition("\n")
     ET.SubElement(case, "error", message=first, type="error").text = rest.strip()
-    return _written(suite)
+    return _serialize(suite)
 
 
 def junit(parts: Sequence[str]) -> str:
@@ -48,10 +48,10 @@ def junit(parts: Sequence[str]) -> str:
 
 
 def _suite(spec: str, seconds: float) -> ET.Element:
-    return ET.Element("testsuite", name=visible(spec), time=f"{seconds:.3f}")
+    return ET.Element("testsuite", name=escape_controls(spec), time=f"{seconds:.3f}")
 
 
-def _written(suite: ET.Element) -> str:
+def _serialize(suite: ET.Element) -> str:
     for kind in ("failure", "error"):
         suite.set(f"{kind}s", str(len(suite.findall(f"testcase/{kind}"))))
     suite.set("tests", str(len(suite)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.report.ci.problems import problems
+from modelcheck.report.ci.problems import collect_problems
 from modelcheck.report.markdown_syntax import (
     COMMENT_LIMIT,
     code_block,
@@ -14,8 +14,8 @@ from modelcheck.report.markdown_syntax import (
     fitting_prefix,
     truncate,
 )
-from modelcheck.report.outcome import RunVerdict
-from modelcheck.report.runs.chosen import chosen
+from modelcheck.report.outcome import OverallVerdict
+from modelcheck.report.runs.chosen import select_trace
 from modelcheck.report.runs.mermaid import mermaid
 from modelcheck.semantics.verdict import Violated
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from modelcheck.report.ci.problems import Problem
     from modelcheck.report.outcome import Outcome
 
-_WELL: Final = "- "
+_PASSED_PREFIX: Final = "- "
 """How a part begins that is a line."""
 _REPORT_LIMIT: Final = 25_000
 """The most characters of one spec's text report that are shown."""
@@ -34,11 +34,11 @@ _SUMMARY_LIMIT: Final = 8_000
 """The most characters of a failure's heading and messages, when its details do not fit."""
 _NOTE_ROOM: Final = 200
 """The characters reserved for the line that says what was left out."""
-_DRAWN: Final = 15_000
+_MAX_DIAGRAM_LENGTH: Final = 15_000
 """How long a diagram may be that somebody can still look at."""
 
 
-def markdown_part(outcome: Outcome, text: str) -> str:
+def markdown_section(outcome: Outcome, text: str) -> str:
     """Give a line for a spec that is well; otherwise what is wrong, and the first run as a diagram.
 
     `text` is its report as text.
@@ -46,26 +46,26 @@ def markdown_part(outcome: Outcome, text: str) -> str:
     name, verdict = code_span(outcome.spec), outcome.verdict.value
     if outcome.declared is not None and not outcome.exit_code:
         broken = ", ".join(map(code_span, outcome.declared.breaks))
-        return f"{_WELL}{name}: breaks {broken}, as declared"
+        return f"{_PASSED_PREFIX}{name}: breaks {broken}, as declared"
     if not outcome.exit_code:
         result = outcome.result
         counted = f"{result.figures.distinct:,} states"
         how = counted if result.method.counts_states else result.method.value
         if outcome.not_proved:
             how += f"; `mc check` looks at {', '.join(map(code_span, outcome.not_proved))}"
-        untested = "".join(f"\n  - {_message(each)}" for each in problems(outcome))
-        return f"{_WELL}{name}: {verdict}, {how}{untested}"
+        untested = "".join(f"\n  - {_message(each)}" for each in collect_problems(outcome))
+        return f"{_PASSED_PREFIX}{name}: {verdict}, {how}{untested}"
     lines = [f"### {name}: {'not as declared' if outcome.declared else verdict}", ""]
-    lines += [f"- {_message(each)}" for each in problems(outcome)]
-    run = chosen(outcome)
+    lines += [f"- {_message(each)}" for each in collect_problems(outcome)]
+    run = select_trace(outcome)
     if run is not None and any(isinstance(e.verdict, Violated) for e in outcome.result.properties):
         drawn = mermaid(run)
-        if len(drawn) <= _DRAWN:
+        if len(drawn) <= _MAX_DIAGRAM_LENGTH:
             lines += ["", "```mermaid", drawn, "```"]
-    return "\n".join([*lines, "", *_folded("The whole report", text)])
+    return "\n".join([*lines, "", *_details_block("The whole report", text)])
 
 
-def markdown_without_result(spec: str, text: str) -> str:
+def markdown_error_section(spec: str, text: str) -> str:
     """Give what is said of what has no verdict."""
     return "\n".join([f"### {code_span(spec)}: no verdict", "", _fenced(text)])
 
@@ -76,8 +76,8 @@ def markdown(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
     Room goes first to a summary of each violation, then to their details, then likewise to the
     other failures, and last to the passing specs.  A final line counts what was left out.
     """
-    passing = [each for each in parts if each.startswith(_WELL)]
-    failures = [each for each in parts if not each.startswith(_WELL)]
+    passing = [each for each in parts if each.startswith(_PASSED_PREFIX)]
+    failures = [each for each in parts if not each.startswith(_PASSED_PREFIX)]
     room = limit - _NOTE_ROOM
     blocks: list[str] = []
     omitted: list[str] = []
@@ -105,7 +105,7 @@ def markdown(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
 
 
 def _is_violation(part: str) -> bool:
-    return part.partition("\n")[0].endswith(f": {RunVerdict.VIOLATED.value}")
+    return part.partition("\n")[0].endswith(f": {OverallVerdict.VIOLATED.value}")
 
 
 def _summary(part: str) -> str:
@@ -119,7 +119,7 @@ def _message(problem: Problem) -> str:
     return escape(truncate(problem.message, _MESSAGE_LIMIT))
 
 
-def _folded(title: str, text: str) -> list[str]:
+def _details_block(title: str, text: str) -> list[str]:
     return ["<details>", f"<summary>{title}</summary>", "", _fenced(text), "", "</details>"]
 
 

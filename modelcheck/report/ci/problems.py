@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import show
-from modelcheck.report.changes import changes
+from modelcheck.ir.values import format_value
+from modelcheck.report.changes import diff_states
 from modelcheck.report.dead_stores import dead_stores
-from modelcheck.report.phrases import steps_text, what_is_broken, why_open
-from modelcheck.report.sentences import first_sentence, own_sentence, what_is_claimed
-from modelcheck.report.steps import step_words
-from modelcheck.report.untested import untested_message, untested_place
+from modelcheck.report.phrases import inconclusive_reason_text, steps_text, violation_title
+from modelcheck.report.sentences import claim_description, claim_docstring, first_paragraph
+from modelcheck.report.steps import format_step
+from modelcheck.report.untested import untested_message, vacuity_span
 from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ _NAMED: Final = re.compile("`([^`]*)`")
 
 
 @dataclass(frozen=True)
-class Stop:
+class FlowStep:
     """A step on the way to a problem, and the action that took it."""
 
     span: Span
@@ -51,27 +51,27 @@ class Problem:
     name: str
     message: str
     span: Span
-    run: tuple[Stop, ...] = ()
+    run: tuple[FlowStep, ...] = ()
     is_open: bool = False
     rule: str = ""
 
 
-def problem_of(spec: str, found: Diagnostic) -> Problem:
+def problem_from_diagnostic(spec: str, found: Diagnostic) -> Problem:
     """Give what a finding says; the first thing that it names tells it from others of its code."""
     message = f"{found.message}; {found.help}" if found.help else found.message
     named = _NAMED.search(found.message)
     name = named[1] if named else found.message
-    rule = first_sentence(type(found).__doc__ or "")
+    rule = first_paragraph(type(found).__doc__ or "")
     is_warning = found.severity == "warning"
     return Problem(spec, found.code, name, message, found.span, is_open=is_warning, rule=rule)
 
 
-def problems(outcome: Outcome) -> tuple[Problem, ...]:
+def collect_problems(outcome: Outcome) -> tuple[Problem, ...]:
     """Give what is not well with a spec, or with a twin that is not as declared.
 
     Where a spec is well, that is what no state puts to the test.  Warnings come last.
     """
-    warnings = (problem_of(outcome.spec, each) for each in dead_stores(outcome))
+    warnings = (problem_from_diagnostic(outcome.spec, each) for each in dead_stores(outcome))
     return (*_verdict_problems(outcome), *warnings)
 
 
@@ -87,7 +87,7 @@ def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
     found = [*_claims(outcome), *_covers(outcome)]
     if not found:
         why = next((each for each in Reason if each.value == outcome.reason), None)
-        said = outcome.reason or "" if why is None else why_open(why)
+        said = outcome.reason or "" if why is None else inconclusive_reason_text(why)
         message = f"nothing is known for sure of {module.name}: {said}"
         code = "inconclusive" if outcome.result.stopped else "refinement"
         found = [Problem(outcome.spec, code, module.name, message, module.span, is_open=True)]
@@ -96,7 +96,7 @@ def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
 
 def _untested(outcome: Outcome) -> Iterator[Problem]:
     for each in outcome.result.untested:
-        place = untested_place(each, outcome.module)
+        place = vacuity_span(each, outcome.module)
         message = untested_message(each, outcome.module, outcome.sources)
         yield Problem(outcome.spec, "untested", each.name, message, place, is_open=True)
 
@@ -107,10 +107,10 @@ def _claims(outcome: Outcome) -> Iterator[Problem]:
             case Violated(trace, binding, message, loop=loop):
                 start = None if loop is None else loop.start
                 length = steps_text(trace.depth) if start is None else "a run without end"
-                given = ", ".join(f"{name} = {show(value)}" for name, value in binding)
-                said = [f"`{what_is_broken(each)}` is violated after {length}"]
+                given = ", ".join(f"{name} = {format_value(value)}" for name, value in binding)
+                said = [f"`{violation_title(each)}` is violated after {length}"]
                 said += [f"with {given}"] if given else []
-                claimed = message or what_is_claimed(outcome, each)
+                claimed = message or claim_description(outcome, each)
                 yield Problem(
                     outcome.spec,
                     each.kind.value,
@@ -129,16 +129,16 @@ def _covers(outcome: Outcome) -> Iterator[Problem]:
     module = outcome.module
     for each in outcome.result.covers:
         if each.witness is None and outcome.result.is_answered:
-            says = own_sentence(module, each.name)
+            says = claim_docstring(module, each.name)
             message = f"`{each.name}` is not reached, so the claims may be vacuous: {says}"
-            span = module.judged()[each.name].span
+            span = module.evaluated_claims()[each.name].span
             yield Problem(outcome.spec, "cover", each.name, message.rstrip(": "), span)
 
 
 def _place(outcome: Outcome, found: PropertyResult) -> Span:
     """Give where a claim stands, or the action that raised; else where the spec begins."""
     module = outcome.module
-    claim = module.judged().get(found.name)
+    claim = module.evaluated_claims().get(found.name)
     if claim is not None:
         return claim.span
     if found.kind is ClaimKind.EVALUATION and isinstance(found.verdict, Violated):
@@ -147,20 +147,20 @@ def _place(outcome: Outcome, found: PropertyResult) -> Span:
     return module.span
 
 
-def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[Stop, ...]:
+def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
     names = [each.name for each in module.fields]
-    stops = [Stop(module.init.span, "start")]
+    stops = [FlowStep(module.init.span, "start")]
     for number, step in enumerate(trace.steps[1:], start=1):
         before = trace.steps[number - 1].state
         said = [] if step.error is None else [f"error: {step.error}"]
         if before is not None and step.state is not None:
-            said += map(str, changes(names, before, step.state))
-        text = f"{number}. {step_words(module, step)}: {'; '.join(said) or 'nothing changes'}"
-        stops.append(Stop(_action(module, step.action), text))
+            said += map(str, diff_states(names, before, step.state))
+        text = f"{number}. {format_step(module, step)}: {'; '.join(said) or 'nothing changes'}"
+        stops.append(FlowStep(_action(module, step.action), text))
     if loop is not None:
         last = f"steps {loop + 1} to {trace.depth} are taken for ever"
         ended = "the run ends here"
-        stops.append(Stop(stops[-1].span, last if loop < trace.depth else ended))
+        stops.append(FlowStep(stops[-1].span, last if loop < trace.depth else ended))
     return tuple(stops)
 
 

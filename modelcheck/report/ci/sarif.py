@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
 from modelcheck import __version__
-from modelcheck.report.ci.problems import Stop
+from modelcheck.report.ci.problems import FlowStep
 from modelcheck.report.findings_json import json_line
-from modelcheck.source.visible import visible_lines
+from modelcheck.source.visible import escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -51,7 +51,7 @@ _RULES: Final[Mapping[str, str]] = {
 """What each kind of problem is; those with a code have their own pages."""
 
 
-def sarif_part(found: Sequence[Problem], failure: str | None = None) -> str:
+def sarif_fragment(found: Sequence[Problem], failure: str | None = None) -> str:
     """Give the problems of one spec as a line that `sarif` reads; a `failure` left no result."""
     root = _repository_root()
     part: dict[str, Json] = {
@@ -63,7 +63,7 @@ def sarif_part(found: Sequence[Problem], failure: str | None = None) -> str:
 
 
 def sarif(parts: Sequence[str]) -> str:
-    """Give the whole log for parts that `sarif_part` made, cut down to GitHub's limits."""
+    """Give the whole log for parts that `sarif_fragment` made, cut down to GitHub's limits."""
     read: list[dict[str, Any]] = [json.loads(each) for each in parts]  # Any: see `sarif_part`
     results: list[dict[str, Json]] = [result for each in read for result in each["results"]]
     rules: dict[str, Json] = {code: rule for each in read for code, rule in each["rules"].items()}
@@ -134,7 +134,7 @@ def _rule(problem: Problem) -> Json:
 
 
 def _message(text: str) -> Json:
-    return {"text": _escape(visible_lines(text))}
+    return {"text": _escape(escape_controls_multiline(text))}
 
 
 def _escape(text: str) -> str:
@@ -164,12 +164,12 @@ def _result(problem: Problem, root: Path) -> Json:
     return result
 
 
-def _shortened(steps: Sequence[Stop]) -> Sequence[Stop]:
+def _shortened(steps: Sequence[FlowStep]) -> Sequence[FlowStep]:
     """Return a trace without its middle if it exceeds the limit of a code flow."""
     if len(steps) <= _MAX_FLOW_LOCATIONS:
         return steps
     half = (_MAX_FLOW_LOCATIONS - 1) // 2
-    gap = Stop(steps[half].span, f"{len(steps) - 2 * half:,} steps are left out")
+    gap = FlowStep(steps[half].span, f"{len(steps) - 2 * half:,} steps are left out")
     return [*steps[:half], gap, *steps[-half:]]
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.report.html.fitting import fitted
+from modelcheck.report.html.fitting import truncate_label
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -21,7 +21,7 @@ _LETTER, _LETTERS = 7.23, 28
 """How wide a letter is in a box, and how many there are at most."""
 _WIDTH: Final = 345
 """How wide a picture is, in pixels."""
-_HIGH: Final = 17
+_LABEL_HEIGHT: Final = 17
 _BESIDE, _BELOW, _ABOVE = 8, 4, -21
 """How far a box is from its dot: to the side, and where it is below or above."""
 
@@ -34,7 +34,7 @@ _Box: TypeAlias = tuple[float, float, float, float]
 
 
 @dataclass(frozen=True, slots=True)
-class Chip:
+class StepLabel:
     """What a step does to what the run is about, in a box beside its dot; in pixels from there."""
 
     text: str
@@ -43,25 +43,25 @@ class Chip:
     width: int
 
 
-def chips(
+def place_step_labels(
     run: Run,
     dots: Sequence[Point],
     lines: Iterable[Sequence[Point]],
     names: Iterable[Name],
-) -> dict[int, Chip]:
+) -> dict[int, StepLabel]:
     """Give the box of each step that has marks.
 
     `dots` has where each step stands, `lines` where messages go, and `names` what is written there.
     """
     texts = [each.marks[0] for each in run.moments if each.marks]
     stretches = [(_pixels(a), _pixels(b)) for line in lines for a, b in pairwise(line)]
-    placed: dict[int, Chip] = {}
-    taken = [_around(*_pixels(dot)) for dot in dots]
+    placed: dict[int, StepLabel] = {}
+    taken = [_bounding_box(*_pixels(dot)) for dot in dots]
     taken += [_around_name(*each) for each in names]
     for number, moment in enumerate(run.moments):
         if not moment.marks:
             continue
-        text = fitted(moment.marks[0], texts, _LETTERS)
+        text = truncate_label(moment.marks[0], texts, _LETTERS)
         width = round(len(text) * _LETTER) + 10
         x, y = _pixels(dots[number])
         # The first is best where all are as good: on the side where there is more room, below.
@@ -69,11 +69,11 @@ def chips(
         sides = sides if moment.lane != len(run.lanes) - 1 else sides[::-1]
         places = [(side, level) for level in (_BELOW, _ABOVE) for side in sides]
         boxes = {
-            (x + side, y + level, x + side + width, y + level + _HIGH): (side, level)
+            (x + side, y + level, x + side + width, y + level + _LABEL_HEIGHT): (side, level)
             for side, level in places
         }
-        box = min(boxes, key=lambda each: _hidden(each, taken, stretches))
-        placed[number] = Chip(text, *boxes[box], width)
+        box = min(boxes, key=lambda each: _overlap_cost(each, taken, stretches))
+        placed[number] = StepLabel(text, *boxes[box], width)
         taken.append(box)
     return placed
 
@@ -82,7 +82,7 @@ def _pixels(point: Point) -> Point:
     return point[0] * _WIDTH / 100, point[1]
 
 
-def _around(x: float, y: float) -> _Box:
+def _bounding_box(x: float, y: float) -> _Box:
     return x - 6, y - 6, x + 6, y + 6
 
 
@@ -92,7 +92,9 @@ def _around_name(name: str, where: Point, is_right: bool) -> _Box:
     return left, y - 14, left + width, y
 
 
-def _hidden(box: _Box, taken: Iterable[_Box], stretches: Iterable[tuple[Point, Point]]) -> int:
+def _overlap_cost(
+    box: _Box, taken: Iterable[_Box], stretches: Iterable[tuple[Point, Point]]
+) -> int:
     """Tell how much a box would hide: a dot, another box or the edge count as several lines."""
     left, top, right, bottom = box
     over = sum(a < right and left < c and b < bottom and top < d for a, b, c, d in taken)

@@ -7,7 +7,7 @@ from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import MapType, SetType, SortType
-from modelcheck.ir.values import Atom, BagValue, MapValue, Value, ordered, show
+from modelcheck.ir.values import Atom, BagValue, MapValue, Value, format_value, sorted_canonically
 from modelcheck.report.processes.items import is_scalar
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ class Phrase:
     what: str
 
 
-def together(phrases: Sequence[Phrase]) -> str:
+def join_phrases(phrases: Sequence[Phrase]) -> str:
     """Join phrases; who is the same as before is not named again."""
     before = [None, *(each.who for each in phrases)]
     return ", and ".join(
@@ -35,9 +35,9 @@ def together(phrases: Sequence[Phrase]) -> str:
     )
 
 
-def difference(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
+def difference_phrases(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
     """Tell the first two of `names` apart by a field, if it has something for each of them."""
-    found = list(kept_for(field, value, names))
+    found = list(values_by_process(field, value, names))
     if len({each for _, each in found[:2]}) < 2:  # noqa: PLR2004  # two are compared
         return
     (one, first), (other, second) = found[:2]
@@ -61,9 +61,9 @@ def difference(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Ph
             pass
 
 
-def conditions(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
+def value_phrases(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
     """Say what a field has for each of `names`, or what it is; nothing if all have the same."""
-    found = list(kept_for(field, value, names))
+    found = list(values_by_process(field, value, names))
     are_alike = len(found) > 1 and len({each for _, each in found}) == 1
     for name, kept in () if are_alike else found:
         if isinstance(value, frozenset):
@@ -74,15 +74,19 @@ def conditions(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Ph
         yield Phrase(f"`{field.name}`", f"is {_said(value)}")
 
 
-def change(field: Field, old: Value, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
+def change_phrases(
+    field: Field, old: Value, value: Value, names: Sequence[Atom]
+) -> Iterator[Phrase]:
     """Say what a step changed for each of `names`."""
-    before = kept_for(field, old, names)
-    for (name, was), (_, now) in zip(before, kept_for(field, value, names), strict=True):
+    before = values_by_process(field, old, names)
+    for (name, was), (_, now) in zip(before, values_by_process(field, value, names), strict=True):
         if was != now:
             yield Phrase(name, f"goes from {_said(was)} to {_said(now)} in `{field.name}`")
 
 
-def kept_for(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[tuple[str, Value]]:
+def values_by_process(
+    field: Field, value: Value, names: Sequence[Atom]
+) -> Iterator[tuple[str, Value]]:
     """Give what is kept under each name, `None` for nothing; of a set, whether it is in there."""
     match field.type, value:
         case MapType(SortType(sort)), MapValue():
@@ -116,19 +120,19 @@ def _said(value: Value) -> str:
     """Give a value, or the items of a collection."""
     if value is None or not is_scalar(value):
         return ", ".join(_items(value)) or "nothing"
-    return show(value)
+    return format_value(value)
 
 
 def _items(value: Value) -> list[str]:
     """Give the items of a collection."""
     match value:
         case tuple():
-            return [show(each) for each in value]
+            return [format_value(each) for each in value]
         case frozenset():
-            return [show(each) for each in ordered(value)]
+            return [format_value(each) for each in sorted_canonically(value)]
         case MapValue(items):
-            return [f"{show(key)}: {show(each)}" for key, each in items]
+            return [f"{format_value(key)}: {format_value(each)}" for key, each in items]
         case BagValue(counts):
-            return [show(each) for each, number in counts for _ in range(number)]
+            return [format_value(each) for each, number in counts for _ in range(number)]
         case _:
             return []

@@ -10,17 +10,17 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.report.html.chips import chips
+from modelcheck.report.html.chips import place_step_labels
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from modelcheck.report.html.chips import Chip, Point
+    from modelcheck.report.html.chips import Point, StepLabel
     from modelcheck.report.html.shape import Run
     from modelcheck.report.processes.lanes import Lane
     from modelcheck.report.processes.messages import Message
 
-ROW: Final = 44
+ROW_HEIGHT: Final = 44
 """How high a step is, in pixels: `--row` of `page.css`."""
 _BELOW: Final = 20
 """How far lanes go on after the last step."""
@@ -70,7 +70,7 @@ class Arrow:
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class Lifeline:
     """The line of a lane; `end` is where a process stops that crashes."""
 
     lane: Lane
@@ -80,13 +80,13 @@ class Column:
 
 
 @dataclass(frozen=True, slots=True)
-class Drawing:
+class Diagram:
     """The picture of a run, `height` pixels high; `chips` stand beside steps, by their numbers."""
 
     height: int
-    columns: tuple[Column, ...]
+    columns: tuple[Lifeline, ...]
     arrows: tuple[Arrow, ...]
-    chips: Mapping[int, Chip]
+    chips: Mapping[int, StepLabel]
 
     @property
     def names(self) -> frozenset[str]:
@@ -100,9 +100,9 @@ def _named(arrows: Sequence[Arrow]) -> frozenset[str]:
     return frozenset(name for name, count in found.items() if count <= _NAMED)
 
 
-def drawing(run: Run) -> Drawing:
+def layout_diagram(run: Run) -> Diagram:
     """Give the picture of a run."""
-    height = len(run.moments) * ROW + _BELOW
+    height = len(run.moments) * ROW_HEIGHT + _BELOW
     arrows = tuple(_arrow(run, each, height) for each in run.messages)
     names = _named(arrows)
     named = [
@@ -110,37 +110,37 @@ def drawing(run: Run) -> Drawing:
         for each in arrows
         if each.matters and each.name in names
     ]
-    dots = [(_x(run, each.lane or 0), level(step)) for step, each in enumerate(run.moments)]
-    return Drawing(
+    dots = [(_x(run, each.lane or 0), step_y(step)) for step, each in enumerate(run.moments)]
+    return Diagram(
         height,
         tuple(_column(run, number, height) for number, _ in enumerate(run.lanes)),
         arrows,
-        chips(run, dots, [each.points for each in arrows], named),
+        place_step_labels(run, dots, [each.points for each in arrows], named),
     )
 
 
-def level(step: int) -> int:
+def step_y(step: int) -> int:
     """Give the height at which a step stands."""
-    return step * ROW + ROW // 2
+    return step * ROW_HEIGHT + ROW_HEIGHT // 2
 
 
 def _x(run: Run, lane: int) -> float:
     return round((lane + 0.5) / len(run.lanes) * 100, 2)
 
 
-def _column(run: Run, number: int, height: int) -> Column:
+def _column(run: Run, number: int, height: int) -> Lifeline:
     lane = run.lanes[number]
     down = next((step for word, step in lane.marks if word == "crashed"), None)
-    end = height if down is None else level(down)
-    return Column(lane, _x(run, number), end, down is not None)
+    end = height if down is None else step_y(down)
+    return Lifeline(lane, _x(run, number), end, down is not None)
 
 
 def _arrow(run: Run, message: Message, height: int) -> Arrow:
     is_at_once = message.sent == message.taken  # it comes from above all the same, as the others
-    start = _x(run, message.source), level(message.sent) - is_at_once * ROW // 2
-    bottom = height - 6 if message.taken is None else level(message.taken)
+    start = _x(run, message.source), step_y(message.sent) - is_at_once * ROW_HEIGHT // 2
+    bottom = height - 6 if message.taken is None else step_y(message.taken)
     end = _x(run, message.target), bottom
-    points = [start, *_around(run, start, end), end]
+    points = [start, *_detour_points(run, start, end), end]
     if message.is_lost:  # it ends short of the lane that it never reached
         (x, y), (to_x, to_y) = points[-2:]
         points[-1] = round(x + (to_x - x) * _LOST, 2), round(y + (to_y - y) * _LOST)
@@ -150,7 +150,7 @@ def _arrow(run: Run, message: Message, height: int) -> Arrow:
     return Arrow(message.what, fate, matters, message.sent, until, tuple(points))
 
 
-def _around(run: Run, start: Point, end: Point) -> list[Point]:
+def _detour_points(run: Run, start: Point, end: Point) -> list[Point]:
     """Give where a message steps aside, so that it runs through no step but its own two."""
     points: list[Point] = []
     for lane in range(len(run.lanes)):
@@ -158,8 +158,8 @@ def _around(run: Run, start: Point, end: Point) -> list[Point]:
         if not min(start[0], end[0]) < x < max(start[0], end[0]):
             continue
         crossing = start[1] + (end[1] - start[1]) * (x - start[0]) / (end[0] - start[0])
-        step = min(max(round(crossing / ROW - 0.5), 0), len(run.moments) - 1)
-        dot = level(step)
+        step = min(max(round(crossing / ROW_HEIGHT - 0.5), 0), len(run.moments) - 1)
+        dot = step_y(step)
         if run.moments[step].lane == lane and abs(dot - crossing) < _NEAR:
             points.append((x, dot + (_ASIDE if crossing >= dot else -_ASIDE)))
     return points if start[0] < end[0] else points[::-1]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.html.shape import Extract
+from modelcheck.report.html.shape import Snippet
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -13,17 +13,17 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 
-class Extracts:
+class SnippetTable:
     """Numbers the functions that are asked for."""
 
     def __init__(self, sources: Mapping[str, SourceFile]) -> None:
         """Take the files by the paths of spans."""
         self._sources = sources
         self._numbers: dict[tuple[str, int], int] = {}
-        self._found: list[Extract] = []
+        self._found: list[Snippet] = []
 
     @property
-    def found(self) -> tuple[Extract, ...]:
+    def found(self) -> tuple[Snippet, ...]:
         """What was asked for until now."""
         return tuple(self._found)
 
@@ -36,7 +36,7 @@ class Extracts:
         return self._numbers[at]
 
 
-def _extract(function: Function, source: SourceFile) -> Extract:
+def _extract(function: Function, source: SourceFile) -> Snippet:
     """Cut out the head of a function, to the line that ends with a colon, and its statements."""
     start = function.span.line
     first = min((each.span.line for each in function.body if each.span.line), default=start)
@@ -45,4 +45,4 @@ def _extract(function: Function, source: SourceFile) -> Extract:
     numbers = [*range(start, head + 1), *range(max(first, head + 1), last + 1)]
     lines = tuple((number, source.line(number)) for number in numbers)
     margin = min((len(text) - len(text.lstrip()) for _, text in lines if text.strip()), default=0)
-    return Extract(f"{source.path}:{start}", tuple((n, text[margin:]) for n, text in lines))
+    return Snippet(f"{source.path}:{start}", tuple((n, text[margin:]) for n, text in lines))

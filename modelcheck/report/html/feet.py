@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Foot:
+class FooterRow:
     """A field in the end, for each lane; `is_told` where the claim's own processes differ."""
 
     name: str
@@ -20,22 +20,22 @@ class Foot:
     is_told: bool
 
 
-def feet(run: Run) -> tuple[Foot, ...]:
+def footer_rows(run: Run) -> tuple[FooterRow, ...]:
     """Give the fields that the claim reads and that say something of processes."""
     last = next((each.cells for each in reversed(run.moments) if each.cells), ())
     rows: dict[str, list[tuple[Place, Cell]]] = {}
     for place, cell in zip(run.places, last, strict=bool(last)):
         if place.is_read and place.row == place.field:
             rows.setdefault(place.row, []).append((place, cell))
-    return tuple(_feet(run, rows))
+    return tuple(_rows(run, rows))
 
 
-def _feet(run: Run, rows: dict[str, list[tuple[Place, Cell]]]) -> Iterator[Foot]:
+def _rows(run: Run, rows: dict[str, list[tuple[Place, Cell]]]) -> Iterator[FooterRow]:
     names = [each.name for each in run.lanes]
     for name, cells in rows.items():
         (place, cell), *_ = cells
         if place.sort:
-            known = {place.column: written(place, cell) for place, cell in cells}
+            known = {place.column: format_cell(place, cell) for place, cell in cells}
             values = tuple(known.get(each, "") for each in names)
         elif isinstance(cell, tuple) and cell and {*cell} <= {*names}:
             values = tuple(
@@ -45,10 +45,10 @@ def _feet(run: Run, rows: dict[str, list[tuple[Place, Cell]]]) -> Iterator[Foot]
             continue
         compared = {value for lane, value in zip(run.lanes, values, strict=True) if lane.alias}
         if any(values):
-            yield Foot(name, values, len(compared) > 1)
+            yield FooterRow(name, values, len(compared) > 1)
 
 
-def written(place: Place, cell: Cell) -> str:
+def format_cell(place: Place, cell: Cell) -> str:
     """Give a cell on one line."""
     if isinstance(cell, str):
         return cell

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.report.sweep import CellKind
+from modelcheck.report.sweep import CellVerdict
 from modelcheck.report.sweep_text import point_text
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Square:
+class GridCell:
     """What is known of a point: `kind` says it in a word, `lines` tell more."""
 
     kind: str
@@ -30,10 +30,10 @@ class Grid:
     across: str
     columns: tuple[int, ...]
     down: str
-    rows: tuple[tuple[str, tuple[Square, ...]], ...]
+    rows: tuple[tuple[str, tuple[GridCell, ...]], ...]
 
 
-def grids(sweep: Sweep) -> tuple[Grid, ...]:
+def sweep_grids(sweep: Sweep) -> tuple[Grid, ...]:
     """Give the maps of a sweep."""
     across, *others = sweep.axes
     below = others[0] if others else None
@@ -41,7 +41,7 @@ def grids(sweep: Sweep) -> tuple[Grid, ...]:
     found: list[Grid] = []
     for rest, group in groupby(ordered, lambda cell: cell.point[2:]):
         cells = {cell.point[:2]: _square(cell) for cell in group}
-        rows: list[tuple[str, tuple[Square, ...]]] = []
+        rows: list[tuple[str, tuple[GridCell, ...]]] = []
         for down in [()] if below is None else [((below.name, each),) for each in below.values]:
             squares = tuple(cells[((across.name, each), *down)] for each in across.values)
             rows.append((point_text(down), squares))
@@ -50,20 +50,20 @@ def grids(sweep: Sweep) -> tuple[Grid, ...]:
     return tuple(found)
 
 
-def _square(cell: Cell) -> Square:
+def _square(cell: Cell) -> GridCell:
     lines = [f"not reached: {', '.join(cell.unreached)}"] if cell.unreached else []
     match cell.kind:
-        case CellKind.HOLDS | CellKind.WITHIN:
+        case CellVerdict.HOLDS | CellVerdict.WITHIN:
             pass
-        case CellKind.VIOLATED:
+        case CellVerdict.VIOLATED:
             lines = [
                 f"{name}, {'for ever' if steps is None else f'{steps} steps'}"
                 for name, steps in cell.violated
             ] + lines
-        case CellKind.INCONCLUSIVE | CellKind.REFUSED:
+        case CellVerdict.INCONCLUSIVE | CellVerdict.REFUSED:
             lines = [cell.reason] if cell.reason else []
         case _:
             assert_never(cell.kind)
     if cell.figures is not None:
         lines.append(f"{cell.figures.distinct:,} states")
-    return Square(cell.kind.value, tuple(lines), bool(cell.outside))
+    return GridCell(cell.kind.value, tuple(lines), bool(cell.outside))

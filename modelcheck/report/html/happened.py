@@ -10,24 +10,30 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.expr import Read
+from modelcheck.ir.expr import FieldRead
 from modelcheck.ir.values import Atom, Value
 from modelcheck.ir.walk import Node, walk
-from modelcheck.report.html.compared import Phrase, change, conditions, difference, together
-from modelcheck.report.html.missing import missing
+from modelcheck.report.html.compared import (
+    Phrase,
+    change_phrases,
+    difference_phrases,
+    join_phrases,
+    value_phrases,
+)
+from modelcheck.report.html.missing import find_missing_element
 from modelcheck.semantics.because import (
-    Because,
+    AllOperands,
     Branch,
+    CallExplanation,
     Elements,
+    Explanation,
     Fact,
-    Inside,
-    Together,
     Witness,
-    because,
-    why,
+    explain_claim,
+    explain_expr,
 )
 from modelcheck.semantics.env import EvaluationError
-from modelcheck.semantics.grounding import grounded
+from modelcheck.semantics.grounding import ground
 from modelcheck.semantics.interpret import claim_env
 
 if TYPE_CHECKING:
@@ -36,12 +42,12 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Field, Module
     from modelcheck.semantics.verdict import PropertyResult, Violated
 
-_MOST: Final = 3
+_MAX_PHRASES: Final = 3
 """How many phrases a sentence has."""
 
 
 @dataclass(frozen=True, slots=True)
-class Happened:
+class Headline:
     """A sentence, empty if there is nothing plain to say, and the fields that it is about.
 
     Names of fields stand between backticks.
@@ -51,29 +57,34 @@ class Happened:
     fields: frozenset[str]
 
 
-def happened(module: Module, found: PropertyResult, violated: Violated) -> Happened:
+def violation_headline(module: Module, found: PropertyResult, violated: Violated) -> Headline:
     """Say how the processes that a broken claim names differ in the end, or else how they are."""
-    never = missing(module, found.name, violated)
+    never = find_missing_element(module, found.name, violated)
     if never is not None:
-        return Happened(f"{never.said}.", frozenset({never.name}))
+        return Headline(f"{never.said}.", frozenset({never.name}))
     names = [*dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))]
-    kept = _kept(module, violated)
-    deciding = [*dict.fromkeys(each for each in _deciding(module, found, violated) if each in kept)]
+    kept = _final_values(module, violated)
+    deciding = [
+        *dict.fromkeys(each for each in _deciding_fields(module, found, violated) if each in kept)
+    ]
     ways: list[tuple[str, Callable[[Field, Value], Iterator[Phrase]]]] = [
-        (_lead(violated), lambda field, value: difference(field, value, names)),
-        (_lead(violated), lambda field, value: conditions(field, value, names)),
+        (_lead(violated), lambda field, value: difference_phrases(field, value, names)),
+        (_lead(violated), lambda field, value: value_phrases(field, value, names)),
     ]
     if found.kind is ClaimKind.STEP_INVARIANT:
         old = dict(zip(kept, violated.trace.steps[-2].state or (), strict=True))
         ways = [
-            ("With the last step, ", lambda each, now: change(each, old[each.name], now, names))
+            (
+                "With the last step, ",
+                lambda each, now: change_phrases(each, old[each.name], now, names),
+            )
         ]
     for lead, say in ways:
-        told = [(each, phrase) for each in deciding for phrase in say(*kept[each])][:_MOST]
+        told = [(each, phrase) for each in deciding for phrase in say(*kept[each])][:_MAX_PHRASES]
         if any(phrase.who in {each.name for each in names} for _, phrase in told):
-            said = lead + together([phrase for _, phrase in told])
-            return Happened(f"{said}.", frozenset(each for each, _ in told))
-    return Happened("", frozenset())
+            said = lead + join_phrases([phrase for _, phrase in told])
+            return Headline(f"{said}.", frozenset(each for each, _ in told))
+    return Headline("", frozenset())
 
 
 def _lead(violated: Violated) -> str:
@@ -81,7 +92,7 @@ def _lead(violated: Violated) -> str:
     return "For ever, " if repeats else "In the end, "
 
 
-def _kept(module: Module, violated: Violated) -> dict[str, tuple[Field, Value]]:
+def _final_values(module: Module, violated: Violated) -> dict[str, tuple[Field, Value]]:
     """Give the fields with their last values, but for those that change for ever."""
     trace, loop = violated.trace, violated.loop
     later = trace.steps[trace.depth if loop is None else loop.start :]
@@ -93,28 +104,28 @@ def _kept(module: Module, violated: Violated) -> dict[str, tuple[Field, Value]]:
     }
 
 
-def _deciding(module: Module, found: PropertyResult, violated: Violated) -> Iterator[str]:
+def _deciding_fields(module: Module, found: PropertyResult, violated: Violated) -> Iterator[str]:
     """Give the fields that decide of a claim in the last state, or step."""
     last, binding = violated.trace.steps[-1].state, violated.binding
     before = violated.trace.steps[-2].state if violated.trace.depth else last
     with suppress(EvaluationError):
         for claim in module.temporal:
             if claim.name == found.name and last is not None:
-                for asked in grounded(claim, binding).conditions:
+                for asked in ground(claim, binding).conditions:
                     here = claim_env(module, asked.names, last, last)
-                    yield from _reasons(why(asked.condition, here))
+                    yield from _reasons(explain_expr(asked.condition, here))
         for invariant in module.claims:
             if invariant.name == found.name and last is not None:
                 old = before if invariant.over_steps else None
-                yield from _reasons(because(module, invariant, binding, last, old))
+                yield from _reasons(explain_claim(module, invariant, binding, last, old))
 
 
-def _reasons(told: Because) -> Iterator[str]:
+def _reasons(told: Explanation) -> Iterator[str]:
     """Give the fields that the clauses of an explanation read."""
     match told:
         case Fact(expr):
             yield from _read(expr)
-        case Together(parts=parts):
+        case AllOperands(parts=parts):
             for part in parts:
                 yield from _reasons(part)
         case Witness(body=body):
@@ -125,11 +136,11 @@ def _reasons(told: Because) -> Iterator[str]:
         case Branch(tests=tests, taken=taken):
             for reason in (*tests, taken):
                 yield from () if reason is None else _reasons(reason)
-        case Inside(call, body=body):
+        case CallExplanation(call, body=body):
             for argument in call.arguments:
                 yield from _read(argument)
             yield from _reasons(body)
 
 
 def _read(node: Node) -> Iterator[str]:
-    return (each.name for each in walk(node) if isinstance(each, Read))
+    return (each.name for each in walk(node) if isinstance(each, FieldRead))

@@ -9,11 +9,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.expr import Lookup, Membership, Read
-from modelcheck.ir.values import show
+from modelcheck.ir.expr import FieldRead, Lookup, Membership
+from modelcheck.ir.values import format_value
 from modelcheck.semantics.env import EvaluationError
 from modelcheck.semantics.evaluate import evaluate
-from modelcheck.semantics.grounding import grounded
+from modelcheck.semantics.grounding import ground
 from modelcheck.semantics.interpret import claim_env
 
 if TYPE_CHECKING:
@@ -22,34 +22,36 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Missing:
+class MissingElement:
     """What is said of the field `name`."""
 
     said: str
     name: str
 
 
-def missing(module: Module, claim_name: str, violated: Violated) -> Missing | None:
+def find_missing_element(
+    module: Module, claim_name: str, violated: Violated
+) -> MissingElement | None:
     """Give the first thing that a claim looks for and no state of the run has."""
     states = [each.state for each in violated.trace.steps if each.state is not None]
     conditions = (
         asked
         for claim in module.temporal
         if claim.name == claim_name
-        for asked in grounded(claim, violated.binding).conditions
+        for asked in ground(claim, violated.binding).conditions
     )
     for asked in conditions:
         match asked.condition:
-            case Membership(element, Read(name) | Lookup(Read(name)) as held):
+            case Membership(element, FieldRead(name) | Lookup(FieldRead(name)) as held):
                 moments = [claim_env(module, asked.names, each, each) for each in states]
                 with suppress(EvaluationError):
                     if any(evaluate(asked.condition, each) for each in moments):
                         continue
-                    what = show(evaluate(element, moments[-1]))
-                    if isinstance(held, Read):
-                        return Missing(f"{what} is never in `{name}`", name)
-                    who = show(evaluate(held.key, moments[-1]))
-                    return Missing(f"{who} never has {what} in `{name}`", name)
+                    what = format_value(evaluate(element, moments[-1]))
+                    if isinstance(held, FieldRead):
+                        return MissingElement(f"{what} is never in `{name}`", name)
+                    who = format_value(evaluate(held.key, moments[-1]))
+                    return MissingElement(f"{who} never has {what} in `{name}`", name)
             case _:
                 pass
     return None

@@ -5,12 +5,12 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.values import MapValue, ordered, show
-from modelcheck.report.html.shape import Obstacle, Part
-from modelcheck.report.phrases import place_of
-from modelcheck.report.prove_text import obstacle_text, values_text
-from modelcheck.report.sentences import own_sentence
-from modelcheck.report.steps import step_words
+from modelcheck.ir.values import MapValue, format_value, sorted_canonically
+from modelcheck.report.html.shape import CtiView, Part
+from modelcheck.report.phrases import claim_location
+from modelcheck.report.prove_text import cti_text, values_text
+from modelcheck.report.sentences import claim_docstring
+from modelcheck.report.steps import format_step
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from modelcheck.report.outcome import Outcome
 
 
-def obstacles(outcome: Outcome) -> Iterator[Obstacle]:
+def cti_views(outcome: Outcome) -> Iterator[CtiView]:
     """Give the step that is in the way of each claim that is not inductive."""
     proofs = {each.name: each for each in outcome.result.proofs}
     for each in outcome.result.properties:
@@ -30,13 +30,13 @@ def obstacles(outcome: Outcome) -> Iterator[Obstacle]:
         start, end = found.trace.steps
         after = end.state or start.state or ()
         fields = zip(module.fields, start.state or (), after, strict=True)
-        yield Obstacle(
+        yield CtiView(
             name=each.name,
-            sentence=own_sentence(module, each.name),
-            place=place_of(outcome, each),
-            because=_sentence(obstacle_text(outcome, each, found)),
+            sentence=claim_docstring(module, each.name),
+            place=claim_location(outcome, each),
+            because=_sentence(cti_text(outcome, each, found)),
             model=values_text(found.values),
-            step=step_words(module, end),
+            step=format_step(module, end),
             parts=tuple(chain(*(_parts(field.name, old, new) for field, old, new in fields))),
             error=end.error or "",
         )
@@ -50,8 +50,8 @@ def _parts(name: str, old: Value, new: Value) -> Iterator[Part]:
     """Give a field of both states; of a dict, what it has under each key."""
     match old, new:
         case MapValue(), MapValue() if old or new:
-            for key in ordered({*old, *new}):
-                values = (show(each[key]) if key in each else "" for each in (old, new))
-                yield Part(f"{name}[{show(key)}]", *values)
+            for key in sorted_canonically({*old, *new}):
+                values = (format_value(each[key]) if key in each else "" for each in (old, new))
+                yield Part(f"{name}[{format_value(key)}]", *values)
         case _:
-            yield Part(name, show(old), show(new))
+            yield Part(name, format_value(old), format_value(new))

@@ -12,56 +12,60 @@ from typing import TYPE_CHECKING, Any, Final
 from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
-from modelcheck.report.html.drawing import drawing, level
-from modelcheck.report.html.feet import feet
-from modelcheck.report.html.fitting import beside, told_in
-from modelcheck.report.html.grid import grids
-from modelcheck.report.html.taking_part import MANY
-from modelcheck.report.sweep_text import sweep_lines
-from modelcheck.report.verified_text import ABOUT, TITLE, counted, where
-from modelcheck.source.visible import visible_lines
+from modelcheck.report.html.drawing import layout_diagram, step_y
+from modelcheck.report.html.feet import footer_rows
+from modelcheck.report.html.fitting import step_arguments_label, step_change_labels
+from modelcheck.report.html.grid import sweep_grids
+from modelcheck.report.html.taking_part import MAX_UNFILTERED_LANES
+from modelcheck.report.sweep_text import legend_lines
+from modelcheck.report.verified_text import INTRODUCTION, TITLE, holds_in_text, totals_text
+from modelcheck.source.visible import escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.report.html.shape import Cell, Chapter, Moment, Run
+    from modelcheck.report.html.shape import Cell, Run, SpecView, StepView
     from modelcheck.report.json_values import Json
     from modelcheck.report.sweep import Sweep
-    from modelcheck.report.verified import Verified
+    from modelcheck.report.verified import SpecSummary
 
 
 _BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
 
 
-def section(chapter: Chapter) -> str:
+def section(chapter: SpecView) -> str:
     """Give the part of the page that is about a spec."""
     return _template("chapter.html").render(
         chapter=chapter,
-        drawing=drawing,
-        level=level,
-        beside=beside,
-        told_in=told_in,
-        feet=feet,
-        many=MANY,
-        data=_data,
-        parts=_parts,
-        who=_who,
+        drawing=layout_diagram,
+        level=step_y,
+        beside=step_arguments_label,
+        told_in=step_change_labels,
+        feet=footer_rows,
+        many=MAX_UNFILTERED_LANES,
+        data=_trace_json,
+        parts=_split_at_word_breaks,
+        who=_actor_name,
     )
 
 
 def sweep_section(sweep: Sweep, text: str) -> str:
     """Give the part of the page that is a map; `text` is the report of the sweep as text."""
     # The map has words for the marks of the text.
-    lines = [each.removeprefix("* ") for each in sweep_lines(sweep) if not each.startswith("-")]
+    lines = [each.removeprefix("* ") for each in legend_lines(sweep) if not each.startswith("-")]
     template = _template("sweep.html")
-    return template.render(spec=sweep.spec, grids=grids(sweep), lines=lines, text=text)
+    return template.render(spec=sweep.spec, grids=sweep_grids(sweep), lines=lines, text=text)
 
 
-def verified_document(specs: Sequence[Verified]) -> str:
+def summary_document(specs: Sequence[SpecSummary]) -> str:
     """Give the whole file that says what holds of the specs of a folder."""
     template = _template("verified.html")
     return template.render(
-        title=TITLE, about=ABOUT, counted=counted(specs), specs=specs, where=where
+        title=TITLE,
+        about=INTRODUCTION,
+        counted=totals_text(specs),
+        specs=specs,
+        where=holds_in_text,
     )
 
 
@@ -88,7 +92,7 @@ def document(title: str, sections: Sequence[str]) -> str:
 def _template(name: str) -> Any:  # noqa: ANN401  # jinja2 does not say
     environment = Environment(
         autoescape=True,
-        finalize=_shown,
+        finalize=_escape_invisible,
         loader=FunctionLoader(_text),
         trim_blocks=True,
         lstrip_blocks=True,
@@ -97,7 +101,7 @@ def _template(name: str) -> Any:  # noqa: ANN401  # jinja2 does not say
     return environment.get_template(name)
 
 
-def _parts(name: str) -> list[str]:
+def _split_at_word_breaks(name: str) -> list[str]:
     """Give the parts of a name between which it may break where there is no room."""
     return _BREAK.split(name)
 
@@ -106,17 +110,17 @@ def _text(name: str) -> str:
     return files("modelcheck.report.html").joinpath(name).read_text(encoding="utf-8").rstrip("\n")
 
 
-def _shown(value: object) -> object:
+def _escape_invisible(value: object) -> object:
     """Write out what cannot be seen in a text, and what would turn its direction."""
-    return visible_lines(value) if type(value) is str else value
+    return escape_controls_multiline(value) if type(value) is str else value
 
 
-def _data(run: Run) -> Markup:
+def _trace_json(run: Run) -> Markup:
     """Give what the script shows of a run, as JSON that ends no element of HTML."""
     states = [each.cells for each in run.moments]
     steps: list[Json] = [
         {
-            "who": _who(run, each),
+            "who": _actor_name(run, each),
             "action": each.action,
             "given": each.given,
             "says": each.says,
@@ -144,7 +148,7 @@ def _data(run: Run) -> Markup:
     return Markup(safe)  # noqa: S704  # no character of it means anything in HTML
 
 
-def _who(run: Run, moment: Moment) -> str:
+def _actor_name(run: Run, moment: StepView) -> str:
     """Give the name of who acts, which is empty for a step of nobody."""
     lane = None if moment.lane is None else run.lanes[moment.lane]
     return "" if lane is None or lane.sort is None else lane.name
@@ -162,7 +166,7 @@ def _changed(before: tuple[Cell, ...], after: tuple[Cell, ...]) -> dict[str, Jso
 def _visible(json: Json) -> Json:
     match json:
         case str():
-            return visible_lines(json)
+            return escape_controls_multiline(json)
         case list():
             return [_visible(each) for each in json]
         case dict():

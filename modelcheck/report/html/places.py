@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
-from modelcheck.ir.values import BagValue, MapValue, Value, ordered, show
+from modelcheck.ir.values import BagValue, MapValue, Value, format_value, sorted_canonically
 from modelcheck.report.html.shape import Cell, Place
-from modelcheck.report.processes.items import inside, is_link
-from modelcheck.semantics.membership import all_values
+from modelcheck.report.processes.items import is_channel_type, nested_items
+from modelcheck.semantics.membership import enumerate_type
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -24,7 +24,7 @@ _Path: TypeAlias = tuple[Value, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Spot:
+class CellPath:
     """Where the value of a place is: in which field, by number, and there under which keys.
 
     Links have one place for all that is on its way, since most of their collections are empty.
@@ -36,36 +36,36 @@ class Spot:
     is_link: bool
 
 
-def spots(module: Module, first: State, read: Collection[str]) -> tuple[Spot, ...]:
+def cell_paths(module: Module, first: State, read: Collection[str]) -> tuple[CellPath, ...]:
     """Give the places of the states of a run that begins with `first`.
 
     `read` has the fields that the claim reads.
     """
-    found: list[Spot] = []
+    found: list[CellPath] = []
     for number, (each, value) in enumerate(zip(module.fields, first, strict=True)):
-        if is_link(each.type):
+        if is_channel_type(each.type):
             place = Place(each.name, each.name, "", "", "{}", each.name in read)
-            found.append(Spot(place, number, (), is_link=True))
+            found.append(CellPath(place, number, (), is_link=True))
             continue
-        for row, column, sort, inner, path in _spread(each.name, each.type, value, ()):
+        for row, column, sort, inner, path in _expand_map(each.name, each.type, value, ()):
             empty = "[]" if isinstance(inner, ListType) else "{}"
             place = Place(each.name, row, column, sort, empty, each.name in read)
-            found.append(Spot(place, number, path, is_link=False))
+            found.append(CellPath(place, number, path, is_link=False))
     return tuple(found)
 
 
-def _spread(
+def _expand_map(
     row: str, type_: Type, value: Value, path: _Path
 ) -> Iterator[tuple[str, str, str, Type, _Path]]:
     """Spread a map over the columns of a table; one of maps, over rows as well."""
     match type_, value:
         case MapType(SortType() | EnumType() as sort, inner), MapValue():
-            for key in all_values(sort):
+            for key in enumerate_type(sort):
                 at = value.get(key, None)
                 if _is_total(inner, at):
-                    yield from _spread(f"{row}[{show(key)}]", inner, at, (*path, key))
+                    yield from _expand_map(f"{row}[{format_value(key)}]", inner, at, (*path, key))
                 else:
-                    yield row, show(key), sort.name, inner, (*path, key)
+                    yield row, format_value(key), sort.name, inner, (*path, key)
         case _:
             yield row, "", "", type_, path
 
@@ -79,17 +79,18 @@ def _is_total(type_: Type, value: Value) -> bool:
             return False
 
 
-def cells(found: Sequence[Spot], state: State | None) -> tuple[Cell, ...]:
+def cell_values(found: Sequence[CellPath], state: State | None) -> tuple[Cell, ...]:
     """Give what stands at each place of a state; nothing if the step has failed and has none."""
     return () if state is None else tuple(_cell(state[each.field], each) for each in found)
 
 
-def _cell(value: Value, spot: Spot) -> Cell:
+def _cell(value: Value, spot: CellPath) -> Cell:
     """Give what stands at a place, an empty text where a map has no such key."""
     if spot.is_link:
         return tuple(
-            f"{' to '.join(map(show, keys))}: {show(each)}{f' x{n}' if n > 1 else ''}"
-            for keys, each, n in inside(value)
+            f"{' to '.join(map(format_value, keys))}: "
+            f"{format_value(each)}{f' x{n}' if n > 1 else ''}"
+            for keys, each, n in nested_items(value)
         )
     for key in spot.path:
         if not isinstance(value, MapValue) or key not in value:
@@ -97,12 +98,14 @@ def _cell(value: Value, spot: Spot) -> Cell:
         value = value[key]
     match value:
         case frozenset():
-            return tuple(map(show, ordered(value)))
+            return tuple(map(format_value, sorted_canonically(value)))
         case tuple():
-            return tuple(map(show, value))
+            return tuple(map(format_value, value))
         case MapValue(items):
-            return tuple(f"{show(key)}: {show(each)}" for key, each in items)
+            return tuple(f"{format_value(key)}: {format_value(each)}" for key, each in items)
         case BagValue(counts):
-            return tuple(show(each) if n == 1 else f"{show(each)} x{n}" for each, n in counts)
+            return tuple(
+                format_value(each) if n == 1 else f"{format_value(each)} x{n}" for each, n in counts
+            )
         case _:
-            return show(value)
+            return format_value(value)

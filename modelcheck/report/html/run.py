@@ -5,20 +5,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.expr import Call, Read
-from modelcheck.ir.values import show
+from modelcheck.ir.expr import Call, FieldRead
+from modelcheck.ir.values import format_value
 from modelcheck.ir.walk import walk
-from modelcheck.report.choices import Chooser, choice_lines
-from modelcheck.report.html.extracts import Extracts
-from modelcheck.report.html.feet import written
-from modelcheck.report.html.places import Spot, cells, spots
-from modelcheck.report.html.shape import Cell, Moment, Run, Truth
-from modelcheck.report.html.taking_part import taking_part
-from modelcheck.report.processes.actors import actors
-from modelcheck.report.processes.lanes import lanes, marking, processes
-from modelcheck.report.processes.messages import messages
-from modelcheck.report.processes.ran import ran
-from modelcheck.report.sentences import first_sentence
+from modelcheck.report.choices import ChoiceLabeler, choice_lines
+from modelcheck.report.html.extracts import SnippetTable
+from modelcheck.report.html.feet import format_cell
+from modelcheck.report.html.places import CellPath, cell_paths, cell_values
+from modelcheck.report.html.shape import Cell, ClaimTimeline, Run, StepView
+from modelcheck.report.html.taking_part import drop_idle_lanes
+from modelcheck.report.processes.actors import infer_actors
+from modelcheck.report.processes.lanes import fault_fields, lanes, processes
+from modelcheck.report.processes.messages import infer_messages
+from modelcheck.report.processes.ran import executed_lines
+from modelcheck.report.sentences import first_paragraph
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class About:
+class TraceContext:
     """What a run is shown for: `functions` say it, of these values; false in the steps `broken`.
 
     `fields` are those that the run is about, `lost` is as in `Violated`.
@@ -39,45 +39,45 @@ class About:
 
     functions: tuple[Function, ...]
     binding: Binding
-    truths: tuple[Truth, ...]
+    truths: tuple[ClaimTimeline, ...]
     broken: tuple[int, ...]
     fields: frozenset[str] = frozenset()
     loop: int | None = None
     lost: int | None = None
 
 
-def run(module: Typed, sources: Mapping[str, SourceFile], trace: Trace, about: About) -> Run:
+def run(module: Typed, sources: Mapping[str, SourceFile], trace: Trace, about: TraceContext) -> Run:
     """Give all that the page shows of `trace`, which is a run of `module`.
 
     Cost: that of taking each step again, in the interpreter.
     """
     first = trace.steps[0].state
     read = frozenset(_fields_read(about.functions))
-    found = () if first is None else spots(module, first, read)
-    extracts, acting = Extracts(sources), actors(module, trace)
+    found = () if first is None else cell_paths(module, first, read)
+    extracts, acting = SnippetTable(sources), infer_actors(module, trace)
     among = processes(module, trace, acting)
-    sent = messages(module, trace, acting, among)
+    sent = infer_messages(module, trace, acting, among)
     shown = tuple(each.place for each in found)
-    shown_for = about.fields - {module.fields[number].name for number, _, _ in marking(module)}
-    moments: list[Moment] = []
-    chooser = Chooser(module)
+    shown_for = about.fields - {module.fields[number].name for number, _, _ in fault_fields(module)}
+    moments: list[StepView] = []
+    chooser = ChoiceLabeler(module)
     before, was = None, tuple[Cell, ...]()
     for step, who in zip(trace.steps, acting, strict=True):
         action = None if step.action is None else module.action(step.action)
         function, by = (module.init, None) if action is None else (action.function, action.by)
         state = step.state
-        now = cells(found, state)
+        now = cell_values(found, state)
         lane = among.index(who) if who is not None else len(among)
         changes = list(_changes(found, was, now, who))
         chosen = () if before is None else chooser.choices(before, step)
         moments.append(
-            Moment(
+            StepView(
                 lane=None if step.action is None else lane,
                 action=step.action or function.name,
                 given=", ".join(
-                    show(each) for name, each in step.arguments if name != by or who is None
+                    format_value(each) for name, each in step.arguments if name != by or who is None
                 ),
-                says=first_sentence(function.doc),
+                says=first_paragraph(function.doc),
                 marks=tuple(text for field, text in changes if field in shown_for),
                 told=(
                     *choice_lines(each for each in chosen if each.is_whole),
@@ -86,7 +86,7 @@ def run(module: Typed, sources: Mapping[str, SourceFile], trace: Trace, about: A
                 cells=now,
                 ran=tuple(
                     (extracts.number(each.function), each.lines)
-                    for each in ran(module, before, step)
+                    for each in executed_lines(module, before, step)
                     if each.function.span.path in sources
                 ),
                 error=step.error,
@@ -105,11 +105,11 @@ def run(module: Typed, sources: Mapping[str, SourceFile], trace: Trace, about: A
         loop=about.loop,
         lost=about.lost,
     )
-    return taking_part(whole)
+    return drop_idle_lanes(whole)
 
 
 def _changes(
-    found: Sequence[Spot], was: tuple[Cell, ...], now: tuple[Cell, ...], who: Atom | None
+    found: Sequence[CellPath], was: tuple[Cell, ...], now: tuple[Cell, ...], who: Atom | None
 ) -> Iterator[tuple[str, str]]:
     """Say what a step of `who` changed of what the claim reads: `log + Message1`, with the field.
 
@@ -122,14 +122,14 @@ def _changes(
         is_own = who is not None and place.column == who.name and place.row == place.field
         name = place.row if is_own or not place.column else f"{place.row}[{place.column}]"
         if isinstance(before, str) or isinstance(after, str):
-            yield place.field, f"{name} = {written(place, after)}"
+            yield place.field, f"{name} = {format_cell(place, after)}"
         elif place.empty != "[]":
             yield from ((place.field, f"{name} + {each}") for each in after if each not in before)
             yield from ((place.field, f"{name} - {each}") for each in before if each not in after)
         elif after[: len(before)] == before:
             yield place.field, f"{name} + {', '.join(after[len(before) :])}"
         else:
-            yield place.field, f"{name} = {written(place, after)}"
+            yield place.field, f"{name} = {format_cell(place, after)}"
 
 
 def _fields_read(functions: tuple[Function, ...]) -> Iterator[str]:
@@ -141,7 +141,7 @@ def _fields_read(functions: tuple[Function, ...]) -> Iterator[str]:
             continue
         known.add(id(function))
         for node in (node for each in function.body for node in walk(each)):
-            if isinstance(node, Read):
+            if isinstance(node, FieldRead):
                 yield node.name
             if isinstance(node, Call):
                 pending.append(node.function)

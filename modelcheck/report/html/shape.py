@@ -30,7 +30,7 @@ class Place:
 
 
 @dataclass(frozen=True, slots=True)
-class Extract:
+class Snippet:
     """A function of the source: where it stands, and its numbered lines without the docstring."""
 
     place: str
@@ -38,7 +38,7 @@ class Extract:
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class StepView:
     """A step and the state after it, which has a cell for each place; none if it has no state.
 
     `lane` is who acts, `given` has the other arguments, and `ran` the lines that ran, by the number
@@ -59,7 +59,7 @@ class Moment:
 
 
 @dataclass(frozen=True, slots=True)
-class Truth:
+class ClaimTimeline:
     """Whether a claim is true after each step; `None` where that cannot be said.
 
     A condition is part of a claim about whole runs, and may well be false now and then.
@@ -79,11 +79,11 @@ class Run:
     """
 
     lanes: tuple[Lane, ...]
-    moments: tuple[Moment, ...]
+    moments: tuple[StepView, ...]
     messages: tuple[Message, ...]
     places: tuple[Place, ...]
-    extracts: tuple[Extract, ...]
-    truths: tuple[Truth, ...]
+    extracts: tuple[Snippet, ...]
+    truths: tuple[ClaimTimeline, ...]
     broken: tuple[int, ...]
     loop: int | None = None
     idle: tuple[str, ...] = ()
@@ -115,7 +115,7 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
+class VerdictView:
     """A claim or cover that no run breaks, and what is known of it.
 
     `needs` has the assumptions that a proof cannot do without.
@@ -138,7 +138,7 @@ class Part:
 
 
 @dataclass(frozen=True, slots=True)
-class Obstacle:
+class CtiView:
     """A step that is in the way of an induction, between two states that no run need reach.
 
     `error` is what it raises.
@@ -155,7 +155,7 @@ class Obstacle:
 
 
 @dataclass(frozen=True, slots=True)
-class Chapter:
+class SpecView:
     """A spec under its parameters: what was found, in how many states, and all of it as text.
 
     `name` is that of the class, and `says` its first sentence; `declared` says of a broken twin
@@ -169,11 +169,11 @@ class Chapter:
     verdict: str
     reason: str
     model: str
-    known: tuple[Known, ...]
+    known: tuple[VerdictView, ...]
     findings: tuple[Finding, ...]
     figures: str
     text: str
     is_proof: bool
-    obstacles: tuple[Obstacle, ...] = ()
+    obstacles: tuple[CtiView, ...] = ()
     lemmas: tuple[str, ...] = ()
     """The lemmas that were found, as methods to paste."""

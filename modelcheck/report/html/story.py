@@ -4,29 +4,29 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.ir.values import show
-from modelcheck.report.because import because_told
-from modelcheck.report.check_text import add_figures
-from modelcheck.report.endless import endless_text, fair_lines, missing_text
-from modelcheck.report.html.happened import happened
-from modelcheck.report.html.obstacles import obstacles
-from modelcheck.report.html.run import About, run
-from modelcheck.report.html.shape import Chapter, Finding, Known
-from modelcheck.report.html.truths import truths
-from modelcheck.report.html.waiting import waiting
+from modelcheck.ir.values import format_value
+from modelcheck.report.because import explain_violation_unwrapped
+from modelcheck.report.check_text import add_statistics
+from modelcheck.report.endless import fairness_lines, lasso_length_text, missing_fairness_text
+from modelcheck.report.html.happened import violation_headline
+from modelcheck.report.html.obstacles import cti_views
+from modelcheck.report.html.run import TraceContext, run
+from modelcheck.report.html.shape import Finding, SpecView, VerdictView
+from modelcheck.report.html.truths import claim_timelines
+from modelcheck.report.html.waiting import explain_blocked_processes
 from modelcheck.report.phrases import (
+    claim_location,
+    debug_command_lines,
+    inconclusive_reason_text,
     length_text,
-    look_lines,
     model_text,
-    place_of,
     steps_text,
-    what_is_broken,
-    why_open,
+    violation_title,
 )
-from modelcheck.report.prove_text import need_text, proved_model, values_text
-from modelcheck.report.rows import Page, Rows
-from modelcheck.report.sentences import first_sentence, sentence_of, what_is_claimed
-from modelcheck.report.untested import cut_text, run_to, untested_line
+from modelcheck.report.prove_text import proved_model, required_assumption_text, values_text
+from modelcheck.report.rows import LabeledRows, RenderOptions
+from modelcheck.report.sentences import claim_description, docstring_summary, first_paragraph
+from modelcheck.report.untested import cut_text, vacuity_line, vacuity_trace
 from modelcheck.semantics.verdict import Holds, Inconclusive, Method, Violated
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ _WIDTH = 90
 """How wide the figures are."""
 
 
-def chapter(outcome: Outcome, text: str) -> Chapter:
+def build_spec_view(outcome: Outcome, text: str) -> SpecView:
     """Give what the page says of a spec; `text` is its report as text.
 
     Cost: that of taking the steps of each run that is shown again, in the interpreter.
@@ -52,7 +52,7 @@ def chapter(outcome: Outcome, text: str) -> Chapter:
     ]
     runs = [None, *((each.trace, each.loop) for _, each in violated)]
     broken = tuple(
-        _broken(
+        _violation_view(
             outcome,
             each,
             verdict,
@@ -61,25 +61,27 @@ def chapter(outcome: Outcome, text: str) -> Chapter:
         for last, (each, verdict) in zip(runs, violated, strict=False)
     )
     reached = [
-        _reached(outcome, each, each.witness) for each in result.covers if each.witness is not None
+        _cover_view(outcome, each, each.witness)
+        for each in result.covers
+        if each.witness is not None
     ]
     is_proof = result.method in {Method.INDUCTION, Method.FOR_ALL}
-    figures = Rows(Page(_WIDTH))
-    add_figures(figures, outcome)
-    return Chapter(
+    figures = LabeledRows(RenderOptions(_WIDTH))
+    add_statistics(figures, outcome)
+    return SpecView(
         spec=outcome.spec,
         name=outcome.module.name,
-        says=first_sentence(outcome.module.doc),
+        says=first_paragraph(outcome.module.doc),
         declared=_declared(outcome),
         verdict=outcome.verdict.value,
         reason=outcome.reason or "",
         model=proved_model(outcome),
-        known=(*_known(outcome), *_untested(outcome), *_lemmas(outcome)),
+        known=(*_verdict_views(outcome), *_untested(outcome), *_lemmas(outcome)),
         findings=(*(broken or reached), *_cuts(outcome)),
         figures=figures.text(),
         text=text,
         is_proof=is_proof,
-        obstacles=tuple(obstacles(outcome)),
+        obstacles=tuple(cti_views(outcome)),
         lemmas=tuple(each.method for each in result.lemmas),
     )
 
@@ -90,11 +92,11 @@ def _declared(outcome: Outcome) -> str:
     return "not as declared" if outcome.differs else "as declared"
 
 
-def _known(outcome: Outcome) -> Iterator[Known]:
+def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
     """Give the claims that are not broken, and the covers."""
-    functions = outcome.module.judged()
+    functions = outcome.module.evaluated_claims()
     for each in outcome.result.properties:
-        says = sentence_of(functions.get(each.name))
+        says = docstring_summary(functions.get(each.name))
         match each.verdict:
             case Holds(method=Method.INDUCTION | Method.FOR_ALL, within=within):
                 word = f"proved within {' and '.join(within)}" if within else "proved"
@@ -102,41 +104,45 @@ def _known(outcome: Outcome) -> Iterator[Known]:
             case Holds(fair=fair, within=within):
                 names = ", ".join(name for name, _ in fair)
                 word = f"holds within {' and '.join(within)}" if within else "holds"
-                yield Known(word, each.name, says, f"by fairness of {names}" if names else "")
+                yield VerdictView(word, each.name, says, f"by fairness of {names}" if names else "")
             case Inconclusive(reason):
-                yield Known("inconclusive", each.name, says, why_open(reason))
+                yield VerdictView("inconclusive", each.name, says, inconclusive_reason_text(reason))
             case Violated():
                 pass
             case _:
                 assert_never(each.verdict)
     for cover in outcome.result.covers:
-        says = sentence_of(functions.get(cover.name))
+        says = docstring_summary(functions.get(cover.name))
         if cover.witness is not None:
-            yield Known("reached", cover.name, says, f"after {steps_text(cover.witness.depth)}")
+            yield VerdictView(
+                "reached", cover.name, says, f"after {steps_text(cover.witness.depth)}"
+            )
         elif outcome.result.is_answered:
-            yield Known("unreached", cover.name, says, "so the claims may be vacuous")
+            yield VerdictView("unreached", cover.name, says, "so the claims may be vacuous")
 
 
-def _untested(outcome: Outcome) -> Iterator[Known]:
+def _untested(outcome: Outcome) -> Iterator[VerdictView]:
     for each in outcome.result.untested:
-        line = untested_line(each, outcome.module, outcome.sources)
-        yield Known("untested", each.name, "", line.removeprefix(f"{each.name}: "))
+        line = vacuity_line(each, outcome.module, outcome.sources)
+        yield VerdictView("untested", each.name, "", line.removeprefix(f"{each.name}: "))
 
 
 def _cuts(outcome: Outcome) -> Iterator[Finding]:
     """Yield each distinct trace to the cut that makes a liveness claim vacuous."""
     module, sources, shown = outcome.module, outcome.sources, set["Trace"]()
     for each in outcome.result.untested:
-        trace = run_to(each)
+        trace = vacuity_trace(each)
         if trace is None or trace in shown or not each.is_vacuous_liveness:
             continue
         shown.add(trace)
-        about = About(_functions(outcome, each.name), (), truths(module, sources, trace, None), ())
-        span = module.judged()[each.name].span
+        about = TraceContext(
+            _functions(outcome, each.name), (), claim_timelines(module, sources, trace, None), ()
+        )
+        span = module.evaluated_claims()[each.name].span
         yield Finding(
             is_broken=False,
             name=f"the cut ({each.name})",
-            sentence=untested_line(each, module, sources),
+            sentence=vacuity_line(each, module, sources),
             happened="",
             place=f"{span.path}:{span.line}",
             length=cut_text(trace),
@@ -149,83 +155,84 @@ def _cuts(outcome: Outcome) -> Iterator[Finding]:
         )
 
 
-def _proved(outcome: Outcome, name: str, says: str, word: str) -> Known:
+def _proved(outcome: Outcome, name: str, says: str, word: str) -> VerdictView:
     """Give a claim that is proved: how, and from which assumptions."""
     proof = next((each for each in outcome.result.proofs if each.name == name), None)
     if proof is None:
-        return Known(word, name, says, "")
+        return VerdictView(word, name, says, "")
     steps = f"by induction over {steps_text(proof.k or 1)}"
-    needs = tuple(need_text(each) for each in proof.needs if each.is_needed)
+    needs = tuple(required_assumption_text(each) for each in proof.needs if each.is_needed)
     invariant = tuple(f"the invariant {each}" for each in proof.found)
-    return Known(word, name, says, steps, (*needs, *invariant))
+    return VerdictView(word, name, says, steps, (*needs, *invariant))
 
 
-def _lemmas(outcome: Outcome) -> Iterator[Known]:
+def _lemmas(outcome: Outcome) -> Iterator[VerdictView]:
     """Give the lemmas that proofs have made use of."""
     claimed = {each.name for each in outcome.result.properties}
     used = {name for each in outcome.result.proofs for name in each.lemmas} - claimed
     for claim in outcome.module.claims:
         if claim.name in used:
-            yield Known("lemma", claim.name, sentence_of(claim.function), "")
+            yield VerdictView("lemma", claim.name, docstring_summary(claim.function), "")
 
 
-def _broken(
+def _violation_view(
     outcome: Outcome, found: PropertyResult, violated: Violated, *, is_again: bool
 ) -> Finding:
     trace, loop = violated.trace, violated.loop
     proof = next((each for each in outcome.result.proofs if each.name == found.name), None)
     module = outcome.module_of(found.name)
-    told = truths(module, outcome.sources, trace, found)
+    told = claim_timelines(module, outcome.sources, trace, found)
     along = next((each.held for each in told if each.name == found.name), None)
     broken = [number for number, held in enumerate(along or ()) if held is False]
-    what = happened(module, found, violated)
-    about = About(
+    what = violation_headline(module, found, violated)
+    about = TraceContext(
         _functions(outcome, found.name),
         violated.binding,
         told,
-        tuple(broken) or ((trace.depth,) if loop is None else tuple(_repeated(loop.start, trace))),
+        tuple(broken)
+        or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
         what.fields,
         None if loop is None else loop.start,
         violated.lost,
     )
-    notes = [] if loop is None else [*fair_lines(module, loop, trace)]
+    notes = [] if loop is None else [*fairness_lines(module, loop, trace)]
     if loop is not None and (loop.missing or loop.is_lost):
-        notes.append(missing_text(loop))
-    length = length_text(outcome, trace) if loop is None else endless_text(trace, loop.start)
+        notes.append(missing_fairness_text(loop))
+    length = length_text(outcome, trace) if loop is None else lasso_length_text(trace, loop.start)
     return Finding(
         is_broken=True,
-        name=what_is_broken(found),
-        sentence=what_is_claimed(outcome, found),
+        name=violation_title(found),
+        sentence=claim_description(outcome, found),
         happened=what.said,
-        place=place_of(outcome, found),
+        place=claim_location(outcome, found),
         length=length if proof is None else steps_text(trace.depth),
         model=model_text(outcome) if proof is None else values_text(proof.values),
-        because=tuple(because_told(module, outcome.sources, found)),
-        waiting=tuple(waiting(module, outcome.sources, found, violated)),
+        because=tuple(explain_violation_unwrapped(module, outcome.sources, found)),
+        waiting=tuple(explain_blocked_processes(module, outcome.sources, found, violated)),
         notes=tuple(notes),
-        look=tuple(look_lines(outcome, found.name, trace.depth)) if proof is None else (),
+        look=tuple(debug_command_lines(outcome, found.name, trace.depth)) if proof is None else (),
         run=None if is_again else run(module, outcome.sources, trace, about),
     )
 
 
-def _repeated(start: int, trace: Trace) -> range:
+def _loop_steps(start: int, trace: Trace) -> range:
     """Give the steps that are taken for ever, or the last where a run ends."""
     return range(min(start + 1, trace.depth), trace.depth + 1)
 
 
-def _reached(outcome: Outcome, found: CoverResult, trace: Trace) -> Finding:
-    about = About(
+def _cover_view(outcome: Outcome, found: CoverResult, trace: Trace) -> Finding:
+    about = TraceContext(
         _functions(outcome, found.name),
         found.binding,
-        truths(outcome.module, outcome.sources, trace, None),
+        claim_timelines(outcome.module, outcome.sources, trace, None),
         (),
     )
-    given = ", ".join(f"{name} = {show(value)}" for name, value in found.binding)
-    function = outcome.module.judged()[found.name]
+    given = ", ".join(f"{name} = {format_value(value)}" for name, value in found.binding)
+    function = outcome.module.evaluated_claims()[found.name]
     return Finding(
         is_broken=False,
         name=found.name,
-        sentence=sentence_of(function) or found.name,
+        sentence=docstring_summary(function) or found.name,
         happened="",
         place=f"{function.span.path}:{function.span.line}",
         length=length_text(outcome, trace),
@@ -233,7 +240,7 @@ def _reached(outcome: Outcome, found: CoverResult, trace: Trace) -> Finding:
         because=(),
         waiting=(),
         notes=(f"with {given}",) if given else (),
-        look=tuple(look_lines(outcome, found.name, trace.depth)),
+        look=tuple(debug_command_lines(outcome, found.name, trace.depth)),
         run=run(outcome.module, outcome.sources, trace, about),
     )
 
@@ -243,5 +250,5 @@ def _functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
     for each in outcome.module.temporal:
         if each.name == name:
             return each.bodies
-    function = outcome.module.judged().get(name)
+    function = outcome.module.evaluated_claims().get(name)
     return () if function is None else (function,)

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from modelcheck.report.html.shape import Run
 
-MANY: Final = 8
+MAX_UNFILTERED_LANES: Final = 8
 """So many lanes stand beside the chosen step, and all of them are drawn."""
 
 
-def taking_part(run: Run) -> Run:
+def drop_idle_lanes(run: Run) -> Run:
     """Leave out who neither acts nor is sent anything nor named, where there are many lanes."""
-    if len(run.lanes) <= MANY:
+    if len(run.lanes) <= MAX_UNFILTERED_LANES:
         return run
     busy = {each.lane for each in run.moments}
     busy |= {lane for each in run.messages for lane in (each.source, each.target)}

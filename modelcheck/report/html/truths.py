@@ -6,11 +6,11 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import show
-from modelcheck.report.html.shape import Truth
-from modelcheck.report.written import shortened, written
+from modelcheck.ir.values import format_value
+from modelcheck.report.html.shape import ClaimTimeline
+from modelcheck.report.written import source_text, truncate
 from modelcheck.semantics.env import Env, EvaluationError
-from modelcheck.semantics.grounding import grounded, holds_at
+from modelcheck.semantics.grounding import ground, holds_at
 from modelcheck.semantics.interpret import bindings, claim_holds
 
 if TYPE_CHECKING:
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import PropertyResult
     from modelcheck.source.span import SourceFile
 
-_MANY: Final = 200
+_MAX_STEPS_FOR_ALL_CLAIMS: Final = 200
 """In longer runs, only the claim that is broken is looked at after each step."""
 
 
-def truths(
+def claim_timelines(
     module: Module, sources: Mapping[str, SourceFile], trace: Trace, found: PropertyResult | None
-) -> tuple[Truth, ...]:
+) -> tuple[ClaimTimeline, ...]:
     """Give the claim that is `found` broken, if any, and then the others.
 
     Cost: that of each claim, for all values of its parameters, in each state.
@@ -41,10 +41,10 @@ def truths(
         for each in module.claims
         if each.kind in kinds and (not each.lemma or each.name == name)
     ]
-    if trace.depth > _MANY:
+    if trace.depth > _MAX_STEPS_FOR_ALL_CLAIMS:
         claims = [each for each in claims if each.name == name]
     told = [
-        Truth(each.name, tuple(_is_true(module, each, *pair) for pair in pairs))
+        ClaimTimeline(each.name, tuple(_is_true(module, each, *pair) for pair in pairs))
         for each in sorted(claims, key=lambda each: each.name != name)
     ]
     return (*_conditions(module, sources, pairs, found), *told)
@@ -72,20 +72,24 @@ def _conditions(
     sources: Mapping[str, SourceFile],
     pairs: list[tuple[State | None, State | None]],
     found: PropertyResult | None,
-) -> Iterator[Truth]:
+) -> Iterator[ClaimTimeline]:
     """Give the conditions of a broken claim about whole runs, in the author's words."""
     claim = next((each for each in module.temporal if found and each.name == found.name), None)
     binding: Binding = getattr(found and found.verdict, "binding", ())
     if claim is None:
         return
-    for asked in grounded(claim, binding).conditions:
+    for asked in ground(claim, binding).conditions:
         known = dict(binding)
-        given = ", ".join(f"{n} = {show(each)}" for n, each in asked.names if known.get(n) != each)
+        given = ", ".join(
+            f"{n} = {format_value(each)}" for n, each in asked.names if known.get(n) != each
+        )
         held: list[bool | None] = []
         for before, state in pairs:
             try:
                 held.append(None if state is None else holds_at(module, asked, before, state))
             except EvaluationError:
                 held.append(None)
-        text = shortened(written(asked.condition, sources), 60)
-        yield Truth(f"{text}{f', with {given}' if given else ''}", tuple(held), is_condition=True)
+        text = truncate(source_text(asked.condition, sources), 60)
+        yield ClaimTimeline(
+            f"{text}{f', with {given}' if given else ''}", tuple(held), is_condition=True
+        )

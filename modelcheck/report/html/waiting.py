@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call
-from modelcheck.ir.values import Atom, show
+from modelcheck.ir.values import Atom, format_value
 from modelcheck.ir.walk import walk
 from modelcheck.passes.effects import effects
-from modelcheck.report.because import told_why
-from modelcheck.report.html.compared import kept_for
-from modelcheck.report.processes.items import cells, items
-from modelcheck.semantics.because import why
-from modelcheck.semantics.env import Disabled, Env, EvaluationError
+from modelcheck.report.because import explanation_lines
+from modelcheck.report.html.compared import values_by_process
+from modelcheck.report.processes.items import collection_items, scalar_entries
+from modelcheck.semantics.because import explain_expr
+from modelcheck.semantics.env import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import bindings, named_fields
 
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from modelcheck.semantics.verdict import PropertyResult, Violated
     from modelcheck.source.span import SourceFile
 
-_MOST: Final = 2
+_MAX_ACTIONS: Final = 2
 """How many steps are looked at."""
 
 
-def waiting(
+def explain_blocked_processes(
     module: Module, sources: Mapping[str, SourceFile], found: PropertyResult, violated: Violated
 ) -> list[Line]:
     """Say why the processes of a broken claim do not go on, where the run is over.
@@ -44,7 +44,7 @@ def waiting(
     """
     trace = violated.trace
     first, last = trace.steps[0].state, trace.steps[-1].state
-    if first is None or last is None or not _is_over(module, found, violated):
+    if first is None or last is None or not _is_terminal(module, found, violated):
         return []
     names = dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))
     ways = (
@@ -53,21 +53,21 @@ def waiting(
         for action in module.actions
         if action.fair and not _has_done(module, action, who, first, last)
     )
-    told = (_barred(module, sources, action, who, last) for action, who in ways)
-    return [line for lines in islice(filter(None, told), _MOST) for line in lines]
+    told = (_blocking_guard(module, sources, action, who, last) for action, who in ways)
+    return [line for lines in islice(filter(None, told), _MAX_ACTIONS) for line in lines]
 
 
 def _has_done(module: Module, action: Action, who: Atom, first: State, last: State) -> bool:
     """Tell whether something that an action writes has changed for a process since the start."""
     written = effects(action.function.body).fields
     return any(
-        [*kept_for(field, old, [who])] != [*kept_for(field, now, [who])]
+        [*values_by_process(field, old, [who])] != [*values_by_process(field, now, [who])]
         for field, old, now in zip(module.fields, first, last, strict=True)
         if field.name in written
     )
 
 
-def _is_over(module: Module, found: PropertyResult, violated: Violated) -> bool:
+def _is_terminal(module: Module, found: PropertyResult, violated: Violated) -> bool:
     """Tell whether a run has ended, or its claim asks for a final state."""
     if violated.loop is not None:
         return violated.loop.start == violated.trace.depth
@@ -77,12 +77,14 @@ def _is_over(module: Module, found: PropertyResult, violated: Violated) -> bool:
     return any(isinstance(each, Call) and each.function.name in finals for each in nodes)
 
 
-def _barred(
+def _blocking_guard(
     module: Module, sources: Mapping[str, SourceFile], action: Action, who: Atom, last: State
 ) -> list[Line]:
     """Say which guard bars an action to a process, for the arguments that the state knows best."""
     fields = named_fields(module, last)
-    known = {each.value for each in (*items(module, last), *cells(module, last))}
+    known = {
+        each.value for each in (*collection_items(module, last), *scalar_entries(module, last))
+    }
     ways = [
         each
         for each in bindings(action.function.parameters, Env(fields, {}))
@@ -95,15 +97,15 @@ def _barred(
         return sum(value in known for _, value in arguments)
 
     way = max(ways, key=count_known)
-    given = ", ".join(show(value) for name, value in way if name != action.by)
+    given = ", ".join(format_value(value) for name, value in way if name != action.by)
     try:
         execute(action.function.body, Env(fields, dict(way)))
-    except Disabled as disabled:
+    except ActionDisabled as disabled:
         if disabled.moment is not None:
             guard, env = disabled.moment
             call = f"{action.name}({given})" if given else action.name
             lead = f"{who.name} cannot take {call}, since "
-            return told_why(why(guard.test, env), sources, lead)
+            return explanation_lines(explain_expr(guard.test, env), sources, lead)
     except EvaluationError:
         pass
     return []

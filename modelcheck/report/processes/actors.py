@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.expr import Compare, Constant, Relation, SetDisplay
+from modelcheck.ir.expr import Compare, Constant, Relation, SetLiteral
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Record
 from modelcheck.ir.walk import Node, children
-from modelcheck.report.processes.heard import heard
-from modelcheck.report.processes.items import Item, cells, items
-from modelcheck.report.processes.lanes import NO_SORT, marking
+from modelcheck.report.processes.heard import step_read_set
+from modelcheck.report.processes.items import StateItem, collection_items, scalar_entries
+from modelcheck.report.processes.lanes import NO_SORT, fault_fields
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State, Step, Trace
 
 
-def actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
+def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
     """Give the element that acts in each step, `None` where it is no one's.
 
     Where no parameter of the action is one, it is the only one that its body names, or else the
@@ -27,14 +27,14 @@ def actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
     of the sort `NO_SORT`.
     """
     found: list[Atom | None] = []
-    put: dict[Item, Atom | None] = {}
-    before, there = None, items(module, None)
+    put: dict[StateItem, Atom | None] = {}
+    before, there = None, collection_items(module, None)
     for step in trace.steps:
-        now = items(module, step.state)
+        now = collection_items(module, step.state)
         come = now - there
         who = _named(module, step)
         if who is not None and who.type_name != NO_SORT and before is not None:
-            who = None if _only_tells(module, before, step, who, put) else who
+            who = None if _is_implicit_receiver_step(module, before, step, who, put) else who
         elif who is None:
             who = _receiver(module, step, {each: put[each] for each in there})
         found.append(who)
@@ -56,7 +56,7 @@ def _named(module: Module, step: Step) -> Atom | None:
     return found if isinstance(found, Atom) else None
 
 
-def _receiver(module: Module, step: Step, senders: Mapping[Item, Atom | None]) -> Atom | None:
+def _receiver(module: Module, step: Step, senders: Mapping[StateItem, Atom | None]) -> Atom | None:
     """Return the only process, other than its sender, that a message among the arguments names.
 
     `senders` has who sent each item of the state before. A fault step receives nothing.
@@ -83,7 +83,7 @@ def _receiver(module: Module, step: Step, senders: Mapping[Item, Atom | None]) -
 def _constants(node: Node) -> Iterator[Atom]:
     """Give the elements of sorts that `node` names, but to leave them out: `p != SENDER`."""
     match node:
-        case Compare(Relation.NE) | SetDisplay():
+        case Compare(Relation.NE) | SetLiteral():
             return
         case Constant(value=Atom() as value, type=SortType()):
             yield value
@@ -92,20 +92,20 @@ def _constants(node: Node) -> Iterator[Atom]:
                 yield from _constants(each)
 
 
-def _only_tells(
-    module: Module, before: State, step: Step, who: Atom, put: Mapping[Item, Atom | None]
+def _is_implicit_receiver_step(
+    module: Module, before: State, step: Step, who: Atom, put: Mapping[StateItem, Atom | None]
 ) -> bool:
     """Tell whether a step that names `who` is that of somebody without a name, who hears of it.
 
     It goes by records that are all from `who`, changes nothing that is kept for `who`, and sends
     no record: so a coordinator learns that `who` has prepared.  But who crashes does so itself.
     """
-    old = {*items(module, before), *cells(module, before)}
-    new = {*items(module, step.state), *cells(module, step.state)}
-    marked = {module.fields[place].name for place, _, _ in marking(module)}
+    old = {*collection_items(module, before), *scalar_entries(module, before)}
+    new = {*collection_items(module, step.state), *scalar_entries(module, step.state)}
+    marked = {module.fields[place].name for place, _, _ in fault_fields(module)}
     if any(who in item.path or item.field in marked for item in old ^ new):
         return False
     if any(isinstance(item.value, Record) for item in new - old):
         return False
-    told = [item for item in heard(module, before, step) if isinstance(item.value, Record)]
+    told = [item for item in step_read_set(module, before, step) if isinstance(item.value, Record)]
     return bool(told) and all(put.get(item) == who for item in told)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, SortType, Type
-from modelcheck.ir.values import BagValue, MapValue, Value, ordered
+from modelcheck.ir.values import BagValue, MapValue, Value, sorted_canonically
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class StateItem:
     """A value in a collection of the field `field`, which is under the keys `path` there."""
 
     field: str
@@ -25,38 +25,38 @@ class Item:
     value: Value
 
 
-def items(module: Module, state: State | None) -> Counter[Item]:
+def collection_items(module: Module, state: State | None) -> Counter[StateItem]:
     """Give what is in the collections of a state, and how often; what only claims read is not."""
-    found: Counter[Item] = Counter()
+    found: Counter[StateItem] = Counter()
     for each, value in zip(module.fields, state or (), strict=bool(state)):
         if not each.ghost:
-            for path, item, count in inside(value):
-                found[Item(each.name, path, item)] += count
+            for path, item, count in nested_items(value):
+                found[StateItem(each.name, path, item)] += count
     return found
 
 
-def inside(
+def nested_items(
     value: Value, path: tuple[Value, ...] = ()
 ) -> Iterator[tuple[tuple[Value, ...], Value, int]]:
     """Give the items of a value that is a collection, or a map of some: their keys, how often."""
     match value:
         case MapValue(pairs):
             for key, inner in pairs:
-                yield from inside(inner, (*path, key))
+                yield from nested_items(inner, (*path, key))
         case BagValue(counts):
             yield from ((path, item, count) for item, count in counts)
         case frozenset():
-            yield from ((path, item, 1) for item in ordered(value))
+            yield from ((path, item, 1) for item in sorted_canonically(value))
         case tuple():
             yield from ((path, item, 1) for item in value)
         case _:
             pass
 
 
-def cells(module: Module, state: State | None) -> frozenset[Item]:
+def scalar_entries(module: Module, state: State | None) -> frozenset[StateItem]:
     """Give the values that stand under keys, and are not collections: `mode[p]`."""
     return frozenset(
-        Item(each.name, path, value)
+        StateItem(each.name, path, value)
         for each, top in zip(module.fields, state or (), strict=bool(state))
         if not each.ghost
         for path, value in _leaves(top)
@@ -79,7 +79,7 @@ def is_scalar(value: Value) -> bool:
     return not isinstance(value, (frozenset, tuple, MapValue, BagValue))
 
 
-def is_link(type_: Type) -> bool:
+def is_channel_type(type_: Type) -> bool:
     """Tell whether a field has a collection for every two processes of a sort."""
     match type_:
         case MapType(SortType(name), MapType(SortType(other), SetType() | ListType() | BagType())):

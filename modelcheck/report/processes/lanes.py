@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
 from modelcheck.ir.values import Atom, Value
-from modelcheck.semantics.membership import all_values
+from modelcheck.semantics.membership import enumerate_type
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Binding, Step, Trace
 
-_MARKS: Final = {"crashed": "crashed", "traitors": "traitor"}
+_FAULT_LABELS: Final = {"crashed": "crashed", "traitors": "traitor"}
 """The fields, of the spec or of a component, whose members are marked, and as what."""
 
 
@@ -42,16 +42,16 @@ def processes(module: Module, trace: Trace, acting: Sequence[Atom | None]) -> tu
     After them come those that act or are heard in `trace`, and have no sort.
     """
     names = {each.type_name for each in acting if each is not None}
-    names |= {sort.name for _, _, sort in marking(module)}
+    names |= {sort.name for _, _, sort in fault_fields(module)}
     sorts = [each.type for each in module.named if isinstance(each.type, SortType)]
-    elements = [each for sort in sorts if sort.name in names for each in all_values(sort)]
+    elements = [each for sort in sorts if sort.name in names for each in enumerate_type(sort)]
     others = [each for each in acting if each is not None and each.type_name == NO_SORT]
-    others += [each for step in trace.steps if (each := heard_by(module, step)) is not None]
+    others += [each for step in trace.steps if (each := external_sender(module, step)) is not None]
     found = [each for each in elements if isinstance(each, Atom)]
     return (*found, *dict.fromkeys(others))
 
 
-def heard_by(module: Module, step: Step) -> Atom | None:
+def external_sender(module: Module, step: Step) -> Atom | None:
     """Give whom a step hears that has no sort."""
     hears = None if step.action is None else module.action(step.action).hears
     return None if hears is None else Atom(NO_SORT, hears, 0)
@@ -65,7 +65,7 @@ def lanes(
     binding: Binding,
 ) -> tuple[Lane, ...]:
     """Give the lanes of `among`, and after them that of nobody if it has a step."""
-    marks = list(_marks(module, trace))
+    marks = list(_fault_labels(module, trace))
     found = tuple(
         Lane(
             each.name,
@@ -79,9 +79,9 @@ def lanes(
     return (*found, rest) if None in acting[1:] else found
 
 
-def _marks(module: Module, trace: Trace) -> Iterator[tuple[Value, str, int]]:
+def _fault_labels(module: Module, trace: Trace) -> Iterator[tuple[Value, str, int]]:
     """Give who is marked as what, and since which step."""
-    for place, word, _ in marking(module):
+    for place, word, _ in fault_fields(module):
         known: set[Value] = set()
         for number, step in enumerate(trace.steps):
             members = None if step.state is None else step.state[place]
@@ -90,10 +90,10 @@ def _marks(module: Module, trace: Trace) -> Iterator[tuple[Value, str, int]]:
                 known |= members
 
 
-def marking(module: Module) -> Iterator[tuple[int, str, SortType]]:
+def fault_fields(module: Module) -> Iterator[tuple[int, str, SortType]]:
     """Give the numbers of the fields whose members are marked, as what, and of which sort."""
     for place, field in enumerate(module.fields):
-        word = _MARKS.get(field.name.rpartition(".")[2])
+        word = _FAULT_LABELS.get(field.name.rpartition(".")[2])
         match field.type:
             case SetType(SortType() as sort) if word is not None:
                 yield place, word, sort

@@ -1,7 +1,7 @@
 """What was sent and received, read from the states of a run.
 
 A message is a value that a step of one process puts into the state, and that leaves it in a later
-step of another, or that such a step goes by: see `heard`.
+step of another, or that such a step goes by: see `step_read_set`.
 """
 
 from __future__ import annotations
@@ -9,10 +9,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.values import Atom, Record, Value, show
-from modelcheck.report.processes.heard import heard
-from modelcheck.report.processes.items import Item, cells, is_link, items
-from modelcheck.report.processes.lanes import heard_by
+from modelcheck.ir.values import Atom, Record, Value, format_value
+from modelcheck.report.processes.heard import step_read_set
+from modelcheck.report.processes.items import (
+    StateItem,
+    collection_items,
+    is_channel_type,
+    scalar_entries,
+)
+from modelcheck.report.processes.lanes import external_sender
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -45,26 +50,26 @@ class Message:
 class _Sent:
     """An item that a process put there in a step."""
 
-    item: Item
+    item: StateItem
     source: Atom | None
     step: int
 
 
 @dataclass(frozen=True, slots=True)
-class _Followed:
+class _ItemHistory:
     """What became of the items of a run.
 
     `taken` are messages with their items, `left` is what is still there, `emptied` has the fields
     that something left, and `known` who has heard of what.
     """
 
-    taken: list[tuple[Item, Message]] = field(default_factory=list[tuple[Item, Message]])
-    left: dict[Item, _Sent] = field(default_factory=dict[Item, _Sent])
+    taken: list[tuple[StateItem, Message]] = field(default_factory=list[tuple[StateItem, Message]])
+    left: dict[StateItem, _Sent] = field(default_factory=dict[StateItem, _Sent])
     emptied: set[str] = field(default_factory=set[str])
     known: set[tuple[_Sent, int]] = field(default_factory=set[tuple[_Sent, int]])
 
 
-def messages(
+def infer_messages(
     module: Module, trace: Trace, acting: Sequence[Atom | None], among: Sequence[Atom]
 ) -> tuple[Message, ...]:
     """Give the messages of `trace` between the processes `among`, in the order of their sending.
@@ -74,8 +79,8 @@ def messages(
     """
     lanes: dict[Atom | None, int] = {each: number for number, each in enumerate(among)}
     lanes[None] = len(among)
-    found = _followed(module, trace, acting, lanes)
-    links = {each.name for each in module.fields if is_link(each.type)}
+    found = _track_items(module, trace, acting, lanes)
+    links = {each.name for each in module.fields if is_channel_type(each.type)}
     channels = {item.field for item, each in found.taken if not each.is_lost} | links
     channels |= {
         item.field
@@ -88,19 +93,19 @@ def messages(
         for sent in found.left.values()
         # Elsewhere all stays that was ever sent.
         if sent.item.field in found.emptied | links and sent not in known
-        if (target := _addressee(sent, lanes)) is not None
+        if (target := _recipient(sent, lanes)) is not None
     ]
     # Two values that go the same way at once may look alike.
     every = [*found.taken, *waiting]
     shown = dict.fromkeys(each for item, each in every if item.field in channels)
-    shown |= dict.fromkeys(_told(module, trace, acting, lanes))
+    shown |= dict.fromkeys(_external_messages(module, trace, acting, lanes))
     end = len(trace.steps)
     return tuple(
         sorted(shown, key=lambda each: (each.sent, each.taken or end, each.target, each.what))
     )
 
 
-def _told(
+def _external_messages(
     module: Module,
     trace: Trace,
     acting: Sequence[Atom | None],
@@ -108,10 +113,10 @@ def _told(
 ) -> Iterator[Message]:
     """Give what steps hear of those of whom the state knows nothing."""
     for number, (step, who) in enumerate(zip(trace.steps, acting, strict=True)):
-        source = heard_by(module, step)
+        source = external_sender(module, step)
         if source is not None and step.action is not None:
             by = module.action(step.action).by
-            said = ", ".join(show(value) for name, value in step.arguments if name != by)
+            said = ", ".join(format_value(value) for name, value in step.arguments if name != by)
             yield Message(said or step.action, lanes[source], lanes[who], number, number)
 
 
@@ -119,21 +124,24 @@ def _is_fault(module: Module, step: Step) -> bool:
     return step.action is not None and module.action(step.action).fault
 
 
-def _followed(
+def _track_items(
     module: Module,
     trace: Trace,
     acting: Sequence[Atom | None],
     lanes: Mapping[Atom | None, int],
-) -> _Followed:
-    found = _Followed()
-    wrote: dict[Item, _Sent] = {}
-    there, held = items(module, trace.steps[0].state), cells(module, trace.steps[0].state)
+) -> _ItemHistory:
+    found = _ItemHistory()
+    wrote: dict[StateItem, _Sent] = {}
+    there, held = (
+        collection_items(module, trace.steps[0].state),
+        scalar_entries(module, trace.steps[0].state),
+    )
     for number, step in enumerate(trace.steps[1:], 1):
         before = trace.steps[number - 1].state
         if before is None or step.state is None:
             break
         who, was, had = acting[number], there, held
-        there, held = items(module, step.state), cells(module, step.state)
+        there, held = collection_items(module, step.state), scalar_entries(module, step.state)
         gone = _ordered(was - there)
         found.emptied.update(each.field for each in gone)
         changed = [*(there - was), *(held - had)]
@@ -143,10 +151,10 @@ def _followed(
             sent = found.left.pop(item, None)
             if sent is None:
                 continue
-            message = _taken(sent, who, number, updated, lanes, is_fault=is_fault)
+            message = _consumed_message(sent, who, number, updated, lanes, is_fault=is_fault)
             if message is not None:
                 found.taken.append((item, message))
-        for item in heard(module, before, step):
+        for item in step_read_set(module, before, step):
             sent = wrote.get(item) or found.left.get(item)
             is_itself = item.value == who and not item.path  # to be in a set is not a message
             if sent is None or sent.source == who or is_itself:
@@ -161,7 +169,7 @@ def _followed(
     return found
 
 
-def _taken(
+def _consumed_message(
     sent: _Sent,
     who: Atom | None,
     number: int,
@@ -176,7 +184,7 @@ def _taken(
     It is lost only if a fault step takes it, and it was for another.  `updated` has the
     processes whose state the step changes.
     """
-    target, taker = _addressee(sent, lanes), lanes[who]
+    target, taker = _recipient(sent, lanes), lanes[who]
     message = Message(_text(sent.item), lanes[sent.source], taker, sent.step, number)
     if target is None:
         is_said = who != sent.source or isinstance(sent.item.value, Record)
@@ -193,7 +201,7 @@ def _taken(
     return None if who == sent.source else message  # Its sender has withdrawn it.
 
 
-def _addressee(sent: _Sent, lanes: Mapping[Atom | None, int]) -> int | None:
+def _recipient(sent: _Sent, lanes: Mapping[Atom | None, int]) -> int | None:
     """Give the lane that a message is for: by where it is, or else by whom it names."""
     path = _processes(sent.item.path, lanes)
     if len(path) == _LINK or (path and path[-1] != sent.source):
@@ -207,13 +215,15 @@ def _processes(values: Sequence[Value], lanes: Mapping[Atom | None, int]) -> lis
     return [each for each in values if isinstance(each, Atom) and each in lanes]
 
 
-def _text(item: Item) -> str:
+def _text(item: StateItem) -> str:
     """Give a message as a person says it; a value alone says little without its field."""
     is_on_link = len(item.path) == _LINK and isinstance(item.value, Atom)
     is_said = isinstance(item.value, Record) or is_on_link
-    return show(item.value) if is_said else f"{item.field}: {show(item.value)}"
+    return format_value(item.value) if is_said else f"{item.field}: {format_value(item.value)}"
 
 
-def _ordered(found: Collection[Item]) -> list[Item]:
+def _ordered(found: Collection[StateItem]) -> list[StateItem]:
     """Give items in an order that is the same in every run."""
-    return sorted(found, key=lambda each: (each.field, *map(show, (*each.path, each.value))))
+    return sorted(
+        found, key=lambda each: (each.field, *map(format_value, (*each.path, each.value)))
+    )

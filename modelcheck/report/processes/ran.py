@@ -9,11 +9,11 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from modelcheck.ir.expr import Call, Literal, Marked
+from modelcheck.ir.expr import Call, CoverageProbe, Literal
 from modelcheck.ir.stmt import For, If, Require
 from modelcheck.ir.types import BOOL
 from modelcheck.ir.walk import Node, replace_children
-from modelcheck.semantics.env import Choices, Disabled, Env, EvaluationError
+from modelcheck.semantics.env import ActionDisabled, ChoiceSequence, Env, EvaluationError
 from modelcheck.semantics.execute import execute
 from modelcheck.semantics.interpret import named_fields
 
@@ -29,25 +29,25 @@ _N = TypeVar("_N", bound=Node)
 
 
 @dataclass(frozen=True, slots=True)
-class Ran:
+class ExecutedLines:
     """A function that a step ran, and the numbers of the lines that ran of it."""
 
     function: Function
     lines: tuple[int, ...]
 
 
-def ran(module: Module, before: State | None, step: Step) -> tuple[Ran, ...]:
+def executed_lines(module: Module, before: State | None, step: Step) -> tuple[ExecutedLines, ...]:
     """Give the functions that `step` ran from the state `before`, in the order of their calls.
 
     Functions of no file are left out.  Requires: `step` is one of `module`; it may have failed.
     """
-    marker = _Marker()
+    marker = _Instrumenter()
     function = module.init if step.action is None else module.action(step.action).function
     marked = marker.function(function)
     fields = {} if before is None else named_fields(module, before)
     seen: set[int] = set()
-    start = Env(fields, dict(step.arguments), choices=Again(step.choices), marks=seen)
-    with suppress(Disabled, EvaluationError):
+    start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices), marks=seen)
+    with suppress(ActionDisabled, EvaluationError):
         execute(marked.body, start)
     lines: dict[int, set[int]] = {}
     functions: dict[int, Function] = {}
@@ -56,7 +56,7 @@ def ran(module: Module, before: State | None, step: Step) -> tuple[Ran, ...]:
         if owner.span.line:
             functions[id(owner)] = owner
             lines.setdefault(id(owner), set()).update(_lines_of(statement))
-    return tuple(Ran(functions[each], tuple(sorted(lines[each]))) for each in functions)
+    return tuple(ExecutedLines(functions[each], tuple(sorted(lines[each]))) for each in functions)
 
 
 def _lines_of(statement: Stmt) -> range:
@@ -68,7 +68,7 @@ def _lines_of(statement: Stmt) -> range:
     return range(span.line, end + 1)
 
 
-class Again(Choices):
+class RecordedChoices(ChoiceSequence):
     """The choices of a step that was taken before."""
 
     def __init__(self, taken: Sequence[Value]) -> None:
@@ -81,7 +81,7 @@ class Again(Choices):
         return next(self._left, options[0])
 
 
-class _Marker:
+class _Instrumenter:
     """Puts marks into functions, each into one once."""
 
     def __init__(self) -> None:
@@ -103,7 +103,10 @@ class _Marker:
         for each in body:
             number = len(self.statements)
             self.statements.append((owner, each))
-            marked += [Require(Marked(Literal(True, BOOL), number)), self._statement(owner, each)]
+            marked += [
+                Require(CoverageProbe(Literal(True, BOOL), number)),
+                self._statement(owner, each),
+            ]
         return tuple(marked)
 
     def _statement(self, owner: Function, statement: Stmt) -> Stmt:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.values import show
-from modelcheck.report.phrases import what_is_broken
-from modelcheck.report.sentences import sentence_of, what_is_claimed
+from modelcheck.ir.values import format_value
+from modelcheck.report.phrases import violation_title
+from modelcheck.report.sentences import claim_description, docstring_summary
 from modelcheck.semantics.verdict import Violated
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Chosen:
+class SelectedTrace:
     """A run of `module`, and the claim that it breaks, or the cover that it reaches.
 
     The steps after number `loop` repeat for ever; if that is the last, the run ends.
@@ -41,36 +41,38 @@ class Chosen:
     @property
     def title(self) -> str:
         """The whole of it, on a line: `specs/isis.py::WithoutTieBreak: total_order is violated`."""
-        given = ", ".join(f"{name} = {show(value)}" for name, value in self.binding)
-        return visible(
+        given = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding)
+        return escape_controls(
             f"{self.spec}: {self.name} is {self.status}{f' for {given}' if given else ''}"
         )
 
 
-def chosen(outcome: Outcome) -> Chosen | None:
+def select_trace(outcome: Outcome) -> SelectedTrace | None:
     """Give the run of the first claim that is violated, or else to the first cover reached."""
     result = outcome.result
     for each in result.properties:
         if isinstance(each.verdict, Violated):
             loop = each.verdict.loop
-            return Chosen(
+            return SelectedTrace(
                 spec=outcome.spec,
                 module=outcome.module_of(each.name),
                 trace=each.verdict.trace,
-                name=what_is_broken(each),
-                sentence=visible(what_is_claimed(outcome, each)),
+                name=violation_title(each),
+                sentence=escape_controls(claim_description(outcome, each)),
                 binding=each.verdict.binding,
                 is_broken=True,
                 loop=None if loop is None else loop.start,
             )
     for cover in result.covers:
         if cover.witness is not None:
-            return Chosen(
+            return SelectedTrace(
                 spec=outcome.spec,
                 module=outcome.module,
                 trace=cover.witness,
                 name=cover.name,
-                sentence=visible(sentence_of(outcome.module.judged()[cover.name]) or cover.name),
+                sentence=escape_controls(
+                    docstring_summary(outcome.module.evaluated_claims()[cover.name]) or cover.name
+                ),
                 binding=cover.binding,
                 is_broken=False,
             )
@@ -79,4 +81,6 @@ def chosen(outcome: Outcome) -> Chosen | None:
 
 def step_text(number: int, step: Step) -> str:
     """Give a step as `3. deliver(Receiver1, Message2)`."""
-    return f"{number}. {step.action}({', '.join(show(value) for _, value in step.arguments)})"
+    return (
+        f"{number}. {step.action}({', '.join(format_value(value) for _, value in step.arguments)})"
+    )

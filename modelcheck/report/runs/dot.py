@@ -5,22 +5,22 @@ from __future__ import annotations
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.values import show
-from modelcheck.report.changes import changes
+from modelcheck.ir.values import format_value
+from modelcheck.report.changes import diff_states
 from modelcheck.report.runs.chosen import step_text
-from modelcheck.source.visible import visible
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from modelcheck.report.runs.chosen import Chosen
+    from modelcheck.report.runs.chosen import SelectedTrace
     from modelcheck.semantics.trace import State, Step
 
 _WIDTH: Final = 90
 """How many characters of a sentence are on a line."""
 
 
-def dot(run: Chosen) -> str:
+def dot(run: SelectedTrace) -> str:
     """Give the run as a graph: the first state whole, of each other what is new.
 
     Where steps repeat for ever, the last of them leads back.
@@ -45,7 +45,7 @@ def dot(run: Chosen) -> str:
     return _graph([run.title, *wrap(run.sentence, _WIDTH)], rows)
 
 
-def dot_without_run(text: str) -> str:
+def dot_placeholder(text: str) -> str:
     """Give a graph that is a text and has no nodes."""
     return _graph(text.split("\n"), [])
 
@@ -61,10 +61,10 @@ def _graph(title: Iterable[str], rows: Sequence[str]) -> str:
 
 def _state(names: Sequence[str], before: State | None, step: Step) -> Iterator[str]:
     if step.state is not None and before is not None:
-        yield from map(str, changes(names, before, step.state))
+        yield from map(str, diff_states(names, before, step.state))
     elif step.state is not None:
         yield from (
-            f"{name} = {show(value)}" for name, value in zip(names, step.state, strict=True)
+            f"{name} = {format_value(value)}" for name, value in zip(names, step.state, strict=True)
         )
     if step.error is not None:
         yield f"error: {step.error}"
@@ -76,7 +76,7 @@ def _quoted(lines: Iterable[str]) -> str:
     In a label `\N` is the name of its node, and `&lt;` a character.
     """
     plain = [
-        visible(each).replace("&", "&amp;").replace("\\", "\\\\").replace('"', '\\"')
+        escape_controls(each).replace("&", "&amp;").replace("\\", "\\\\").replace('"', '\\"')
         for each in lines
     ]
     return '"' + "\\l".join([*plain, ""]) + '"'

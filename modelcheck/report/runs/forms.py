@@ -4,48 +4,50 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.report.runs.chosen import chosen
-from modelcheck.report.runs.dot import dot, dot_without_run
-from modelcheck.report.runs.itf import itf, itf_without_run
-from modelcheck.report.runs.mermaid import mermaid, mermaid_without_run
-from modelcheck.report.unjudged import unjudged_object, unjudged_text
-from modelcheck.source.visible import visible
+from modelcheck.report.runs.chosen import select_trace
+from modelcheck.report.runs.dot import dot, dot_placeholder
+from modelcheck.report.runs.itf import itf, itf_placeholder
+from modelcheck.report.runs.mermaid import mermaid, mermaid_placeholder
+from modelcheck.report.unjudged import no_verdict_object, no_verdict_text
+from modelcheck.source.visible import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from modelcheck.report.json_values import Json
     from modelcheck.report.outcome import Outcome
-    from modelcheck.report.runs.chosen import Chosen
-    from modelcheck.report.unjudged import Unjudged
+    from modelcheck.report.runs.chosen import SelectedTrace
+    from modelcheck.report.unjudged import NoVerdict
     from modelcheck.source.span import SourceFile
 
-_WRITERS: Final[Mapping[str, Callable[[Chosen], str]]] = {
+_WRITERS: Final[Mapping[str, Callable[[SelectedTrace], str]]] = {
     "itf": itf,
     "mermaid": mermaid,
     "dot": dot,
 }
 
 
-def run_report(outcome: Outcome, form: str) -> str:
+def render_trace(outcome: Outcome, form: str) -> str:
     """Give the run that an outcome shows, or that it has none.
 
     Requires: `form` is `itf`, `mermaid` or `dot`.
     """
-    run = chosen(outcome)
+    run = select_trace(outcome)
     if run is not None:
         return _WRITERS[form](run)
     verdict = outcome.verdict.value
     about: dict[str, Json] = {"source": outcome.spec, "status": verdict, "reason": outcome.reason}
-    return _without_run(about, f"{visible(outcome.spec)}: {verdict}, with no run to show", form)
+    return _placeholder(
+        about, f"{escape_controls(outcome.spec)}: {verdict}, with no run to show", form
+    )
 
 
-def unjudged_run(found: Unjudged, sources: Mapping[str, SourceFile], form: str) -> str:
+def render_no_verdict_trace(found: NoVerdict, sources: Mapping[str, SourceFile], form: str) -> str:
     """Give the report of what has no verdict in one of the same forms."""
-    return _without_run(unjudged_object(found, "source"), unjudged_text(found, sources), form)
+    return _placeholder(no_verdict_object(found, "source"), no_verdict_text(found, sources), form)
 
 
-def _without_run(about: Mapping[str, Json], text: str, form: str) -> str:
+def _placeholder(about: Mapping[str, Json], text: str, form: str) -> str:
     if form == "itf":
-        return itf_without_run(about)
-    return mermaid_without_run(text) if form == "mermaid" else dot_without_run(text)
+        return itf_placeholder(about)
+    return mermaid_placeholder(text) if form == "mermaid" else dot_placeholder(text)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.report.json_values import Json
-    from modelcheck.report.runs.chosen import Chosen
+    from modelcheck.report.runs.chosen import SelectedTrace
     from modelcheck.semantics.trace import Binding, Step
 
 _FORMAT: Final[dict[str, Json]] = {
@@ -23,7 +23,7 @@ _FORMAT: Final[dict[str, Json]] = {
 }
 
 
-def itf(run: Chosen) -> str:
+def itf(run: SelectedTrace) -> str:
     """Give the run as one line of JSON.
 
     A last step that has no state is told in `#meta`, as each state of the format has all fields.
@@ -32,7 +32,7 @@ def itf(run: Chosen) -> str:
     types = [each.type for each in run.module.fields]
     states: list[Json] = [
         {
-            "#meta": {"index": number, **_taken(step)},
+            "#meta": {"index": number, **_step_metadata(step)},
             **dict(zip(names, map(itf_value, step.state, types), strict=True)),
         }
         for number, step in enumerate(steps)
@@ -47,18 +47,18 @@ def itf(run: Chosen) -> str:
         "varTypes": {each.name: itf_type(each.type) for each in run.module.fields},
     }
     if steps[-1].state is None:
-        about["failed"] = _taken(steps[-1])
+        about["failed"] = _step_metadata(steps[-1])
     # The last state is that after step `loop`, so what repeats begins with the one after it.
     loop: dict[str, Json] = {} if run.loop is None else {"loop": min(run.loop + 1, run.trace.depth)}
     return json_line({"#meta": _FORMAT | about, "vars": [*names], "states": states, **loop})
 
 
-def itf_without_run(about: Mapping[str, Json]) -> str:
+def itf_placeholder(about: Mapping[str, Json]) -> str:
     """Give a trace without states, whose `#meta` says why there are none."""
     return json_line({"#meta": {**_FORMAT, **about, "varTypes": {}}, "vars": [], "states": []})
 
 
-def _taken(step: Step) -> dict[str, Json]:
+def _step_metadata(step: Step) -> dict[str, Json]:
     """Give what led to a state; nothing but an error leads to the first."""
     taken: dict[str, Json] = (
         {}

@@ -13,6 +13,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -20,13 +21,21 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
 )
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple, ordered, show
-from modelcheck.semantics.membership import all_values, fits, is_instance
+from modelcheck.ir.values import (
+    Atom,
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    format_value,
+    is_tuple,
+    sorted_canonically,
+)
+from modelcheck.semantics.membership import bounds_violation, enumerate_type, is_instance
 
 if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
@@ -56,7 +65,7 @@ def itf_type(type_: Type) -> str:
             return " | ".join(cases) or itf_type(options[0])
         case SetType(element):
             return f"Set({itf_type(element)})"
-        case ListType(element) | StreamType(element):
+        case ListType(element) | IterableType(element):
             return f"Seq({itf_type(element)})"
         case MapType(key, value):
             return f"({itf_type(key)} -> {itf_type(value)})"
@@ -91,7 +100,7 @@ def itf_value(value: Value, type_: Type = NEVER) -> Json:
             }
             return {"#tup": [*fields.values()]} if is_tuple(kind) else {"is": kind, **fields}
         case frozenset():
-            return {"#set": [itf_value(each, element) for each in ordered(value)]}
+            return {"#set": [itf_value(each, element) for each in sorted_canonically(value)]}
         case tuple():
             return [itf_value(each, element) for each in value]
         case MapValue(pairs) | BagValue(pairs):
@@ -107,7 +116,10 @@ def _union_value(value: Value, union: UnionType) -> Json:
     # The last state of a trace may be out of bounds, and then fits no option.
     option = min(
         union.options,
-        key=lambda each: (fits(value, each, "") is not None, not is_instance(value, each)),
+        key=lambda each: (
+            bounds_violation(value, each, "") is not None,
+            not is_instance(value, each),
+        ),
     )
     tag = _variant_tags(union).get(option)
     if tag is None:
@@ -118,7 +130,7 @@ def _union_value(value: Value, union: UnionType) -> Json:
 def _variant_tags(union: UnionType) -> dict[Type, str]:
     """Return the tag of each option, or nothing if the values need none to be told apart."""
     named = [each for each in union.options if isinstance(each, EnumType | SortType)]
-    names = [show(value) for each in named for value in all_values(each)]
+    names = [format_value(value) for each in named for value in enumerate_type(each)]
     if len(set(map(itf_type, union.options))) == 1 and len(set(names)) == len(names):
         return {}
     others = [each for each in union.options if not isinstance(each, NoneType)]

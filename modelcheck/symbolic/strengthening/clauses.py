@@ -16,25 +16,25 @@ from typing import Final, TypeAlias
 
 from modelcheck.ir.types import BOOL, EnumType, IntType, SortType, Type
 from modelcheck.ir.values import Atom, Value
-from modelcheck.semantics.membership import all_values
-from modelcheck.semantics.population import Column
-from modelcheck.symbolic.strengthening.covering import never_all_so
-from modelcheck.symbolic.strengthening.phrases import Phrase
-from modelcheck.symbolic.strengthening.vocabulary import Fact, Vocabulary
+from modelcheck.semantics.membership import enumerate_type
+from modelcheck.semantics.population import BitSlice
+from modelcheck.symbolic.strengthening.covering import minimal_hitting_sets
+from modelcheck.symbolic.strengthening.phrases import Template
+from modelcheck.symbolic.strengthening.vocabulary import AtomTable, GroundPredicate
 from modelcheck.symbolic.terms import Formula, conj_all, disj_all, neg
 
 _RARE: Final = 0.5
 """What a fact costs more that is so in hardly any state."""
 _PLAIN: Final = 0.3
 """What it costs to say that two elements differ."""
-_PINNED: Final = 0.2
+_CONSTANT_COST: Final = 0.2
 """What it costs to say which member of an enum, or which number, is meant."""
 _FEW: Final = 8
 """So many sets of facts are looked at for one state."""
 
 
 @dataclass(frozen=True, slots=True)
-class Slot:
+class BoundVariable:
     """A variable of a clause, by its number."""
 
     number: int
@@ -43,11 +43,11 @@ class Slot:
 Kind: TypeAlias = SortType | EnumType | IntType
 """What variables are of."""
 
-_Argument: TypeAlias = Slot | Value
+_Argument: TypeAlias = BoundVariable | Value
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class ClauseLiteral:
     """A phrase, with what stands for its parameters, and whether it is so."""
 
     phrase: int
@@ -60,50 +60,52 @@ class Clause:
     """For all values of its variables, what is said is not all true at once."""
 
     variables: tuple[Kind, ...]
-    said: tuple[Said, ...]
+    said: tuple[ClauseLiteral, ...]
     price: float
 
-    def formula(self, words: Vocabulary) -> Formula:
+    def formula(self, words: AtomTable) -> Formula:
         """Give it as a formula over a state."""
         return conj_all(
             disj_all(self._denied(each, values, words) for each in self.said)
-            for values in product(*map(all_values, self.variables))
+            for values in product(*map(enumerate_type, self.variables))
         )
 
-    def _denied(self, said: Said, values: Sequence[Value], words: Vocabulary) -> Formula:
+    def _denied(self, said: ClauseLiteral, values: Sequence[Value], words: AtomTable) -> Formula:
         formula = _fact(said, values, words).formula
         return neg(formula) if said.is_so else formula
 
 
-def _fact(said: Said, values: Sequence[Value], words: Vocabulary) -> Fact:
-    given = (values[each.number] if isinstance(each, Slot) else each for each in said.arguments)
+def _fact(said: ClauseLiteral, values: Sequence[Value], words: AtomTable) -> GroundPredicate:
+    given = (
+        values[each.number] if isinstance(each, BoundVariable) else each for each in said.arguments
+    )
     return words.said[said.phrase, tuple(given)]
 
 
-def price_of(phrase: Phrase) -> float:
+def template_cost(phrase: Template) -> float:
     """Give what it costs to read a phrase."""
     return 1 + 0.05 * phrase.length + 0.1 * len(phrase.parameters) + 0.5 * phrase.rounds
 
 
-def clauses(facts: Iterable[tuple[Fact, bool]], words: Vocabulary) -> list[Clause]:
+def generalise(facts: Iterable[tuple[GroundPredicate, bool]], words: AtomTable) -> list[Clause]:
     """Give clauses that are false where these facts are so, and true in every reachable state.
 
     The cheapest comes first.  Where no state is reachable there are none: anything would be true.
     """
-    return list(_Asking(facts, words).clauses()) if words.full else []
+    return list(_ReachabilityOracle(facts, words).clauses()) if words.full else []
 
 
-class _Asking:
+class _ReachabilityOracle:
     """Asks which facts are so together for no elements, in no reachable state.
 
     What is so of some elements in a state need not be so of others, so it is asked of all; of
     members of enums and of numbers it may be said which they are.
     """
 
-    def __init__(self, facts: Iterable[tuple[Fact, bool]], words: Vocabulary) -> None:
+    def __init__(self, facts: Iterable[tuple[GroundPredicate, bool]], words: AtomTable) -> None:
         self._words = words
-        self._elements: dict[Value, Slot] = {}
-        self._said: list[Said] = []
+        self._elements: dict[Value, BoundVariable] = {}
+        self._said: list[ClauseLiteral] = []
         self._prices: list[float] = []
         for fact, is_so in facts:
             if (fact.phrase, is_so) in words.always:
@@ -114,26 +116,26 @@ class _Asking:
         self._said += plain.keys()
         self._prices += plain.values()
 
-    def _said_of(self, fact: Fact, is_so: bool) -> Said:
+    def _said_of(self, fact: GroundPredicate, is_so: bool) -> ClauseLiteral:
         """Say a fact of variables, one for each element, member and number."""
         given = (
             value
             if value is None or isinstance(value, bool)
-            else self._elements.setdefault(value, Slot(len(self._elements)))
+            else self._elements.setdefault(value, BoundVariable(len(self._elements)))
             for value in fact.values
         )
-        return Said(fact.phrase, tuple(given), is_so)
+        return ClauseLiteral(fact.phrase, tuple(given), is_so)
 
-    def _price(self, fact: Fact, is_so: bool) -> float:
+    def _price(self, fact: GroundPredicate, is_so: bool) -> float:
         column = fact.column if is_so else fact.column ^ self._words.full
         # What is so more often rules out more.
         rare = 1 - column.bit_count() / max(1, self._words.full.bit_count())
-        return price_of(self._words.phrases[fact.phrase]) + _RARE * rare
+        return template_cost(self._words.phrases[fact.phrase]) + _RARE * rare
 
     def clauses(self) -> Iterator[Clause]:
         """Give a few clauses, the cheapest first; where these are hard to find, any that is."""
         is_none = True
-        for price, chosen in islice(never_all_so(self._prices, self._example), _FEW):
+        for price, chosen in islice(minimal_hitting_sets(self._prices, self._example), _FEW):
             is_none = False
             yield self._clause([self._said[at] for at in chosen], price)
         if is_none and (left := self._shrunk()):
@@ -157,7 +159,7 @@ class _Asking:
         types = self._types(said)
         values = [*self._elements]
         pinned = {slot.number: value for each in said for slot, value in self._pinned(each)}
-        ways = ((pinned[at],) if at in pinned else all_values(of) for at, of in types.items())
+        ways = ((pinned[at],) if at in pinned else enumerate_type(of) for at, of in types.items())
         for chosen in product(*ways):
             for at, value in zip(types, chosen, strict=True):
                 values[at] = value
@@ -170,26 +172,26 @@ class _Asking:
                 return self._most_so(values, common)
         return None
 
-    def _types(self, said: Iterable[Said]) -> dict[int, Kind]:
+    def _types(self, said: Iterable[ClauseLiteral]) -> dict[int, Kind]:
         """Give the variables that are spoken of, with all that they may be."""
         found: dict[int, Kind] = {}
         for each in said:
             parameters = self._words.phrases[each.phrase].parameters
             for given, parameter in zip(each.arguments, parameters, strict=True):
-                if isinstance(given, Slot):
+                if isinstance(given, BoundVariable):
                     known = found.get(given.number, parameter.type)
                     found[given.number] = _narrower(known, parameter.type)
         return found
 
-    def _column(self, said: Said, values: Sequence[Value]) -> Column:
+    def _column(self, said: ClauseLiteral, values: Sequence[Value]) -> BitSlice:
         """Give where something is so of these values; nowhere if it cannot be said of them."""
-        given = (values[x.number] if isinstance(x, Slot) else x for x in said.arguments)
+        given = (values[x.number] if isinstance(x, BoundVariable) else x for x in said.arguments)
         fact = self._words.said.get((said.phrase, tuple(given)))
         if fact is None:
             return 0
         return fact.column if said.is_so else fact.column ^ self._words.full
 
-    def _most_so(self, values: Sequence[Value], states: Column) -> Sequence[bool]:
+    def _most_so(self, values: Sequence[Value], states: BitSlice) -> Sequence[bool]:
         """Tell what is so of these elements in one of the states: the more, the more it says."""
         so: list[bool] = []
         for each in self._said:
@@ -198,14 +200,14 @@ class _Asking:
             so.append(bool(fewer))
         return so
 
-    def _pinned(self, said: Said) -> Iterator[tuple[Slot, Value]]:
+    def _pinned(self, said: ClauseLiteral) -> Iterator[tuple[BoundVariable, Value]]:
         """Give a variable of which it is said which member or number it is, and that."""
         if self._words.phrases[said.phrase].is_equality:
             slot, value = said.arguments
-            if isinstance(slot, Slot) and not isinstance(value, Slot):
+            if isinstance(slot, BoundVariable) and not isinstance(value, BoundVariable):
                 yield slot, value
 
-    def _clause(self, said: Sequence[Said], price: float) -> Clause:
+    def _clause(self, said: Sequence[ClauseLiteral], price: float) -> Clause:
         """Give the clause with the variables that it has, what is plain first."""
         types = self._types(said)
         known: dict[_Argument, _Argument] = {}
@@ -216,10 +218,10 @@ class _Asking:
         variables: list[Kind] = []
 
         def renumbered(given: _Argument) -> _Argument:
-            if isinstance(given, Slot) and given not in known:
-                known[given] = Slot(len(variables))
+            if isinstance(given, BoundVariable) and given not in known:
+                known[given] = BoundVariable(len(variables))
                 variables.append(types[given.number])
-            return known.get(given, given) if isinstance(given, Slot) else given
+            return known.get(given, given) if isinstance(given, BoundVariable) else given
 
         told = tuple(
             replace(each, arguments=tuple(map(renumbered, each.arguments))) for each in ordered
@@ -239,22 +241,22 @@ def _narrower(one: Type, other: Type) -> Kind:
             raise TypeError(message)
 
 
-def _plain(elements: Sequence[Value], words: Vocabulary) -> Iterator[tuple[Said, float]]:
+def _plain(elements: Sequence[Value], words: AtomTable) -> Iterator[tuple[ClauseLiteral, float]]:
     """Give what is so of these elements in every state, with its price."""
-    slots = [*map(Slot, range(len(elements)))]
+    slots = [*map(BoundVariable, range(len(elements)))]
     for number, phrase in enumerate(words.phrases):
         if not phrase.is_plain or any(each.type == BOOL for each in phrase.parameters):
             continue  # the numbers 0 and 1 would be taken for truths
         for chosen in permutations(slots, len(phrase.parameters)):
             fact = words.said.get((number, tuple(elements[each.number] for each in chosen)))
             if fact is not None and isinstance(fact.formula, bool):
-                yield Said(number, chosen, fact.formula), _PLAIN
+                yield ClauseLiteral(number, chosen, fact.formula), _PLAIN
         if phrase.is_equality:
             for slot, value in zip(slots, elements, strict=True):
                 if (number, (value, value)) in words.said and not _is_element(value, phrase):
-                    yield Said(number, (slot, value), is_so=True), _PINNED
+                    yield ClauseLiteral(number, (slot, value), is_so=True), _CONSTANT_COST
 
 
-def _is_element(value: Value, phrase: Phrase) -> bool:
+def _is_element(value: Value, phrase: Template) -> bool:
     """Tell whether a value is an element of a sort, which has no name in the source."""
     return isinstance(value, Atom) and isinstance(phrase.parameters[0].type, SortType)

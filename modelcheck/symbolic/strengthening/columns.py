@@ -11,42 +11,42 @@ from dataclasses import dataclass, field
 from functools import cached_property, reduce
 from typing import TypeAlias
 
-from modelcheck.semantics.population import Cell, Column, Population
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.semantics.population import BitField, BitSlice, PackedStates
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.terms import Formula, Term, z3
 
-_Bits: TypeAlias = list[Column]
+_Bits: TypeAlias = list[BitSlice]
 
 
 @dataclass(frozen=True, eq=False)
-class Columns:
+class BitSlicedEvaluator:
     """The columns of formulas over one population of states."""
 
-    states: Population
-    _cells: Mapping[int, Cell]
+    states: PackedStates
+    _cells: Mapping[int, BitField]
     """Where the constants of a state stand in it, by their numbers."""
     _known: dict[int, tuple[Term, _Bits]] = field(default_factory=dict[int, "tuple[Term, _Bits]"])
     """By the number of a term, which is its own as long as the term is kept."""
 
     @cached_property
-    def full(self) -> Column:
+    def all_ones(self) -> BitSlice:
         """The column of what is always true."""
-        return self.states.full
+        return self.states.all_ones
 
-    def of(self, formula: Formula) -> Column:
+    def evaluate(self, formula: Formula) -> BitSlice:
         """Give the column of a formula over the state before a step.
 
-        Raises: `BeyondError` for what is neither logic nor simple arithmetic.
+        Raises: `EncodingError` for what is neither logic nor simple arithmetic.
         """
         if isinstance(formula, bool):
-            return self.full if formula else 0
+            return self.all_ones if formula else 0
         return self._bits(formula)[0]
 
-    def is_always(self, formula: Formula) -> bool:
+    def holds_everywhere(self, formula: Formula) -> bool:
         """Tell whether a formula is true in every state; not where it has no column."""
         try:
-            return self.of(formula) == self.full
-        except BeyondError:
+            return self.evaluate(formula) == self.all_ones
+        except EncodingError:
             return False
 
     def _bits(self, term: Term) -> _Bits:
@@ -67,7 +67,7 @@ class Columns:
         return self._known[term.get_id()][1]
 
     def _made(self, term: Term, parts: list[_Bits]) -> _Bits:  # a case per operation
-        full = self.full
+        full = self.all_ones
         match term.decl().kind():
             case z3.Z3_OP_UNINTERPRETED if term.get_id() in self._cells:
                 size = 1 if z3.is_bool(term) else term.size()
@@ -119,11 +119,11 @@ class Columns:
                 return [self._less(*parts) ^ full]
             case _:
                 message = f"{term.decl().name()} in a condition"
-                raise BeyondError(message)
+                raise EncodingError(message)
 
-    def _held(self, cell: Cell, size: int) -> _Bits:
+    def _held(self, cell: BitField, size: int) -> _Bits:
         """Give what stands in a cell of each state, as a number of so many bits."""
-        there = self.full
+        there = self.all_ones
         for option, numbers in cell.options:
             there &= self._is_one_of(option, numbers)
         if cell.numbers is not None:
@@ -142,24 +142,24 @@ class Columns:
         held = (held + [0] * size)[:size]
         if cell.low == 0:
             return held
-        low = [self.full if cell.low >> bit & 1 else 0 for bit in range(size)]
+        low = [self.all_ones if cell.low >> bit & 1 else 0 for bit in range(size)]
         return self._sum(held, low, 0)
 
-    def _is_one_of(self, cell: Cell, numbers: Iterable[int]) -> Column:
+    def _is_one_of(self, cell: BitField, numbers: Iterable[int]) -> BitSlice:
         found = 0
         for number in numbers:
-            same = self.full
+            same = self.all_ones
             for bit in range(cell.width):
                 column = self.states.column(cell.offset + bit)
-                same &= column if number >> bit & 1 else column ^ self.full
+                same &= column if number >> bit & 1 else column ^ self.all_ones
             found |= same
         return found
 
-    def _equal(self, left: _Bits, right: _Bits) -> Column:
+    def _equal(self, left: _Bits, right: _Bits) -> BitSlice:
         different = (one ^ other for one, other in zip(left, right, strict=True))
-        return reduce(int.__or__, different, 0) ^ self.full
+        return reduce(int.__or__, different, 0) ^ self.all_ones
 
-    def _sum(self, left: _Bits, right: _Bits, carry: Column) -> _Bits:
+    def _sum(self, left: _Bits, right: _Bits, carry: BitSlice) -> _Bits:
         found: _Bits = []
         for one, other in zip(left, right, strict=True):
             either = one ^ other
@@ -167,16 +167,16 @@ class Columns:
             carry = one & other | either & carry
         return found
 
-    def _less(self, left: _Bits, right: _Bits) -> Column:
+    def _less(self, left: _Bits, right: _Bits) -> BitSlice:
         """Compare signed numbers: from the lowest bit on, the last that differs decides."""
         less = 0
         for one, other in zip(left[:-1], right[:-1], strict=True):
             less = other & ~one | less & ~(one ^ other)
         one, other = left[-1], right[-1]
-        return (one & ~other | less & ~(one ^ other)) & self.full
+        return (one & ~other | less & ~(one ^ other)) & self.all_ones
 
 
-def columns_of(constants: Iterable[Term], states: Population) -> Columns:
+def make_evaluator(constants: Iterable[Term], states: PackedStates) -> BitSlicedEvaluator:
     """Give the columns of formulas over these constants, those of a state in their order."""
     pairs = zip(constants, states.cells, strict=True)
-    return Columns(states, {term.get_id(): cell for term, cell in pairs})
+    return BitSlicedEvaluator(states, {term.get_id(): cell for term, cell in pairs})

@@ -15,14 +15,14 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Final, TypeAlias
 
-Places: TypeAlias = tuple[int, ...]
+Indexes: TypeAlias = tuple[int, ...]
 
-_MOST_STEPS: Final = 50_000
+_MAX_EXPANSIONS: Final = 50_000
 
 
-def never_all_so(
-    prices: Sequence[float], example: Callable[[Places], Sequence[bool] | None]
-) -> Iterator[tuple[float, Places]]:
+def minimal_hitting_sets(
+    prices: Sequence[float], example: Callable[[Indexes], Sequence[bool] | None]
+) -> Iterator[tuple[float, Indexes]]:
     """Give sets of facts that are never all so: their price and their places, the cheapest first.
 
     An `example` is asked for in which all facts of a set are so: it tells of every fact whether it
@@ -30,15 +30,15 @@ def never_all_so(
     """
     number = count()
     least = min(prices, default=0.0)
-    waiting: list[tuple[float, int, Places]] = [(0.0, 0, ())]
+    waiting: list[tuple[float, int, Indexes]] = [(0.0, 0, ())]
     """Sets by the least that they cost, with what must be added to them."""
-    seen: set[Places] = set()
+    seen: set[Indexes] = set()
     found: list[set[int]] = []
     so = [0] * len(prices)
     """For each fact a bit for each example."""
-    false: list[Places] = []
+    false: list[Indexes] = []
     """For each example the facts that are not so."""
-    for _ in range(_MOST_STEPS):
+    for _ in range(_MAX_EXPANSIONS):
         if not waiting:
             return
         cost, _, chosen = heappop(waiting)

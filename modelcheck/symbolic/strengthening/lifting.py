@@ -11,19 +11,19 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.symbolic.induction import EVALUATION, Goal, Theory
-from modelcheck.symbolic.solving import Satisfied, Unknown
-from modelcheck.symbolic.strengthening.clauses import price_of
-from modelcheck.symbolic.strengthening.vocabulary import Fact, Vocabulary
+from modelcheck.symbolic.induction import EVALUATION, Goal, ProofContext
+from modelcheck.symbolic.solving import Sat, Unknown
+from modelcheck.symbolic.strengthening.clauses import template_cost
+from modelcheck.symbolic.strengthening.vocabulary import AtomTable, GroundPredicate
 from modelcheck.symbolic.terms import Formula, Term, as_term, disj, is_true_in, neg, z3
 from modelcheck.symbolic.unrolling import Unrolling
 
-_FEW: Final = 16
+_MAX_CORE_TO_MINIMISE: Final = 16
 """Of more facts than these, z3 is not asked which could be spared: each answer takes long."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Broken:
+class Cti:
     """A goal, and a model of a step, or of a state, that breaks it."""
 
     goal: Goal
@@ -37,21 +37,21 @@ class Broken:
 
     def chosen(self, unrolling: Unrolling) -> int:
         """Give the number of the transition that the step is of."""
-        chosen = unrolling.called(unrolling.system.chosen, 0)
+        chosen = unrolling.variable_at(unrolling.system.chosen, 0)
         return int(self.model.eval(chosen, model_completion=True).as_long())
 
 
-class Lifting:
+class Lifter:
     """Asks which facts are enough; its solver is to know all that is known of the state before."""
 
-    def __init__(self, theory: Theory, words: Vocabulary) -> None:
+    def __init__(self, theory: ProofContext, words: AtomTable) -> None:
         """Give each fact a name to the solver, and say what each transition leads to."""
         self._theory, self._words = theory, words
         self._unrolling = unrolling = theory.unrolling
         system, at = theory.system, unrolling.at
         self.solver = theory.solver()
         self.solver.add(at(system.domain, 0))
-        prices = {each.phrase: price_of(words.phrases[each.phrase]) for each in words.telling}
+        prices = {each.phrase: template_cost(words.phrases[each.phrase]) for each in words.telling}
         self._facts = sorted(words.telling, key=lambda each: prices[each.phrase])
         names = [z3.Bool(f"the fact/{number}") for number, _ in enumerate(self._facts)]
         self._named = [(neg(each), each) for each in names]
@@ -61,13 +61,13 @@ class Lifting:
         for number, transition in enumerate(system.transitions):
             chosen = at(system.chosen == number, 0)
             for variable, after in zip(system.variables, transition.after, strict=True):
-                then = unrolling.called(variable.then, 0)
+                then = unrolling.variable_at(variable.then, 0)
                 now = variable.now if after is None else after
-                self.solver.add(disj(neg(chosen), then == unrolling.renamed(now, 0)))
+                self.solver.add(disj(neg(chosen), then == unrolling.term_at(now, 0)))
         free = [each.term for transition in system.transitions for each in transition.inputs]
-        self._free = [unrolling.called(each, 0) for each in (system.chosen, *free)]
+        self._free = [unrolling.variable_at(each, 0) for each in (system.chosen, *free)]
 
-    def enough(self, broken: Broken) -> Sequence[tuple[Fact, bool]] | Unknown:
+    def lift(self, broken: Cti) -> Sequence[tuple[GroundPredicate, bool]] | Unknown:
         """Give facts that are so in the state before, and are enough; all where none are."""
         model, at = broken.model, self._unrolling.at
         so = [is_true_in(model, at(each.formula, 0)) for each in self._facts]
@@ -84,14 +84,14 @@ class Lifting:
         names = [name for _, name in self._named]
         places = {each.get_id(): (at, True) for at, each in enumerate(names)}
         places |= {each.get_id(): (at, False) for at, (each, _) in enumerate(self._named)}
-        implied = self.solver.implied([self._named[at][so[at]] for at in needed], names)
+        implied = self.solver.consequences([self._named[at][so[at]] for at in needed], names)
         found = {at: so[at] for at in needed} | dict(places[each.get_id()] for each in implied)
         return self._told(found.items())
 
-    def _told(self, so: Iterable[tuple[int, bool]]) -> list[tuple[Fact, bool]]:
+    def _told(self, so: Iterable[tuple[int, bool]]) -> list[tuple[GroundPredicate, bool]]:
         return [(self._facts[at], is_so) for at, is_so in so]
 
-    def _is_kept(self, broken: Broken) -> Formula:
+    def _is_kept(self, broken: Cti) -> Formula:
         """Give that the step is none, or does not break the goal."""
         goal, at = broken.goal, self._unrolling.at
         if goal.name == EVALUATION:
@@ -106,7 +106,7 @@ class Lifting:
         needed = self._among(question, so, every)
         if isinstance(needed, Unknown | None):
             return every if needed is None else needed
-        if len(needed) > _FEW:
+        if len(needed) > _MAX_CORE_TO_MINIMISE:
             return needed
         for each in reversed(needed):  # those that cost most go first
             if each in needed:
@@ -120,7 +120,7 @@ class Lifting:
         self, question: Term, so: Sequence[bool], places: Sequence[int]
     ) -> list[int] | Unknown | None:
         """Give the places of those that are enough; `None` where all of these are not."""
-        found = self.solver.enough(question, [self._named[at][so[at]] for at in places])
-        if isinstance(found, Satisfied):
+        found = self.solver.unsat_core(question, [self._named[at][so[at]] for at in places])
+        if isinstance(found, Sat):
             return None
         return found if isinstance(found, Unknown) else [places[at] for at in found]

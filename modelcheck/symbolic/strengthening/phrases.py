@@ -20,42 +20,42 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
     And,
     Arith,
-    At,
     Attribute,
     Compare,
     Conditional,
     Constant,
-    Construct,
     CountOf,
+    CoverageProbe,
     Expr,
-    Extreme,
+    FieldRead,
     Fold,
     Generator,
     Happened,
+    Index,
+    IndexOf,
     IsInstance,
     Let,
     Literal,
     Local,
     Lookup,
-    Marked,
+    MakeRecord,
     Membership,
+    MinMax,
     Narrow,
     Not,
     OneOf,
     Or,
-    PositionOf,
     Possible,
     Quantified,
     Quantifier,
-    Read,
     Relation,
     Removed,
     Size,
+    Store,
     Subsets,
-    The,
-    Updated,
+    UniqueElement,
 )
-from modelcheck.ir.module import Claim, Guard, Normal, Typed
+from modelcheck.ir.module import Claim, Guard, NormalModule, Typed
 from modelcheck.ir.size import cardinality
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.types import (
@@ -83,17 +83,17 @@ MOST_INSTANCES: Final = 256
 _MOST_PLACES: Final = 3
 """Of a list, so many elements are looked at."""
 
-_UNSAID: Final = (Fold, Let, Updated, Removed, OneOf, Subsets, Happened, Possible)
+_EXCLUDED_NODES: Final = (Fold, Let, Store, Removed, OneOf, Subsets, Happened, Possible)
 """What Python has no short expression for, or what is not a fact about a state."""
 
-_RAISING: Final = (The, PositionOf, Extreme, Arith)
+_RAISING: Final = (UniqueElement, IndexOf, MinMax, Arith)
 """What may raise where no key is missing."""
 
 _Pattern: TypeAlias = tuple[Expr, tuple[Parameter, ...]]
 
 
 @dataclass(frozen=True)
-class Phrase:
+class Template:
     """A condition on a state, for every value of its parameters."""
 
     condition: Expr
@@ -112,7 +112,7 @@ class Phrase:
     @cached_property
     def is_plain(self) -> bool:
         """Whether it says nothing of the state, as `p != q` does."""
-        return not any(isinstance(each, Read) for each in walk(self.condition))
+        return not any(isinstance(each, FieldRead) for each in walk(self.condition))
 
     @cached_property
     def is_equality(self) -> bool:
@@ -129,7 +129,7 @@ class Phrase:
         return prod(cardinality(each.type) for each in self.parameters)
 
 
-def phrases(normal: Normal) -> tuple[Phrase, ...]:
+def mine_templates(normal: NormalModule) -> tuple[Template, ...]:
     """Give the conditions that are worth looking at, the shorter ones first."""
     found = chain(_of_fields(normal), _of_bodies(normal))
     few = [each for each in map(_named, found) if each.instances <= MOST_INSTANCES]
@@ -139,7 +139,7 @@ def phrases(normal: Normal) -> tuple[Phrase, ...]:
     return tuple(sorted(few, key=lambda each: each.length))
 
 
-def claimed(phrases: Iterable[Phrase], module: Typed) -> tuple[Claim, ...]:
+def as_claims(phrases: Iterable[Template], module: Typed) -> tuple[Claim, ...]:
     """Give the phrases as claims, which they need not be, so that formulas are made of them."""
     taken = {each.name for each in module.claims}
     names = (f"phrase {at}" for at, _ in enumerate(phrases))
@@ -157,21 +157,21 @@ def claimed(phrases: Iterable[Phrase], module: Typed) -> tuple[Claim, ...]:
 # Of elements alone
 
 
-def _of_elements(module: Typed, whole: IntType) -> Iterator[Phrase]:
+def _of_elements(module: Typed, whole: IntType) -> Iterator[Template]:
     for of in (*(each.type for each in module.named), whole):
         if not isinstance(of, SortType | EnumType | IntType):
             continue
         (one, other), given = _two(of)
-        yield Phrase(Compare(Relation.EQ, one, other), given)
+        yield Template(Compare(Relation.EQ, one, other), given)
         if isinstance(of, IntType) or (isinstance(of, SortType) and not of.symmetric):
-            yield Phrase(Compare(Relation.LT, one, other), given)
+            yield Template(Compare(Relation.LT, one, other), given)
         for each in module.constants:
             if isinstance(each.value, Atom) and each.value.type_name == getattr(of, "name", None):
                 named = Constant(each.name, each.value, of)
-                yield Phrase(Compare(Relation.EQ, one, named), given[:1])
+                yield Template(Compare(Relation.EQ, one, named), given[:1])
 
 
-def _of_constants(normal: Normal) -> Iterator[Phrase]:
+def _of_constants(normal: NormalModule) -> Iterator[Template]:
     """Give what the tables of the spec say of elements: `K[p] == 2`."""
     bodies = [each.condition for each in normal.claims]
     for step in normal.actions:
@@ -189,7 +189,7 @@ def _two(of: Type) -> tuple[tuple[Expr, Expr], tuple[Parameter, ...]]:
     return (one, other), both
 
 
-def _hull(phrases: Iterable[Phrase]) -> IntType:
+def _hull(phrases: Iterable[Template]) -> IntType:
     """Give the type of all integers that some phrase has a parameter for."""
     types = [parameter.type for each in phrases for parameter in each.parameters]
     lows = [each.low for each in types if isinstance(each, IntType) and each.low is not None]
@@ -200,56 +200,58 @@ def _hull(phrases: Iterable[Phrase]) -> IntType:
 # From the types of the fields
 
 
-def _of_fields(normal: Normal) -> Iterator[Phrase]:
+def _of_fields(normal: NormalModule) -> Iterator[Template]:
     for each in normal.module.fields:
-        yield from _of_place(Read(each.name, old=False, type=each.type), each.type, ())
+        yield from _of_place(FieldRead(each.name, old=False, type=each.type), each.type, ())
 
 
-def _of_place(place: Expr, type_: Type, given: tuple[Parameter, ...]) -> Iterator[Phrase]:
+def _of_place(place: Expr, type_: Type, given: tuple[Parameter, ...]) -> Iterator[Template]:
     """Give what can be said of a part of the state, itself found with parameters."""
     match type_:
         case BoolType():
-            yield Phrase(place, given)
+            yield Template(place, given)
         case EnumType() | SortType():
             for value, more in _patterns(type_, given):
-                yield Phrase(Compare(Relation.EQ, place, value), more)
+                yield Template(Compare(Relation.EQ, place, value), more)
         case IntType():
             for value, more in _patterns(type_, given):
-                yield Phrase(Compare(Relation.EQ, place, value), more)
-                yield Phrase(Compare(Relation.LT, place, value), more)
+                yield Template(Compare(Relation.EQ, place, value), more)
+                yield Template(Compare(Relation.LT, place, value), more)
         case RecordType(fields=fields):
             for name, of in fields:
                 yield from _of_place(Attribute(place, name, of), of, given)
         case UnionType():
             for value, more in _patterns(type_, given):
-                yield Phrase(Compare(Relation.EQ, place, value), more)
+                yield Template(Compare(Relation.EQ, place, value), more)
         case SetType(element):
             for value, more in _patterns(element, given):
-                yield Phrase(Membership(value, place), more)
+                yield Template(Membership(value, place), more)
             yield from _of_some_element(place, element, given)
         case MapType(key, held):
             for under, more in _patterns(key, given):
-                yield Phrase(Membership(under, place), more)
+                yield Template(Membership(under, place), more)
                 yield from _of_place(Lookup(place, under, held), held, more)
         case ListType(element, most):
             for value, more in _patterns(element, given):
-                yield Phrase(Membership(value, place), more)
+                yield Template(Membership(value, place), more)
             for at in range(min(most or 0, _MOST_PLACES)):
                 longer = Compare(Relation.GT, Size(place), Literal(at, INT))
-                item = At(place, Literal(at, INT), element)
+                item = Index(place, Literal(at, INT), element)
                 for phrase in _of_place(item, element, given):
-                    yield Phrase(And((longer, phrase.condition)), phrase.parameters)
+                    yield Template(And((longer, phrase.condition)), phrase.parameters)
             for length, more in _patterns(IntType(0, most), given):
-                yield Phrase(Compare(Relation.LT, Size(place), length), more)
+                yield Template(Compare(Relation.LT, Size(place), length), more)
         case BagType(element):
             for value, more in _patterns(element, given):
                 count = CountOf(place, value)
-                yield Phrase(Compare(Relation.EQ, count, Literal(0, INT)), more)
+                yield Template(Compare(Relation.EQ, count, Literal(0, INT)), more)
         case _:
             return
 
 
-def _of_some_element(place: Expr, element: Type, given: tuple[Parameter, ...]) -> Iterator[Phrase]:
+def _of_some_element(
+    place: Expr, element: Type, given: tuple[Parameter, ...]
+) -> Iterator[Template]:
     """Give what can be said of records that have sets in them: that one has this in it."""
     options = element.options if isinstance(element, UnionType) else (element,)
     for record in options:
@@ -275,7 +277,7 @@ def _of_some_element(place: Expr, element: Type, given: tuple[Parameter, ...]) -
         for each, parameters in found:
             generators = (Generator((name,), unpack=False, iterable=place, conditions=()),)
             body = each[0] if len(each) == 1 else And(tuple(each))
-            yield Phrase(Quantified(Quantifier.ANY, body, generators), parameters)
+            yield Template(Quantified(Quantifier.ANY, body, generators), parameters)
 
 
 def _patterns(type_: Type, given: tuple[Parameter, ...]) -> Iterator[_Pattern]:
@@ -295,7 +297,7 @@ def _patterns(type_: Type, given: tuple[Parameter, ...]) -> Iterator[_Pattern]:
                     for value, more in _patterns(of, known)
                 ]
             for values, more in found:
-                yield Construct(values, type_), more
+                yield MakeRecord(values, type_), more
         case UnionType(options):
             for each in options:
                 yield from _patterns(each, given)
@@ -306,7 +308,7 @@ def _patterns(type_: Type, given: tuple[Parameter, ...]) -> Iterator[_Pattern]:
 # From what the spec says itself
 
 
-def _of_bodies(normal: Normal) -> Iterator[Phrase]:
+def _of_bodies(normal: NormalModule) -> Iterator[Template]:
     for claim in normal.claims:
         if claim.kind is not ClaimKind.ASSUME and not claim.lemma:
             yield from _of_condition(claim.condition, claim.parameters)
@@ -316,13 +318,13 @@ def _of_bodies(normal: Normal) -> Iterator[Phrase]:
                 yield from _of_condition(clause.test, action.parameters)
 
 
-def _of_condition(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Phrase]:
+def _of_condition(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Template]:
     """Give the conditions that one is made of, with the parameters that they read."""
     match condition:
         case And(operands) | Or(operands):
             for each in operands:
                 yield from _of_condition(each, parameters)
-        case Not(operand) | Marked(operand):
+        case Not(operand) | CoverageProbe(operand):
             yield from _of_condition(operand, parameters)
         case Conditional(test, then, otherwise):
             for each in (test, then, otherwise):
@@ -333,13 +335,15 @@ def _of_condition(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterato
         case Literal():
             return
         case _:
-            yield from _spread(condition, parameters)
+            yield from _flatten_record_parameters(condition, parameters)
 
 
-def _spread(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Phrase]:
+def _flatten_record_parameters(
+    condition: Expr, parameters: tuple[Parameter, ...]
+) -> Iterator[Template]:
     """Give a condition in which parameters that are records are made of their fields."""
     plain = rewrite(condition, _unmarked)
-    if any(isinstance(each, _UNSAID) or _is_old(each) for each in walk(plain)):
+    if any(isinstance(each, _EXCLUDED_NODES) or _is_old(each) for each in walk(plain)):
         return
     plain, members = _without_members(plain)
     parameters = (*parameters, *members)
@@ -360,12 +364,12 @@ def _spread(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Phra
             match expr:
                 case Local(name) if name in known:
                     return known[name]
-                case Attribute(Construct(values, type_), name):
+                case Attribute(MakeRecord(values, type_), name):
                     return values[[each for each, _ in type_.fields].index(name)]
                 case _:
                     return expr
 
-        yield Phrase(rewrite(plain, put), given)
+        yield Template(rewrite(plain, put), given)
 
 
 def _without_members(condition: Expr) -> tuple[Expr, tuple[Parameter, ...]]:
@@ -383,7 +387,7 @@ def _without_members(condition: Expr) -> tuple[Expr, tuple[Parameter, ...]]:
     return rewrite(condition, put), tuple(found.values())
 
 
-def guarded(phrase: Phrase, whole: Container[Expr]) -> Phrase | None:
+def add_definedness_guards(phrase: Template, whole: Container[Expr]) -> Template | None:
     """Give the phrase with what makes it one that does not raise; `None` where that is not known.
 
     `latest[p] == v` is said as `p in latest and latest[p] == v`.  The dicts in `whole` have every
@@ -407,15 +411,15 @@ def guarded(phrase: Phrase, whole: Container[Expr]) -> Phrase | None:
     partial = [each for each in reversed(looked) if each.operand not in whole]
     there = dict.fromkeys(Membership(each.key, each.operand) for each in partial)
     inner = phrase.condition.operands if isinstance(phrase.condition, And) else (phrase.condition,)
-    return Phrase(And((*there, *inner)), phrase.parameters) if there else None
+    return Template(And((*there, *inner)), phrase.parameters) if there else None
 
 
 def _unmarked(expr: Expr) -> Expr:
-    return expr.operand if isinstance(expr, Marked | Narrow) else expr
+    return expr.operand if isinstance(expr, CoverageProbe | Narrow) else expr
 
 
 def _is_old(node: Node) -> bool:
-    return isinstance(node, Read) and node.old
+    return isinstance(node, FieldRead) and node.old
 
 
 def _free_names(expr: Expr) -> set[str]:
@@ -428,7 +432,7 @@ def _free_names(expr: Expr) -> set[str]:
     return {each.name for each in nodes if isinstance(each, Local)} - bound
 
 
-def _named(phrase: Phrase) -> Phrase:
+def _named(phrase: Template) -> Template:
     """Give the phrase with parameters that are named alike in all phrases, in order of use."""
     order = [each.name for each in walk(phrase.condition) if isinstance(each, Local)]
     used = [name for name in dict.fromkeys(order) if name in {p.name for p in phrase.parameters}]
@@ -441,4 +445,4 @@ def _named(phrase: Phrase) -> Phrase:
         return expr
 
     parameters = tuple(Parameter(names[old], types[old]) for old in used)
-    return Phrase(rewrite(phrase.condition, renamed), parameters)
+    return Template(rewrite(phrase.condition, renamed), parameters)

@@ -19,14 +19,14 @@ from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.induction import EVALUATION, Goal, Theory
-from modelcheck.symbolic.solving import Answer, Satisfied, Unknown, Unsatisfiable
-from modelcheck.symbolic.strengthening.clauses import Clause, clauses
-from modelcheck.symbolic.strengthening.lifting import Broken, Lifting
-from modelcheck.symbolic.strengthening.vocabulary import Vocabulary
+from modelcheck.symbolic.induction import EVALUATION, Goal, ProofContext
+from modelcheck.symbolic.solving import Answer, Sat, Unknown, Unsat
+from modelcheck.symbolic.strengthening.clauses import Clause, generalise
+from modelcheck.symbolic.strengthening.lifting import Cti, Lifter
+from modelcheck.symbolic.strengthening.vocabulary import AtomTable
 from modelcheck.symbolic.terms import is_true_in, neg
 
-_A_LITTLE: Final = 0.9
+_INDUCTIVE_COST_SLACK: Final = 0.9
 """How much more a lemma may cost that no step breaks."""
 
 
@@ -45,7 +45,7 @@ class Lemma:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Strengthened:
+class StrengtheningResult:
     """The lemmas that were found; with `open`, some step still breaks that goal, or may.
 
     `why` says why that is not known.
@@ -57,8 +57,8 @@ class Strengthened:
 
 
 def strengthen(
-    theory: Theory, words: Vocabulary, goals: Sequence[Goal], hints: Sequence[Goal] = ()
-) -> Strengthened:
+    theory: ProofContext, words: AtomTable, goals: Sequence[Goal], hints: Sequence[Goal] = ()
+) -> StrengtheningResult:
     """Find lemmas with which no step breaks a goal, or a lemma; the `hints` are tried first.
 
     Requires: every goal and hint, and what the theory knows, is true in all states of the
@@ -69,11 +69,11 @@ def strengthen(
 
 class _Search:
     def __init__(
-        self, theory: Theory, words: Vocabulary, goals: Sequence[Goal], hints: Sequence[Goal]
+        self, theory: ProofContext, words: AtomTable, goals: Sequence[Goal], hints: Sequence[Goal]
     ) -> None:
         self._theory, self._words, self._hints = theory, words, [*hints]
         self._unrolling = theory.unrolling
-        self._lifting = Lifting(theory, words)
+        self._lifting = Lifter(theory, words)
         self._steps = theory.solver()
         at, system = self._unrolling.at, theory.system
         self._steps.add(at(system.domain, 0), at(system.step, 0), at(system.domain, 1))
@@ -93,57 +93,57 @@ class _Search:
         for solver in (self._steps, self._states, self._lifting.solver):
             solver.add(formula)
 
-    def result(self) -> Strengthened:
+    def result(self) -> StrengtheningResult:
         """Go on until no step breaks anything, or there is no more to say."""
         try:
             return self._result()
         except KeyboardInterrupt:
             why = Unknown(Reason.INTERRUPTED, "")
-            return Strengthened(tuple(self._lemmas), self._open[0], why)
+            return StrengtheningResult(tuple(self._lemmas), self._open[0], why)
 
-    def _result(self) -> Strengthened:
+    def _result(self) -> StrengtheningResult:
         while self._open:
             goal = self._open[0]
             answer = self._ask(goal)
             match answer:
-                case Unsatisfiable():
+                case Unsat():
                     self._open.popleft()
                 case Unknown():
-                    return Strengthened(tuple(self._lemmas), goal, answer)
-                case Satisfied(model):
-                    found = self._ruling_out(Broken(goal, model))
+                    return StrengtheningResult(tuple(self._lemmas), goal, answer)
+                case Sat(model):
+                    found = self._ruling_out(Cti(goal, model))
                     if isinstance(found, Unknown | None):
-                        return Strengthened(tuple(self._lemmas), goal, found)
+                        return StrengtheningResult(tuple(self._lemmas), goal, found)
                     self._lemmas.append(found)
                     self._know(found.goal)
                     self._open.append(found.goal)
-        return Strengthened(tuple(self._lemmas))
+        return StrengtheningResult(tuple(self._lemmas))
 
     def _ask(self, goal: Goal) -> Answer:
         """Look for a step, or a state, that breaks the goal though all that is known holds."""
         at = self._unrolling.at
         if goal.name == EVALUATION:
-            return self._states.ask(at(neg(goal.formula), 0))
-        return self._steps.ask(at(neg(goal.formula), 0 if goal.over_steps else 1))
+            return self._states.check(at(neg(goal.formula), 0))
+        return self._steps.check(at(neg(goal.formula), 0 if goal.over_steps else 1))
 
-    def _ruling_out(self, broken: Broken) -> Lemma | Unknown | None:
+    def _ruling_out(self, broken: Cti) -> Lemma | Unknown | None:
         """Give the cheapest lemma that is false before the step; one that no step breaks first."""
         claim, action = broken.goal.name, broken.action(self._unrolling)
         for hint in self._hints:
             if not is_true_in(broken.model, self._unrolling.at(hint.formula, 0)):
                 self._hints.remove(hint)
                 return Lemma(hint, None, claim, action)
-        facts = self._lifting.enough(broken)
+        facts = self._lifting.lift(broken)
         if isinstance(facts, Unknown):
             return facts
-        found = clauses(facts, self._words)
+        found = generalise(facts, self._words)
         for each in found:
-            if each.price > found[0].price + _A_LITTLE:
+            if each.price > found[0].price + _INDUCTIVE_COST_SLACK:
                 break
             goal = self._goal(each)
             now, then = (self._unrolling.at(goal.formula, place) for place in (0, 1))
-            answer = self._steps.ask(now, neg(then))
-            if isinstance(answer, Unsatisfiable):
+            answer = self._steps.check(now, neg(then))
+            if isinstance(answer, Unsat):
                 return Lemma(goal, each, claim, action)
             if isinstance(answer, Unknown):
                 return answer

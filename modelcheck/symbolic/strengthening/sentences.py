@@ -13,17 +13,17 @@ from modelcheck.ir.expr import (
     Attribute,
     Compare,
     Expr,
+    FieldRead,
     Local,
     Lookup,
     Membership,
     Not,
-    Read,
     Relation,
 )
 from modelcheck.ir.text import show_expr
 from modelcheck.ir.types import IntType
 
-_IN_WORDS: Final = {
+_RELATION_PHRASES: Final = {
     Relation.EQ: "is",
     Relation.NE: "is not",
     Relation.LT: "is less than",
@@ -33,7 +33,9 @@ _IN_WORDS: Final = {
 }
 
 
-def sentence(never: Sequence[Expr], otherwise: Sequence[Expr], numbers: Iterable[str]) -> str:
+def describe_clause(
+    never: Sequence[Expr], otherwise: Sequence[Expr], numbers: Iterable[str]
+) -> str:
     """Say that if all of the first is so, then some of the others is; without others, never.
 
     `numbers` are variables that stand for any number.
@@ -49,21 +51,21 @@ def sentence(never: Sequence[Expr], otherwise: Sequence[Expr], numbers: Iterable
 
 
 def _listed(conditions: Iterable[Expr], word: str) -> str:
-    return f" {word} ".join(map(in_words, conditions))
+    return f" {word} ".join(map(describe_literal, conditions))
 
 
-def in_words(condition: Expr) -> str:
+def describe_literal(condition: Expr) -> str:
     """Say a condition in words where there are some, and else as it is written."""
     match condition:
         case Compare(op, left, right) if op in _EQUALITY or isinstance(left.type, IntType):
-            return f"{show_expr(left)} {_IN_WORDS[op]} {show_expr(right)}"
+            return f"{show_expr(left)} {_RELATION_PHRASES[op]} {show_expr(right)}"
         case Membership(element, container):
             return f"{show_expr(element)} is in {show_expr(container)}"
         case Not(Membership(element, container)):
             return f"{show_expr(element)} is not in {show_expr(container)}"
-        case Read() | Lookup() | Attribute() | Local():
+        case FieldRead() | Lookup() | Attribute() | Local():
             return f"{show_expr(condition)} is true"
-        case Not(Read() | Lookup() | Attribute() | Local() as operand):
+        case Not(FieldRead() | Lookup() | Attribute() | Local() as operand):
             return f"{show_expr(operand)} is false"
         case _:
             return show_expr(condition)

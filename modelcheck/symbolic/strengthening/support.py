@@ -10,15 +10,15 @@ from collections import deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from modelcheck.symbolic.induction import EVALUATION, Goal, Theory
-from modelcheck.symbolic.solving import Satisfied, Solver
-from modelcheck.symbolic.strengthening.lifting import Broken
+from modelcheck.symbolic.induction import EVALUATION, Goal, ProofContext
+from modelcheck.symbolic.solving import Sat, Solver
+from modelcheck.symbolic.strengthening.lifting import Cti
 from modelcheck.symbolic.strengthening.search import Lemma
 from modelcheck.symbolic.terms import Term, disj, neg, z3
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Support:
+class ProofGraph:
     """The lemmas that goals need, each before those that it needs itself."""
 
     needed: tuple[Lemma, ...]
@@ -35,30 +35,34 @@ class Support:
         return tuple(each for each in self.needed if each.goal.name in names)
 
 
-def support(theory: Theory, goals: Sequence[Goal], lemmas: Sequence[Lemma]) -> Support:
+def build_proof_graph(
+    theory: ProofContext, goals: Sequence[Goal], lemmas: Sequence[Lemma]
+) -> ProofGraph:
     """Give what the goals need of the lemmas.
 
     Where the goals and the lemmas are not inductive together, or the time is up, more may be
     needed than is known.
     """
-    return _Asking(theory, goals, lemmas).result()
+    return _SupportFinder(theory, goals, lemmas).result()
 
 
-class _Asking:
-    def __init__(self, theory: Theory, goals: Sequence[Goal], lemmas: Sequence[Lemma]) -> None:
+class _SupportFinder:
+    def __init__(
+        self, theory: ProofContext, goals: Sequence[Goal], lemmas: Sequence[Lemma]
+    ) -> None:
         self._theory, self._goals, self._lemmas = theory, goals, lemmas
         self._unrolling = theory.unrolling
         at, system = self._unrolling.at, theory.system
         self._names = [z3.Bool(f"the lemma/{number}") for number, _ in enumerate(lemmas)]
         self._states, self._steps = theory.solver(), theory.solver()
-        known = [*theory.known, *(each for each in goals if _is_of_states(each))]
+        known = [*theory.known, *(each for each in goals if _is_state_predicate(each))]
         for solver in (self._states, self._steps):
             solver.add(at(system.domain, 0), *(at(each.formula, 0) for each in known))
             pairs = zip(self._names, lemmas, strict=True)
             solver.add(*(disj(neg(name), at(each.goal.formula, 0)) for name, each in pairs))
         self._steps.add(at(system.step, 0), at(system.domain, 1))
 
-    def result(self) -> Support:
+    def result(self) -> ProofGraph:
         """Go from the goals to what they need, and from there on."""
         found: dict[int, Lemma] = {}
         below: dict[str, tuple[str, ...]] = {}
@@ -71,7 +75,7 @@ class _Asking:
                 if at not in found:
                     found[at] = replace(self._lemmas[at], claim=goal.name, action=action)
                     waiting.append(self._lemmas[at].goal)
-        return Support(tuple(found.values()), below)
+        return ProofGraph(tuple(found.values()), below)
 
     def _needed_for(self, goal: Goal, taken: Sequence[int]) -> list[tuple[int, str | None]]:
         """Give the lemmas that a goal needs, those that are `taken` rather than others."""
@@ -87,20 +91,20 @@ class _Asking:
         found: list[tuple[int, str | None]] = []
         for each in reversed(left):
             fewer = [other for other in left if other != each]
-            answer = solver.enough(question, [self._names[at] for at in fewer])
+            answer = solver.unsat_core(question, [self._names[at] for at in fewer])
             if isinstance(answer, tuple):
                 left = fewer
-            elif isinstance(answer, Satisfied):
-                found.append((each, Broken(goal, answer.model).action(self._unrolling)))
+            elif isinstance(answer, Sat):
+                found.append((each, Cti(goal, answer.model).action(self._unrolling)))
             else:
                 found.append((each, self._lemmas[each].action))
         solver.add(neg(question))
         return found[::-1]
 
     def _among(self, solver: Solver, question: Term, places: list[int]) -> list[int]:
-        answer = solver.enough(question, [self._names[at] for at in places])
+        answer = solver.unsat_core(question, [self._names[at] for at in places])
         return [places[at] for at in answer] if isinstance(answer, tuple) else places
 
 
-def _is_of_states(goal: Goal) -> bool:
+def _is_state_predicate(goal: Goal) -> bool:
     return goal.name != EVALUATION and not goal.over_steps

@@ -7,16 +7,16 @@ from dataclasses import dataclass
 
 from modelcheck.ir.expr import Membership
 from modelcheck.ir.values import Value
-from modelcheck.semantics.population import Column
-from modelcheck.symbolic.algebra import BeyondError
-from modelcheck.symbolic.strengthening.columns import Columns
-from modelcheck.symbolic.strengthening.phrases import Phrase, guarded
+from modelcheck.semantics.population import BitSlice
+from modelcheck.symbolic.algebra import EncodingError
+from modelcheck.symbolic.strengthening.columns import BitSlicedEvaluator
+from modelcheck.symbolic.strengthening.phrases import Template, add_definedness_guards
 from modelcheck.symbolic.system import ClaimTerms
 from modelcheck.symbolic.terms import Formula, conj, neg
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Fact:
+class GroundPredicate:
     """A phrase for these values, as a formula over a state, and in which states it is true.
 
     Where the phrase would raise, it is false.
@@ -25,44 +25,44 @@ class Fact:
     phrase: int
     values: tuple[Value, ...]
     formula: Formula
-    column: Column
+    column: BitSlice
 
 
 @dataclass(frozen=True, eq=False)
-class Vocabulary:
+class AtomTable:
     """All phrases, by their numbers, with all their facts."""
 
-    phrases: Sequence[Phrase]
-    full: Column
+    phrases: Sequence[Template]
+    full: BitSlice
     """The column of what is true in every state."""
-    said: Mapping[tuple[int, tuple[Value, ...]], Fact]
-    telling: tuple[Fact, ...]
+    said: Mapping[tuple[int, tuple[Value, ...]], GroundPredicate]
+    telling: tuple[GroundPredicate, ...]
     """Those that are true in some states, whether reachable or not, each once."""
     always: frozenset[tuple[int, bool]]
     """The phrases that are true, or false, of all values in all reachable states."""
 
 
-def vocabulary(
-    phrases: Sequence[Phrase], terms: Sequence[ClaimTerms], columns: Columns
-) -> Vocabulary:
+def instantiate_templates(
+    phrases: Sequence[Template], terms: Sequence[ClaimTerms], columns: BitSlicedEvaluator
+) -> AtomTable:
     """Give the vocabulary of phrases, of which `terms` are the formulas."""
-    said: dict[tuple[int, tuple[Value, ...]], Fact] = {}
-    telling: dict[int, Fact] = {}
+    said: dict[tuple[int, tuple[Value, ...]], GroundPredicate] = {}
+    telling: dict[int, GroundPredicate] = {}
     raising: set[int] = set()
     for number, of in enumerate(terms):
         try:
             facts = _facts(number, of, columns)
-            if any(columns.of(each.raises) for each in of.instances):
+            if any(columns.evaluate(each.raises) for each in of.instances):
                 raising.add(number)
-        except BeyondError:  # of arithmetic there are other ways to speak
+        except EncodingError:  # of arithmetic there are other ways to speak
             continue
         said |= {(number, each.values): each for each in facts}
-    always = _always(said.values(), columns.full)
+    always = _constant_templates(said.values(), columns.all_ones)
     conditions = [phrases[number].condition for number, is_so in always if is_so]
     whole = {each.container for each in conditions if isinstance(each, Membership)}
     spoken = [*phrases]
     for number in raising:
-        careful = guarded(phrases[number], whole)
+        careful = add_definedness_guards(phrases[number], whole)
         if careful is None:
             said = {key: each for key, each in said.items() if key[0] != number}
         else:
@@ -70,12 +70,14 @@ def vocabulary(
     for each in said.values():
         if not isinstance(each.formula, bool):
             telling.setdefault(each.formula.get_id(), each)
-    return Vocabulary(spoken, columns.full, said, tuple(telling.values()), always)
+    return AtomTable(spoken, columns.all_ones, said, tuple(telling.values()), always)
 
 
-def _always(facts: Iterable[Fact], full: Column) -> frozenset[tuple[int, bool]]:
+def _constant_templates(
+    facts: Iterable[GroundPredicate], full: BitSlice
+) -> frozenset[tuple[int, bool]]:
     """Give the phrases of which all facts are true, or false, in every state."""
-    found: dict[int, set[Column]] = {}
+    found: dict[int, set[BitSlice]] = {}
     for each in facts:
         found.setdefault(each.phrase, set()).add(each.column)
     kinds = ((True, {full}), (False, {0}))
@@ -84,10 +86,10 @@ def _always(facts: Iterable[Fact], full: Column) -> frozenset[tuple[int, bool]]:
     )
 
 
-def _facts(number: int, of: ClaimTerms, columns: Columns) -> list[Fact]:
-    found: list[Fact] = []
+def _facts(number: int, of: ClaimTerms, columns: BitSlicedEvaluator) -> list[GroundPredicate]:
+    found: list[GroundPredicate] = []
     for each in of.instances:
         formula = conj(each.holds, neg(each.raises))
         values = tuple(value for _, value in each.binding)
-        found.append(Fact(number, values, formula, columns.of(formula)))
+        found.append(GroundPredicate(number, values, formula, columns.evaluate(formula)))
     return found

@@ -24,32 +24,32 @@ from modelcheck.ir.expr import (
     And,
     Compare,
     Constant,
-    Construct,
     Expr,
+    FieldRead,
     Generator,
     Literal,
     Local,
+    MakeRecord,
     Not,
     Or,
     Quantified,
     Quantifier,
     Range,
-    Read,
     Relation,
-    SetDisplay,
+    SetLiteral,
 )
-from modelcheck.ir.layout import lay_out
+from modelcheck.ir.layout import render
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.text import expr_doc, show_expr
-from modelcheck.ir.types import BOOL, INT, EnumType, IntType, SetType, SortType, StreamType
-from modelcheck.ir.values import Atom, is_tuple, ordered
+from modelcheck.ir.types import BOOL, INT, EnumType, IntType, IterableType, SetType, SortType
+from modelcheck.ir.values import Atom, is_tuple, sorted_canonically
 from modelcheck.ir.walk import rewrite, walk
-from modelcheck.semantics.proof import FoundLemma
-from modelcheck.symbolic.strengthening.clauses import Clause, Kind, Said, Slot
-from modelcheck.symbolic.strengthening.phrases import Phrase
+from modelcheck.semantics.proof import InferredLemma
+from modelcheck.symbolic.strengthening.clauses import BoundVariable, Clause, ClauseLiteral, Kind
+from modelcheck.symbolic.strengthening.phrases import Template
 from modelcheck.symbolic.strengthening.search import Lemma
-from modelcheck.symbolic.strengthening.sentences import sentence
+from modelcheck.symbolic.strengthening.sentences import describe_clause
 
 _Variable: TypeAlias = tuple[str, Kind]
 
@@ -71,20 +71,20 @@ _OPPOSITE: Final = {
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class LemmaSource:
     """A lemma as text, and as the claim that this text is."""
 
-    found: FoundLemma
+    found: InferredLemma
     claim: Claim
 
 
-def written(
-    lemmas: Sequence[Lemma], phrases: Sequence[Phrase], module: Module
-) -> tuple[Written, ...]:
+def print_lemmas(
+    lemmas: Sequence[Lemma], phrases: Sequence[Template], module: Module
+) -> tuple[LemmaSource, ...]:
     """Give the lemmas that are clauses as methods, with names that nothing in the spec has."""
     taken = {each.name for each in (*module.claims, *module.actions, *module.fields)}
     names: dict[str, str] = {}
-    found: list[Written] = []
+    found: list[LemmaSource] = []
     for each in lemmas:
         clause = each.clause
         if clause is None:
@@ -99,20 +99,20 @@ def written(
         every = _variables(clause.variables, module, bound)
         operands = _operands(clause, every, phrases)
         names[each.goal.name] = name = _name(operands, taken)
-        condition = _of_numbers(_together(operands), every)
+        condition = _of_numbers(_disjunction(operands), every)
         variables = [(each, of) for each, of in every if not isinstance(of, IntType)]
         taken.add(name)
         said = _method(name, rewrite(condition, _in_python), variables)
         claim = names.get(each.claim, each.claim)
         for_what = f"`{each.action}` could break" if each.action else "a state could break"
         numbers = [name for name, of in every if isinstance(of, IntType)]
-        what = sentence(*_parted(operands), numbers)
+        what = describe_clause(*_split_implication(operands), numbers)
         method = said.format(_documented(what, f"If this were not so, {for_what} `{claim}`."))
-        lemma = FoundLemma(name, method, _alone(condition, variables), claim, each.action)
+        lemma = InferredLemma(name, method, _alone(condition, variables), claim, each.action)
         parameters = tuple(starmap(Parameter, variables))
         function = Function(name, parameters, (Return(condition),), BOOL)
         found.append(
-            Written(lemma, Claim(ClaimKind.INVARIANT, function, over_steps=False, lemma=True))
+            LemmaSource(lemma, Claim(ClaimKind.INVARIANT, function, over_steps=False, lemma=True))
         )
     return tuple(found)
 
@@ -123,7 +123,7 @@ def _method(name: str, condition: Expr, variables: Sequence[_Named]) -> str:
     head = [f"def {name}({given}) -> bool:"]
     if len(head[0]) > _WIDTH:
         head = [f"def {name}(", f"    {given}", ") -> bool:"]
-    first, *others = lay_out(expr_doc(condition), _WIDTH - len("return "))
+    first, *others = render(expr_doc(condition), _WIDTH - len("return "))
     body = [f"return {first}", *others]
     if others and not isinstance(condition, Quantified | Not):  # which have brackets of their own
         body = ["return (", *(f"    {line}" for line in (first, *others)), ")"]
@@ -149,7 +149,7 @@ def _of_numbers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
     for name, type_ in variables:
         if isinstance(type_, IntType):
             start, stop = (Literal(at, INT) for at in (type_.low, (type_.high or 0) + 1))
-            numbers = Range(start, stop, Literal(1, INT), StreamType(INT, ordered=True))
+            numbers = Range(start, stop, Literal(1, INT), IterableType(INT, ordered=True))
             generators.append(Generator((name,), unpack=False, iterable=numbers, conditions=()))
     if not generators:
         return condition
@@ -188,16 +188,16 @@ def _variables(kinds: Sequence[Kind], module: Module, taken: Iterable[str]) -> l
 
 
 def _operands(
-    clause: Clause, variables: Sequence[_Variable], phrases: Sequence[Phrase]
+    clause: Clause, variables: Sequence[_Variable], phrases: Sequence[Template]
 ) -> tuple[Expr, ...]:
     """Give conditions of which one is so: first those on what it asks of, then the others."""
 
-    def of(said: Said) -> Expr:
+    def of(said: ClauseLiteral) -> Expr:
         def put(expr: Expr) -> Expr:
             match expr:
                 case Local(name, type_) if name in places:
                     given = said.arguments[places[name]]
-                    if isinstance(given, Slot):
+                    if isinstance(given, BoundVariable):
                         return Local(variables[given.number][0], type_)
                     return Literal(given, type_)
                 case _:
@@ -206,7 +206,7 @@ def _operands(
         phrase = phrases[said.phrase]
         places = {each.name: at for at, each in enumerate(phrase.parameters)}
         condition = rewrite(phrase.condition, put)
-        return _denied(condition) if said.is_so else condition
+        return _negate(condition) if said.is_so else condition
 
     ordered_ = sorted(
         clause.said, key=lambda each: (not phrases[each.phrase].is_plain, not each.is_so)
@@ -217,24 +217,24 @@ def _operands(
     )
 
 
-def _together(operands: tuple[Expr, ...]) -> Expr:
+def _disjunction(operands: tuple[Expr, ...]) -> Expr:
     """Give that one of the conditions is so; of what is never so together, say that."""
     if len(operands) == 1:
         return operands[0]
-    never, otherwise = _parted(operands)
+    never, otherwise = _split_implication(operands)
     return Or(operands) if otherwise else Not(And(tuple(never)))
 
 
-def _parted(operands: Iterable[Expr]) -> tuple[list[Expr], list[Expr]]:
+def _split_implication(operands: Iterable[Expr]) -> tuple[list[Expr], list[Expr]]:
     """Give the opposite of what is denied, and the rest."""
     parts: tuple[list[Expr], list[Expr]] = ([], [])
     for each in operands:
         is_denied = _is_denied(each)
-        parts[not is_denied].append(_denied(each) if is_denied else each)
+        parts[not is_denied].append(_negate(each) if is_denied else each)
     return parts
 
 
-def _denied(condition: Expr) -> Expr:
+def _negate(condition: Expr) -> Expr:
     """Give the opposite of a condition, as a person writes it."""
     match condition:
         case Not(operand):
@@ -242,7 +242,7 @@ def _denied(condition: Expr) -> Expr:
         case Compare(op, left, right) if not isinstance(left.type, SetType) or op in _EQUALITY:
             return Compare(_OPPOSITE[op], left, right)
         case And(operands):
-            return Or(tuple(map(_denied, operands)))
+            return Or(tuple(map(_negate, operands)))
         case _:
             return Not(condition)
 
@@ -250,13 +250,13 @@ def _denied(condition: Expr) -> Expr:
 def _in_python(expr: Expr) -> Expr:
     """Give names as they are in the source: `self.tm` for a field, `Coordinator.INIT`."""
     match expr:
-        case Read(name, old, type_):
-            return Read(f"self.{name}", old, type_)
+        case FieldRead(name, old, type_):
+            return FieldRead(f"self.{name}", old, type_)
         case Literal(Atom(of, name, _) as value, type_):
             return Constant(f"{of}.{name}", value, type_)
         case Literal(frozenset() as values, SetType(element) as type_) if values:
-            inner = tuple(_in_python(Literal(each, element)) for each in ordered(values))
-            return SetDisplay(inner, type_)
+            inner = tuple(_in_python(Literal(each, element)) for each in sorted_canonically(values))
+            return SetLiteral(inner, type_)
         case _:
             return expr
 
@@ -272,14 +272,14 @@ def _name(operands: Sequence[Expr], taken: set[str]) -> str:
         for each in (True, False)
     )
     first, then = "_and_".join(denied[:_FEW]), "_or_".join(so[:_FEW])
-    if first and not then and any(map(_is_sameness, operands)):
+    if first and not then and any(map(_is_variable_equality, operands)):
         then, first = f"only_one_{first}", ""
     name = f"{first}_only_if_{then}" if first and then else then or f"never_{first}"
     names = (name, *(f"{name}_{number}" for number in range(2, len(taken) + 3)))
     return next(each for each in names if each not in taken)
 
 
-def _is_sameness(condition: Expr) -> bool:
+def _is_variable_equality(condition: Expr) -> bool:
     """Tell whether it is `p == q`."""
     match condition:
         case Compare(Relation.EQ, Local(), Local()):
@@ -320,8 +320,8 @@ def _word(condition: Expr) -> str:
         *(
             each.type.name
             for each in nodes
-            if isinstance(each, Construct) and not is_tuple(each.type.name)
+            if isinstance(each, MakeRecord) and not is_tuple(each.type.name)
         ),
-        *(each.name.rpartition(".")[2] for each in nodes if isinstance(each, Read)),
+        *(each.name.rpartition(".")[2] for each in nodes if isinstance(each, FieldRead)),
     ]
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", named[0]).lower() if named else ""

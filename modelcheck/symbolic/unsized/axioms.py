@@ -15,7 +15,7 @@ from itertools import combinations
 
 from modelcheck.semantics.certificate import CardinalityAxiom
 from modelcheck.symbolic.terms import Formula, Substitution, Term, as_term, conj, implies, neg, z3
-from modelcheck.symbolic.unsized.scope import Counted
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition
 from modelcheck.symbolic.unsized.world import applied, exists, forall, size_of
 
 
@@ -23,7 +23,7 @@ from modelcheck.symbolic.unsized.world import applied, exists, forall, size_of
 class _Set:
     """A counted set, with variables for its parameters."""
 
-    counted: Counted
+    counted: CardinalityDefinition
     arguments: tuple[Term, ...]
 
     @property
@@ -36,7 +36,9 @@ class _Set:
         return Substitution(pairs)(as_term(counted.said))
 
 
-def cardinality_axiom(axiom: CardinalityAxiom, counted: Mapping[str, Counted]) -> Formula:
+def cardinality_axiom(
+    axiom: CardinalityAxiom, counted: Mapping[str, CardinalityDefinition]
+) -> Formula:
     """Return an axiom, quantified over the parameters of its sets.
 
     Raises: `ValueError` if it is not an instance of one of the three schemas.
@@ -59,7 +61,7 @@ def cardinality_axiom(axiom: CardinalityAxiom, counted: Mapping[str, Counted]) -
     return forall([term for each in (*inside, *outside) for term in each.arguments], True, body)
 
 
-def _set(name: str, sort: str, counted: Mapping[str, Counted]) -> _Set:
+def _set(name: str, sort: str, counted: Mapping[str, CardinalityDefinition]) -> _Set:
     if name not in counted or str(counted[name].element.sort()) != sort:
         raise ValueError(name)
     return _Set(counted[name], tuple(z3.FreshConst(each.sort()) for each in counted[name].places))

@@ -7,17 +7,17 @@ from typing import Final
 from modelcheck.ir.expr import Relation
 from modelcheck.ir.types import Type
 from modelcheck.symbolic.terms import Formula, conj, disj, disj_all, neg
-from modelcheck.symbolic.unsized.kinds import is_of
-from modelcheck.symbolic.unsized.scope import unless
+from modelcheck.symbolic.unsized.kinds import has_kind
+from modelcheck.symbolic.unsized.scope import guarded_by
 from modelcheck.symbolic.unsized.values import (
-    Members,
+    SetPredicate,
     Value,
     cases,
     options,
 )
-from modelcheck.symbolic.unsized.world import World
+from modelcheck.symbolic.unsized.world import Signature
 
-_TURNED: Final = {
+_SWAPPED_RELATION: Final = {
     Relation.EQ: Relation.EQ,
     Relation.NE: Relation.NE,
     Relation.LT: Relation.GT,
@@ -27,12 +27,12 @@ _TURNED: Final = {
 }
 
 
-def turned(op: Relation) -> Relation:
+def swap_relation(op: Relation) -> Relation:
     """Give the relation between the same two things, the other first."""
-    return _TURNED[op]
+    return _SWAPPED_RELATION[op]
 
 
-def compare(op: Relation, left: Value, right: Value, world: World) -> Formula:
+def compare(op: Relation, left: Value, right: Value, world: Signature) -> Formula:
     """Give `left op right`."""
     match op:
         case Relation.EQ:
@@ -49,26 +49,26 @@ def compare(op: Relation, left: Value, right: Value, world: World) -> Formula:
             return _at_most(right, left, world)
 
 
-def _less(left: Value, right: Value, world: World) -> Formula:
-    if isinstance(left, Members):
+def _less(left: Value, right: Value, world: Signature) -> Formula:
+    if isinstance(left, SetPredicate):
         return conj(_at_most(left, right, world), neg(world.equal(left, right)))
     return world.less(left, right)
 
 
-def _at_most(left: Value, right: Value, world: World) -> Formula:
-    if isinstance(left, Members) and isinstance(right, Members):
-        return world.all_of((left.of,), lambda e: unless(left.has(e), right.has(e)))
+def _at_most(left: Value, right: Value, world: Signature) -> Formula:
+    if isinstance(left, SetPredicate) and isinstance(right, SetPredicate):
+        return world.all_of((left.of,), lambda e: guarded_by(left.has(e), right.has(e)))
     return disj(world.less(left, right), world.equal(left, right))
 
 
 def is_instance(value: Value, kinds: tuple[Type, ...]) -> Formula:
     """Give whether the value is of one of the kinds."""
     return disj_all(
-        guard for guard, each in options(value) if any(is_of(each, type_) for type_ in kinds)
+        guard for guard, each in options(value) if any(has_kind(each, type_) for type_ in kinds)
     )
 
 
-def narrowed(value: Value, type_: Type) -> Value:
+def narrow(value: Value, type_: Type) -> Value:
     """Give the value as what its context knows it to be."""
-    found = [(guard, each) for guard, each in options(value) if is_of(each, type_)]
+    found = [(guard, each) for guard, each in options(value) if has_kind(each, type_)]
     return cases(found) if found else value

@@ -7,22 +7,22 @@ from typing import Final
 
 from modelcheck.ir.expr import Domain, Expr, Literal, Relation, Size
 from modelcheck.ir.types import SortType
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.terms import Formula, Substitution, Term, conj, implies, neg, z3
-from modelcheck.symbolic.unsized.scope import Counted, Scope
-from modelcheck.symbolic.unsized.values import Members, Stream
-from modelcheck.symbolic.unsized.world import World, applied, occurs
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition, FirstOrderEnv
+from modelcheck.symbolic.unsized.values import SetPredicate, Stream
+from modelcheck.symbolic.unsized.world import Signature, applied, occurs
 
 _NONE: Final = 0
 _ONE: Final = 1
 
 
-def size(of: Members | Stream, scope: Scope) -> int | Term:
+def cardinality(of: SetPredicate | Stream, scope: FirstOrderEnv) -> int | Term:
     """Give how many elements there are."""
     world = scope.world
     if isinstance(of, Stream):
         if any(each.bound or each.given is not True for each in of.rounds):
-            raise BeyondError("the length of a list")  # noqa: EM101, TRY003  # short
+            raise EncodingError("the length of a list")  # noqa: EM101, TRY003  # short
         return len(of.rounds)
     listed = list(world.each(of.of))
     if not any(each.bound for each in listed):
@@ -31,15 +31,15 @@ def size(of: Members | Stream, scope: Scope) -> int | Term:
         return sum(open_, sum(each is True for each in there))
     if not isinstance(of.of, SortType):
         if scope.guesses:
-            return scope.anything(z3.IntSort())
-        raise BeyondError("how many records there are in a set")  # noqa: EM101, TRY003  # short
+            return scope.fresh_term(z3.IntSort())
+        raise EncodingError("how many records there are in a set")  # noqa: EM101, TRY003  # short
     if of.has(listed[0].value) is True:
         return world.size(of.of.name)
-    return _counted(of, scope)
+    return _cardinality_term(of, scope)
 
 
-def compared(
-    op: Relation, operand: Callable[[], Members | Stream], other: Expr, world: World
+def compare_cardinality(
+    op: Relation, operand: Callable[[], SetPredicate | Stream], other: Expr, world: Signature
 ) -> Formula | None:
     """Give `len(operand) op other` without a number, where that can be said; else `None`."""
     match other:
@@ -48,22 +48,24 @@ def compared(
         case Literal(value=int(most)):
             pass
         case Size(Domain(SortType(name))) if name in world.open:
-            return _whole(op, operand(), name, world)
+            return _compare_with_universe(op, operand(), name, world)
         case _:
             return None
-    of = operand() if (op, most) in _SAID else None
-    return _SAID[op, most](of, world) if isinstance(of, Members) else None
+    of = operand() if (op, most) in _SMALL_CARDINALITY_ENCODINGS else None
+    return (
+        _SMALL_CARDINALITY_ENCODINGS[op, most](of, world) if isinstance(of, SetPredicate) else None
+    )
 
 
-def _is_empty(of: Members, world: World) -> Formula:
+def _is_empty(of: SetPredicate, world: Signature) -> Formula:
     return world.all_of((of.of,), lambda e: neg(of.has(e)))
 
 
-def _has_some(of: Members, world: World) -> Formula:
+def _has_some(of: SetPredicate, world: Signature) -> Formula:
     return neg(_is_empty(of, world))
 
 
-def _has_one_at_most(of: Members, world: World) -> Formula:
+def _has_one_at_most(of: SetPredicate, world: Signature) -> Formula:
     return world.all_of(
         (of.of,),
         lambda e: implies(
@@ -72,11 +74,13 @@ def _has_one_at_most(of: Members, world: World) -> Formula:
     )
 
 
-def _has_several(of: Members, world: World) -> Formula:
+def _has_several(of: SetPredicate, world: Signature) -> Formula:
     return neg(_has_one_at_most(of, world))
 
 
-_SAID: Final[dict[tuple[Relation, int], Callable[[Members, World], Formula]]] = {
+_SMALL_CARDINALITY_ENCODINGS: Final[
+    dict[tuple[Relation, int], Callable[[SetPredicate, Signature], Formula]]
+] = {
     (Relation.EQ, _NONE): _is_empty,
     (Relation.LE, _NONE): _is_empty,
     (Relation.LT, _ONE): _is_empty,
@@ -91,9 +95,11 @@ _SAID: Final[dict[tuple[Relation, int], Callable[[Members, World], Formula]]] = 
 """What a comparison with a number says of the members."""
 
 
-def _whole(op: Relation, of: Members | Stream, name: str, world: World) -> Formula | None:
+def _compare_with_universe(
+    op: Relation, of: SetPredicate | Stream, name: str, world: Signature
+) -> Formula | None:
     """Give how the size of a set of elements compares with that of their sort."""
-    if not (isinstance(of, Members) and isinstance(of.of, SortType) and of.of.name == name):
+    if not (isinstance(of, SetPredicate) and isinstance(of.of, SortType) and of.of.name == name):
         return None
     every = world.all_of((of.of,), of.has)
     match op:
@@ -107,7 +113,7 @@ def _whole(op: Relation, of: Members | Stream, name: str, world: World) -> Formu
             return False
 
 
-def _counted(of: Members, scope: Scope) -> Term:
+def _cardinality_term(of: SetPredicate, scope: FirstOrderEnv) -> Term:
     """Give the number of a set: the same for sets that are described in the same words."""
     world = scope.world
     (element,) = world.standard(of.of)
@@ -118,5 +124,5 @@ def _counted(of: Members, scope: Scope) -> Term:
     general = said if isinstance(said, bool) else into(said)
     sorts = tuple(str(each.sort()) for each in (element.bound[0], *places))
     name = world.named_for(sorts, general)
-    scope.notes.counted[name] = Counted(name, places, element.bound[0], general)
+    scope.notes.counted[name] = CardinalityDefinition(name, places, element.bound[0], general)
     return applied(name, tuple(over), z3.IntSort())

@@ -21,72 +21,77 @@ from typing import Final
 
 from modelcheck.semantics.certificate import CardinalityAxiom
 from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.solving import Answer, Clock, Satisfied, Unknown, Unsatisfiable, ask_once
+from modelcheck.symbolic.solving import Answer, Deadline, Sat, Unknown, Unsat, ask_once
 from modelcheck.symbolic.terms import (
     Formula,
     Substitution,
     Term,
     as_term,
     conj_all,
-    decided,
     disj,
     disj_all,
+    fold_constant,
     is_true_in,
     neg,
     z3,
 )
-from modelcheck.symbolic.unsized.laws import CountedSet, broken_laws, is_size, sized
-from modelcheck.symbolic.unsized.parts import (
-    Joined,
-    Pairs,
-    Part,
-    Plain,
-    Quantified,
-    Reader,
-    has_sizes,
-    put_into,
+from modelcheck.symbolic.unsized.laws import (
+    CountedSet,
+    is_cardinality,
+    set_of_cardinality,
+    violated_axioms,
 )
-from modelcheck.symbolic.unsized.scope import Counted
+from modelcheck.symbolic.unsized.parts import (
+    Junction,
+    NnfConverter,
+    NnfFormula,
+    Pairs,
+    Quantified,
+    QuantifierFree,
+    has_cardinalities,
+    substitute,
+)
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition
 from modelcheck.symbolic.unsized.world import size_of
 
-_UNNAMED: Final = 3
+_MAX_ANONYMOUS_ELEMENTS: Final = 3
 """A world with so many elements of which nothing was said is looked for before larger ones."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Every:
+class _Universal:
     """What is said of all elements, where the constant `guard` is true."""
 
     guard: Formula
     bound: tuple[Term, ...]
-    body: Part
+    body: NnfFormula
     given: Pairs
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Some:
+class _Existential:
     """What is said of some elements where the constant `guard` is true: none of those `tried`."""
 
     guard: Term
     bound: tuple[Term, ...]
-    body: Part
+    body: NnfFormula
     given: Pairs
     tried: int = 0
     """How many elements there were in the world when it was said that it may be one of them."""
 
 
 @dataclass(eq=False)
-class Search:
+class ModelFinder:
     """The search for a world in which formulas are true."""
 
-    clock: Clock
-    reader: Reader
+    clock: Deadline
+    reader: NnfConverter
     first: int
     """Which laws of sizes are looked at first."""
     solver: Term = field(default_factory=z3.SimpleSolver)
     elements: dict[str, list[Term]] = field(default_factory=dict[str, "list[Term]"])
-    _every: list[_Every] = field(default_factory=list[_Every])
-    _waiting: dict[int, _Some] = field(default_factory=dict[int, _Some])
+    _every: list[_Universal] = field(default_factory=list[_Universal])
+    _waiting: dict[int, _Existential] = field(default_factory=dict[int, _Existential])
     """What is not said yet of elements that are not in the world, by the constant that says it."""
     _places: dict[int, int] = field(default_factory=dict[int, int])
     """Which element each term is, in the order in which they came."""
@@ -97,8 +102,10 @@ class Search:
     )
     """The constants that stand for quantifiers, which are the same for the same formula."""
     _known: dict[int, Term] = field(default_factory=dict[int, Term])
-    counted: Mapping[str, Counted] = field(default_factory=dict[str, "Counted"])
-    known: dict[str, Part] = field(default_factory=dict[str, Part])
+    counted: Mapping[str, CardinalityDefinition] = field(
+        default_factory=dict[str, "CardinalityDefinition"]
+    )
+    known: dict[str, NnfFormula] = field(default_factory=dict[str, NnfFormula])
     """What is true as well, and said only where a world breaks it."""
     used: dict[int, tuple[str, Term]] = field(default_factory=dict[int, "tuple[str, Term]"])
     """What of that was said, under which constant."""
@@ -108,14 +115,14 @@ class Search:
     axioms: set[CardinalityAxiom] = field(default_factory=set[CardinalityAxiom])
     """The axioms that imply all that was asserted about sizes."""
 
-    def add(self, part: Part, guard: Formula) -> None:
+    def add(self, part: NnfFormula, guard: Formula) -> None:
         """Assert a formula, or that it is true where the constant `guard` is."""
         match part:
-            case Joined(parts, all=True):
+            case Junction(parts, all=True):
                 for each in parts:
                     self.add(each, guard)
             case Quantified(bound, body, all=False) if guard is True:
-                self.add(put_into(body, self._enter(bound)), True)
+                self.add(substitute(body, self._enter(bound)), True)
             case Quantified(bound, body, all=True, written=written) if guard is True:
                 known = self._guard(written, is_all=True)
                 if known is not None:
@@ -123,7 +130,7 @@ class Search:
                     return
                 self._said[written.get_id(), True] = (True, written)
                 self._exclude(written)
-                self._say(_Every(True, bound, body, ()))
+                self._say(_Universal(True, bound, body, ()))
             case _:
                 self._assert(guard, self._grounded(part, ()))
 
@@ -132,12 +139,12 @@ class Search:
         for _ in range(rounds):
             self.clock.tick()
             # First without elements of which nothing was said, then with a few of these.
-            for more in (0, _UNNAMED, None):
+            for more in (0, _MAX_ANONYMOUS_ELEMENTS, None):
                 room = self._room(more)
                 answer, core = self._asked(room)
                 if isinstance(answer, Unknown):
                     return answer
-                if isinstance(answer, Satisfied):
+                if isinstance(answer, Sat):
                     if not self._learns(answer.model):
                         if not self._is_closed(answer.model):
                             self._enter_unnamed(answer.model)
@@ -157,7 +164,7 @@ class Search:
         guards, within = self._within()
         known = [guard for _, guard in self.used.values()]
         answer = ask_once(self.solver, self.clock, *asked, *guards, *known, *room.values())
-        if not isinstance(answer, Unsatisfiable):
+        if not isinstance(answer, Unsat):
             return answer, {}
         core = {each.get_id(): within.get(each.get_id(), each) for each in self.solver.unsat_core()}
         self.rests = frozenset(self.used[each][0] for each in core if each in self.used)
@@ -170,7 +177,7 @@ class Search:
             return found
         for name, terms in self.elements.items():
             guard = found[name] = z3.FreshBool("enough")
-            self.solver.add(z3.Implies(guard, size_of(name) <= _different(terms) + more))
+            self.solver.add(z3.Implies(guard, size_of(name) <= _count_distinct(terms) + more))
         return found
 
     def size(self, sort: str, model: Term) -> int:
@@ -196,7 +203,7 @@ class Search:
             ((_, fresh),) = self._enter([z3.Const(name.lower(), z3.DeclareSort(name))])
             # Where there are more elements than have names, it is one of the others.
             is_another = conj_all(fresh != each for each in terms)
-            self._assert(True, disj(size_of(name) <= _different(terms), is_another))
+            self._assert(True, disj(size_of(name) <= _count_distinct(terms), is_another))
             counts = range(2, len(terms) + 2)
             self.axioms.update(CardinalityAxiom("bonferroni", name, (), (), n) for n in counts)
 
@@ -210,27 +217,27 @@ class Search:
             return True
         broken = [name for name, each in self.known.items() if not self._is_true(each, model, ())]
         if not broken:
-            laws = broken_laws(self.sizes, self.elements, model, self.first)
+            laws = violated_axioms(self.sizes, self.elements, model, self.first)
             for each in laws:
                 self.add(self.reader.read(each.formula), True)
                 self.axioms.update(each.axioms)
             if laws:
                 return True
             # What is known of sizes that the world has not met says nothing there yet.
-            broken = [name for name, each in self.known.items() if has_sizes(each)]
+            broken = [name for name, each in self.known.items() if has_cardinalities(each)]
         if broken:
             guard = z3.FreshBool("known")
             self.used[guard.get_id()] = (broken[0], guard)
             self.add(self.known.pop(broken[0]), guard)
         return bool(broken)
 
-    def _is_true(self, part: Part, model: Term, pairs: Pairs) -> bool:
+    def _is_true(self, part: NnfFormula, model: Term, pairs: Pairs) -> bool:
         """Tell whether a part is true in a world that has these elements only."""
         match part:
-            case Plain(formula):
+            case QuantifierFree(formula):
                 found = formula if isinstance(formula, bool) else Substitution(pairs)(formula)
                 return is_true_in(model, found)
-            case Joined(parts, all=is_all):
+            case Junction(parts, all=is_all):
                 told = (self._is_true(each, model, pairs) for each in parts)
                 return all(told) if is_all else any(told)
             case Quantified(bound, body, all=is_all):
@@ -260,7 +267,7 @@ class Search:
         entered = self._enter(some.bound)
         self._assert(some.guard, self._grounded(some.body, (*some.given, *entered)))
 
-    def _try(self, some: _Some, there: int) -> None:
+    def _try(self, some: _Existential, there: int) -> None:
         """Let it be one of the elements, if these were not tried yet."""
         del self._waiting[some.guard.get_id()]
         sorts = [str(each.sort()) for each in some.bound]
@@ -273,7 +280,7 @@ class Search:
         self._assert(some.guard, disj_all((*ways, rest)))
         self._wait(replace(some, guard=rest, tried=there))
 
-    def _wait(self, some: _Some) -> None:
+    def _wait(self, some: _Existential) -> None:
         self._waiting[some.guard.get_id()] = some
 
     @property
@@ -313,20 +320,20 @@ class Search:
             if any(str(one.sort()) == sort for one in each.bound):
                 self._say_of(each, term)
 
-    def _say(self, every: _Every) -> None:
+    def _say(self, every: _Universal) -> None:
         """Say of all elements of the world what is said of all."""
         self._every.append(every)
         for chosen in product(*(self.elements.get(str(b.sort()), ()) for b in every.bound)):
             self._instance(every, chosen)
 
-    def _say_of(self, every: _Every, new: Term) -> None:
+    def _say_of(self, every: _Universal, new: Term) -> None:
         """Say of a new element, with all others, what is said of all."""
         sorts = [str(each.sort()) for each in every.bound]
         for chosen in product(*(self.elements.get(sort, []) for sort in sorts)):
             if any(each is new for each in chosen):
                 self._instance(every, chosen)
 
-    def _instance(self, every: _Every, chosen: tuple[Term, ...]) -> None:
+    def _instance(self, every: _Universal, chosen: tuple[Term, ...]) -> None:
         pairs = (*every.given, *zip(every.bound, chosen, strict=True))
         self._assert(every.guard, self._grounded(every.body, pairs))
 
@@ -335,17 +342,17 @@ class Search:
         if found is not True:
             self.solver.add(as_term(found))
 
-    def _grounded(self, part: Part, pairs: Pairs) -> Formula:
+    def _grounded(self, part: NnfFormula, pairs: Pairs) -> Formula:
         """Give a part with these terms, in which a constant stands for each quantifier."""
         match part:
-            case Plain(formula, elements):
+            case QuantifierFree(formula, elements):
                 if isinstance(formula, bool):
                     return formula
                 into = Substitution(pairs)
                 for each in elements:
                     self._meet(into(each))
-                return decided(into(formula))
-            case Joined(parts, all=is_all):
+                return fold_constant(into(formula))
+            case Junction(parts, all=is_all):
                 found: list[Formula] = []
                 for each in parts:
                     formula = self._grounded(each, pairs)
@@ -363,9 +370,9 @@ class Search:
                 self._said[said.get_id(), is_all] = (guard, said)
                 self._exclude(said)
                 if is_all:
-                    self._say(_Every(guard, bound, body, pairs))
+                    self._say(_Universal(guard, bound, body, pairs))
                 else:
-                    self._wait(_Some(guard, bound, body, pairs))
+                    self._wait(_Existential(guard, bound, body, pairs))
                 return guard
 
     def _guard(self, written: Term, *, is_all: bool) -> Formula | None:
@@ -383,35 +390,35 @@ class Search:
         """Note a term that may be none of the elements."""
         if term.get_id() not in self._known:
             self._known[term.get_id()] = term
-            if is_size(term):
-                of = sized(self.counted, term)
+            if is_cardinality(term):
+                of = set_of_cardinality(self.counted, term)
                 self.sizes.append(of)
                 self.add(self.reader.read(of.definition), True)
             else:
                 self._outside[term.get_id()] = term
 
 
-def _different(terms: Sequence[Term]) -> Term:
+def _count_distinct(terms: Sequence[Term]) -> Term:
     """Give how many elements there are among terms, some of which may be the same."""
     others = (disj_all(one == each for one in terms[:at]) for at, each in enumerate(terms))
     return z3.Sum([z3.If(as_term(each), 0, 1) for each in others])
 
 
-def search(
+def make_model_finder(
     formulas: Sequence[Formula],
-    known: Mapping[str, Part],
-    counted: Mapping[str, Counted],
-    reader: Reader,
-    clock: Clock,
+    known: Mapping[str, NnfFormula],
+    counted: Mapping[str, CardinalityDefinition],
+    reader: NnfConverter,
+    clock: Deadline,
     attempt: int,
-) -> Search:
+) -> ModelFinder:
     """Give the search for a world in which all formulas are true, and all that is known.
 
     Each `attempt` goes another way about it.
     """
     turned = attempt % len(known) if known else 0
     items = [*known.items()]
-    found = Search(clock, reader, attempt, counted=counted)
+    found = ModelFinder(clock, reader, attempt, counted=counted)
     # What is said first decides where the search goes.
     found.known = dict((*items[turned:], *items[:turned]))
     for each in formulas:

@@ -31,7 +31,7 @@ from modelcheck.symbolic.terms import (
     neg,
     z3,
 )
-from modelcheck.symbolic.unsized.scope import Counted
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition
 from modelcheck.symbolic.unsized.world import SIZE, applied, exists, forall, size_of
 
 
@@ -59,12 +59,12 @@ class Law:
     axioms: tuple[CardinalityAxiom, ...]
 
 
-def is_size(term: Term) -> bool:
+def is_cardinality(term: Term) -> bool:
     """Tell whether a term is the size of a set."""
     return bool(z3.is_int(term)) and z3.is_app(term) and term.decl().name().startswith(SIZE)
 
 
-def sized(counted: Mapping[str, Counted], term: Term) -> CountedSet:
+def set_of_cardinality(counted: Mapping[str, CardinalityDefinition], term: Term) -> CountedSet:
     """Give the set that a term is the size of."""
     of, terms = counted[term.decl().name()], tuple(term.children())
     pairs = tuple(zip(of.places, terms, strict=True))
@@ -76,7 +76,7 @@ def sized(counted: Mapping[str, Counted], term: Term) -> CountedSet:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Seen:
+class _SetInModel:
     """A set as a world has it: its size there, and its members among the elements."""
 
     set: CountedSet
@@ -84,7 +84,7 @@ class _Seen:
     members: frozenset[str]
 
 
-def broken_laws(
+def violated_axioms(
     sets: Sequence[CountedSet], elements: Mapping[str, Sequence[Term]], model: Term, first: int
 ) -> list[Law]:
     """Give some of the laws that a world breaks, as it is said of these sets.
@@ -96,17 +96,17 @@ def broken_laws(
         here: dict[str, Term] = {}
         for each in elements.get(name, ()):
             here.setdefault(str(model.eval(each, model_completion=True)), each)
-        seen: dict[tuple[int, frozenset[str]], _Seen] = {}
+        seen: dict[tuple[int, frozenset[str]], _SetInModel] = {}
         for each in sets:
             if str(each.sort) == name:
                 held = frozenset(at for at, e in here.items() if is_true_in(model, each.has(e)))
                 size = model.eval(each.size, model_completion=True).as_long()
-                seen.setdefault((size, held), _Seen(each, size, held))
+                seen.setdefault((size, held), _SetInModel(each, size, held))
         size = size_of(name)
         all_ = model.eval(size, model_completion=True).as_long()
         found += _of_elements(list(seen.values()), here, elements[name], size, all_)
         kinds = (*_KINDS[first % len(_KINDS) :], *_KINDS[: first % len(_KINDS)])
-        world = _World(list(seen.values()), here, size, all_)
+        world = _SortModel(list(seen.values()), here, size, all_)
         # One at a time: what it brings about may keep the others.
         laws = (law for kind in kinds for law in kind(world))
         found = found or [law for law in [next(laws, None)] if law is not None]
@@ -114,7 +114,11 @@ def broken_laws(
 
 
 def _of_elements(
-    seen: Sequence[_Seen], here: Mapping[str, Term], terms: Sequence[Term], size: Term, all_: int
+    seen: Sequence[_SetInModel],
+    here: Mapping[str, Term],
+    terms: Sequence[Term],
+    size: Term,
+    all_: int,
 ) -> Iterator[Law]:
     """Give the laws of counting one by one."""
 
@@ -146,10 +150,10 @@ def _differ(terms: Sequence[Term]) -> Formula:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _World:
+class _SortModel:
     """The sets of a sort as a world has them, and the terms that its elements have there."""
 
-    seen: Sequence[_Seen]
+    seen: Sequence[_SetInModel]
     here: Mapping[str, Term]
     size: Term
     all: int
@@ -159,7 +163,7 @@ class _World:
         return [self.here[at] for at in sorted(members)]
 
 
-def _of_one(world: _World) -> Iterator[Law]:
+def _of_one(world: _SortModel) -> Iterator[Law]:
     """Give the laws of sets that have members, or lack some, of which none has a name."""
     for each in world.seen:
         if each.size > 0 and not each.members:
@@ -168,7 +172,7 @@ def _of_one(world: _World) -> Iterator[Law]:
             yield _law(each.set.size < world.size, [], [], [each.set])
 
 
-def _of_most(world: _World) -> Iterator[Law]:
+def _pigeonhole_axioms(world: _SortModel) -> Iterator[Law]:
     """Give the laws of sets that have more, or fewer, members together than there are elements."""
     size = world.size
     for one, other in combinations(world.seen, 2):
@@ -183,7 +187,7 @@ def _of_most(world: _World) -> Iterator[Law]:
             yield _law(given, world.named(neither), [], [a, b])
 
 
-def _of_larger(world: _World) -> Iterator[Law]:
+def _of_larger(world: _SortModel) -> Iterator[Law]:
     """Give the laws of sets of which one is larger than the other, or as large."""
     for one, other in permutations(world.seen, 2):
         a, b = one.set, other.set
@@ -198,7 +202,7 @@ def _of_larger(world: _World) -> Iterator[Law]:
             yield _law(given, world.named(only), [a], [b], "exchange")
 
 
-def _of_three(world: _World) -> Iterator[Law]:
+def _of_three(world: _SortModel) -> Iterator[Law]:
     """Give the laws of three sets."""
     for one, other, third in permutations(world.seen, 3):
         a, b, c = one.set, other.set, third.set
@@ -210,7 +214,7 @@ def _of_three(world: _World) -> Iterator[Law]:
             yield _law(a.size > b.size + c.size, [], [a], [b, c])
 
 
-_KINDS: Final = (_of_most, _of_larger, _of_three, _of_one)
+_KINDS: Final = (_pigeonhole_axioms, _of_larger, _of_three, _of_one)
 
 
 def _law(

@@ -10,29 +10,29 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from modelcheck.semantics.certificate import Expected, Hints, Induction, Obligation
+from modelcheck.semantics.certificate import ExpectedStatus, Hints, InductionProof, Obligation
 from modelcheck.symbolic.induction import EVALUATION
-from modelcheck.symbolic.obligations import UnfoundedError
-from modelcheck.symbolic.pace import Tick
+from modelcheck.symbolic.obligations import InvalidCertificateError
+from modelcheck.symbolic.pace import CancellationCheck
 from modelcheck.symbolic.quantified_smtlib import quantified_script
 from modelcheck.symbolic.unsized.axioms import cardinality_axiom
-from modelcheck.symbolic.unsized.proving import Outcome, ProvedOfAll
+from modelcheck.symbolic.unsized.proving import Outcome, ProvedForAllSizes
 from modelcheck.symbolic.unsized.queries import Conditions, Query
 
 
-def proof_outline(conditions: Conditions, outcomes: Mapping[str, Outcome]) -> list[Induction]:
+def proof_outline(conditions: Conditions, outcomes: Mapping[str, Outcome]) -> list[InductionProof]:
     """Return the inductions of the claims that are proved, with hints and without scripts."""
-    proved = {name: each for name, each in outcomes.items() if isinstance(each, ProvedOfAll)}
+    proved = {name: each for name, each in outcomes.items() if isinstance(each, ProvedForAllSizes)}
     groups = [
         tuple(name for name in proved if name in conditions.invariants),
         *((name,) for name in proved if name not in conditions.invariants),
     ]
     return [
-        Induction(
+        InductionProof(
             claims,
             1,
             tuple(
-                Obligation(_name(claim, query), Expected.UNSATISFIABLE, "", hints)
+                Obligation(_name(claim, query), ExpectedStatus.UNSATISFIABLE, "", hints)
                 for claim in claims
                 for query, hints in proved[claim].hints.items()
             ),
@@ -45,22 +45,22 @@ def proof_outline(conditions: Conditions, outcomes: Mapping[str, Outcome]) -> li
 def sizes_obligation(conditions: Conditions) -> Obligation:
     """Return the obligation that the assumptions are satisfiable."""
     script = quantified_script([conditions.sizes], "some sizes satisfy all assumptions")
-    return Obligation("sizes", Expected.SATISFIABLE, script)
+    return Obligation("sizes", ExpectedStatus.SATISFIABLE, script)
 
 
 def with_scripts(
-    conditions: Conditions, outline: Iterable[Induction], tick: Tick
-) -> tuple[Induction, ...]:
+    conditions: Conditions, outline: Iterable[InductionProof], tick: CancellationCheck
+) -> tuple[InductionProof, ...]:
     """Return the inductions with every obligation that they need, whichever the outline lists.
 
-    Raises: `UnfoundedError` for an unknown claim or an invalid hint; what `tick` raises.
+    Raises: `InvalidCertificateError` for an unknown claim or an invalid hint; what `tick` raises.
     """
     provable = {*conditions.queries} - ({EVALUATION} if conditions.unencoded else set[str]())
     proved: set[str] = set()
-    inductions: list[Induction] = []
+    inductions: list[InductionProof] = []
     for induction in outline:
         if not induction.claims or not provable.issuperset(induction.claims):
-            raise UnfoundedError(", ".join(induction.claims) or "nothing")
+            raise InvalidCertificateError(", ".join(induction.claims) or "nothing")
         proved.update(induction.claims)
         lemmas = proved & conditions.invariants.keys()
         hints = {each.name: each.hints for each in induction.obligations}
@@ -72,7 +72,7 @@ def with_scripts(
                 tick()
                 used = hints.get(_name(claim, query.name), Hints())
                 if used.lemmas and not (query.has_pre_state and lemmas.issuperset(used.lemmas)):
-                    raise UnfoundedError(claim)
+                    raise InvalidCertificateError(claim)
                 obligations.append(_obligation(conditions, claim, query, used))
         inductions.append(replace(induction, k=1, obligations=tuple(obligations)))
     return tuple(inductions)
@@ -82,7 +82,7 @@ def _obligation(conditions: Conditions, claim: str, query: Query, hints: Hints) 
     try:
         axioms = [cardinality_axiom(each, conditions.counted) for each in hints.axioms]
     except ValueError as error:
-        raise UnfoundedError(claim) from error
+        raise InvalidCertificateError(claim) from error
     formulas = (
         *conditions.sort_axioms,
         *conditions.assumptions.values(),
@@ -94,7 +94,7 @@ def _obligation(conditions: Conditions, claim: str, query: Query, hints: Hints) 
     )
     name = _name(claim, query.name)
     script = quantified_script([False] if query.failure is False else formulas, name)
-    return Obligation(name, Expected.UNSATISFIABLE, script, hints)
+    return Obligation(name, ExpectedStatus.UNSATISFIABLE, script, hints)
 
 
 def _name(claim: str, query: str) -> str:

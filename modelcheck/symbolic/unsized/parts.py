@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from modelcheck.symbolic.terms import Formula, Substitution, Term, disj, neg, z3
-from modelcheck.symbolic.unsized.laws import is_size
+from modelcheck.symbolic.unsized.laws import is_cardinality
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Plain:
+class QuantifierFree:
     """A formula without quantifiers, and the terms in it that are elements or sizes of sets."""
 
     formula: Formula
@@ -19,10 +19,10 @@ class Plain:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Joined:
+class Junction:
     """All of the parts, or one of them."""
 
-    parts: tuple[Part, ...]
+    parts: tuple[NnfFormula, ...]
     all: bool
 
 
@@ -34,17 +34,17 @@ class Quantified:
     """
 
     bound: tuple[Term, ...]
-    body: Part
+    body: NnfFormula
     all: bool
     written: Term
 
 
-Part: TypeAlias = Plain | Joined | Quantified
+NnfFormula: TypeAlias = QuantifierFree | Junction | Quantified
 Pairs: TypeAlias = tuple[tuple[Term, Term], ...]
 
 
 @dataclass(eq=False)
-class Reader:
+class NnfConverter:
     """Reads z3's formulas: negations are moved inwards, and bound variables get names."""
 
     _bound: dict[int, Term] = field(default_factory=dict[int, "Term"])
@@ -52,12 +52,14 @@ class Reader:
         default_factory=dict[int, "tuple[Term, bool]"]
     )
 
-    def read(self, formula: Formula, *, positive: bool = True) -> Part:
+    def read(self, formula: Formula, *, positive: bool = True) -> NnfFormula:
         """Give a formula, or its negation, as parts."""
         if isinstance(formula, bool) or not self._has_quantifier(formula):
             found = formula if positive else neg(formula)
             met = () if isinstance(found, bool) else _elements(found)
-            return Plain(found, tuple(each for each in met if each.get_id() not in self._bound))
+            return QuantifierFree(
+                found, tuple(each for each in met if each.get_id() not in self._bound)
+            )
         children = formula.children()
         if z3.is_quantifier(formula):
             return self._quantifier(formula, positive=positive)
@@ -65,7 +67,7 @@ class Reader:
             return self.read(children[0], positive=not positive)
         if z3.is_and(formula) or z3.is_or(formula):
             parts = tuple(self.read(each, positive=positive) for each in children)
-            return Joined(parts, z3.is_and(formula) is positive)
+            return Junction(parts, z3.is_and(formula) is positive)
         if z3.is_implies(formula):
             given, then = children
             return self.read(disj(neg(given), then), positive=positive)
@@ -77,27 +79,27 @@ class Reader:
                 else [(one, other), (neg(one), neg(other))]
             )
             sides = (tuple(self.read(each) for each in pair) for pair in both)
-            return Joined(tuple(Joined(pair, all=False) for pair in sides), all=True)
+            return Junction(tuple(Junction(pair, all=False) for pair in sides), all=True)
         if z3.is_app_of(formula, z3.Z3_OP_ITE):
             test, then, otherwise = children
             sides = ((neg(test), then), (test, otherwise))
-            return Joined(
+            return Junction(
                 tuple(
-                    Joined((self.read(guard), self.read(each, positive=positive)), all=False)
+                    Junction((self.read(guard), self.read(each, positive=positive)), all=False)
                     for guard, each in sides
                 ),
                 all=True,
             )
         return self._without_choice(formula, positive=positive)
 
-    def _without_choice(self, formula: Term, *, positive: bool) -> Part:
+    def _without_choice(self, formula: Term, *, positive: bool) -> NnfFormula:
         """Read a relation of terms, one of which is chosen by what is said with a quantifier."""
         chosen = next(each for each in _choices(formula) if self._has_quantifier(each.arg(0)))
         test, then, otherwise = chosen.children()
         sides = ((neg(test), then), (test, otherwise))
-        return Joined(
+        return Junction(
             tuple(
-                Joined(
+                Junction(
                     (
                         self.read(guard),
                         self.read(Substitution([(chosen, term)])(formula), positive=positive),
@@ -109,7 +111,7 @@ class Reader:
             all=True,
         )
 
-    def _quantifier(self, formula: Term, *, positive: bool) -> Part:
+    def _quantifier(self, formula: Term, *, positive: bool) -> NnfFormula:
         bound = tuple(
             z3.FreshConst(formula.var_sort(at), formula.var_name(at).partition("!")[0])
             for at in range(formula.num_vars())
@@ -145,30 +147,30 @@ def _elements(formula: Term) -> Iterator[Term]:
             continue
         seen.add(each.get_id())
         is_element = each.sort_kind() == z3.Z3_UNINTERPRETED_SORT
-        if (is_element and not z3.is_app_of(each, z3.Z3_OP_ITE)) or is_size(each):
+        if (is_element and not z3.is_app_of(each, z3.Z3_OP_ITE)) or is_cardinality(each):
             yield each
         open_ += each.children()
 
 
-def put_into(part: Part, pairs: Pairs) -> Part:
+def substitute(part: NnfFormula, pairs: Pairs) -> NnfFormula:
     """Give a part with terms in place of constants."""
     match part:
-        case Plain(formula, elements):
+        case QuantifierFree(formula, elements):
             into = Substitution(pairs)
             found = formula if isinstance(formula, bool) else into(formula)
-            return Plain(found, tuple(into(each) for each in elements))
-        case Joined(parts, all=is_all):
-            return Joined(tuple(put_into(each, pairs) for each in parts), is_all)
+            return QuantifierFree(found, tuple(into(each) for each in elements))
+        case Junction(parts, all=is_all):
+            return Junction(tuple(substitute(each, pairs) for each in parts), is_all)
         case Quantified(bound, body, all=is_all, written=written):
-            return Quantified(bound, put_into(body, pairs), is_all, Substitution(pairs)(written))
+            return Quantified(bound, substitute(body, pairs), is_all, Substitution(pairs)(written))
 
 
-def has_sizes(part: Part) -> bool:
+def has_cardinalities(part: NnfFormula) -> bool:
     """Tell whether a part asks for the size of a set."""
     match part:
-        case Plain(_, elements):
-            return any(map(is_size, elements))
-        case Joined(parts):
-            return any(map(has_sizes, parts))
+        case QuantifierFree(_, elements):
+            return any(map(is_cardinality, elements))
+        case Junction(parts):
+            return any(map(has_cardinalities, parts))
         case Quantified(_, body):
-            return has_sizes(body)
+            return has_cardinalities(body)

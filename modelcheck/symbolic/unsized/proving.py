@@ -15,18 +15,18 @@ from modelcheck.semantics.certificate import CardinalityAxiom, Hints
 from modelcheck.semantics.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.symbolic.induction import EVALUATION
-from modelcheck.symbolic.solving import Answer, Clock, Satisfied, Unknown, Unsatisfiable
+from modelcheck.symbolic.solving import Answer, Deadline, Sat, Unknown, Unsat
 from modelcheck.symbolic.terms import Formula
-from modelcheck.symbolic.unsized.alternatives import alternatives
-from modelcheck.symbolic.unsized.grounding import Search, search
-from modelcheck.symbolic.unsized.parts import Part, Reader
+from modelcheck.symbolic.unsized.alternatives import split_cases
+from modelcheck.symbolic.unsized.grounding import ModelFinder, make_model_finder
+from modelcheck.symbolic.unsized.parts import NnfConverter, NnfFormula
 from modelcheck.symbolic.unsized.queries import Conditions, Query
 
 _DOMAIN: Final = "the types of the fields"
 
 
 @dataclass(frozen=True, slots=True)
-class ProvedOfAll:
+class ProvedForAllSizes:
     """It holds at every size; `lemmas` and `assumptions` are what that rests on.
 
     `hints` has what the proof of each query used, by the name of the query.
@@ -38,7 +38,7 @@ class ProvedOfAll:
 
 
 @dataclass(frozen=True, slots=True)
-class Open:
+class NotInductive:
     """A step may break it, at these sizes of sorts; no run need reach that."""
 
     sizes: Mapping[str, int]
@@ -52,27 +52,29 @@ class _Core:
     axioms: frozenset[CardinalityAxiom] = frozenset()
 
 
-_ROUNDS: Final = (30, 30, 40, 50, 60, 60, 90, 90, 200)
+_RESTART_SCHEDULE: Final = (30, 30, 40, 50, 60, 60, 90, 90, 200)
 """How long each search may take: one that goes astray is begun anew, another way."""
 _SHORT: Final = (45, 45, 45, 45)
 """How long it may take to look at all ways in which a claim may be broken."""
 _CONSISTENCY_ROUNDS: Final = 10
 
-Outcome: TypeAlias = ProvedOfAll | Open | Unknown
+Outcome: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
 
 
 @dataclass(eq=False)
-class Induction:
+class InductionProver:
     """The proofs of one spec."""
 
     conditions: Conditions
-    clock: Clock
-    reader: Reader = field(default_factory=Reader)
+    clock: Deadline
+    reader: NnfConverter = field(default_factory=NnfConverter)
     cores: dict[str, dict[Query, _Core]] = field(default_factory=dict[str, "dict[Query, _Core]"])
     """For each claim, the queries that are discharged."""
     way: int = 0
     """How the last search went about it: the next one begins the same way."""
-    failures: dict[str, Open | Unknown] = field(default_factory=dict[str, "Open | Unknown"])
+    failures: dict[str, NotInductive | Unknown] = field(
+        default_factory=dict[str, "NotInductive | Unknown"]
+    )
 
     def outcomes(self) -> Mapping[str, Outcome]:
         """Return the outcome of every invariant and step invariant, and of `evaluation`.
@@ -91,22 +93,22 @@ class Induction:
 
     def check_assumptions(self) -> Answer:
         """Return whether some sizes satisfy all assumptions."""
-        return self._search((), self._assumed, 0).answer(_ROUNDS[0])
+        return self._search((), self._assumed, 0).answer(_RESTART_SCHEDULE[0])
 
     def check_consistency(self) -> None:
         """Raise `InternalError` if the side axioms are contradictory, which proves every claim."""
         for step, definitions in self.conditions.definitions.items():
             axioms = self._search((self.conditions.domain, *definitions), {}, 0)
-            if isinstance(axioms.answer(_CONSISTENCY_ROUNDS), Unsatisfiable):
+            if isinstance(axioms.answer(_CONSISTENCY_ROUNDS), Unsat):
                 message = f"the side axioms of the encoding of `{step}` are contradictory"
                 raise InternalError(message)
 
     @cached_property
-    def _assumed(self) -> Mapping[str, Part]:
+    def _assumed(self) -> Mapping[str, NnfFormula]:
         return {name: self.reader.read(each) for name, each in self.conditions.assumptions.items()}
 
     @cached_property
-    def _hypotheses(self) -> Mapping[str, Part]:
+    def _hypotheses(self) -> Mapping[str, NnfFormula]:
         """All that is assumed in the pre-state until an invariant fails."""
         conditions, read = self.conditions, self.reader.read
         invariants = {name: read(each) for name, each in conditions.invariants.items()}
@@ -138,20 +140,20 @@ class Induction:
             cores[query] = result
         return True
 
-    def _solve_error(self, query: Query) -> _Core | Open | Unknown:
+    def _solve_error(self, query: Query) -> _Core | NotInductive | Unknown:
         raiser = query.raiser
         if raiser is not None and raiser in self.cores and raiser not in self.failures:
             return _Core(frozenset({raiser}))  # a claim that is proved does not raise
-        return self._solve(query, query.failure, _ROUNDS)
+        return self._solve(query, query.failure, _RESTART_SCHEDULE)
 
-    def _solve_claim(self, query: Query) -> _Core | Open | Unknown:
+    def _solve_claim(self, query: Query) -> _Core | NotInductive | Unknown:
         """Solve a query whole, and case by case if that takes long."""
         whole = self._solve(query, query.failure, _SHORT)
         if not isinstance(whole, Unknown):
             return whole
         union = _Core(frozenset())
-        for case in alternatives(query.failure):
-            result = self._solve(query, case, _ROUNDS)
+        for case in split_cases(query.failure):
+            result = self._solve(query, case, _RESTART_SCHEDULE)
             if not isinstance(result, _Core):
                 return result
             union = _Core(union.names | result.names, union.axioms | result.axioms)
@@ -159,7 +161,7 @@ class Induction:
 
     def _solve(
         self, query: Query, failure: Formula, rounds: Sequence[int]
-    ) -> _Core | Open | Unknown:
+    ) -> _Core | NotInductive | Unknown:
         """Search for a model of the failure, with a restart after each number of `rounds`."""
         known = self._hypotheses if query.has_pre_state else self._assumed
         known = {name: each for name, each in known.items() if name not in self.failures}
@@ -172,16 +174,18 @@ class Induction:
             self.way += 1
             found = self._search(formulas, known, self.way)
             answer = found.answer(most)
-        if isinstance(answer, Unsatisfiable):
+        if isinstance(answer, Unsat):
             return _Core(found.rests - {_DOMAIN}, frozenset(found.axioms))
-        return answer if isinstance(answer, Unknown) else Open(_sizes(found, answer))
+        return answer if isinstance(answer, Unknown) else NotInductive(_sizes(found, answer))
 
-    def _search(self, formulas: Sequence[Formula], known: Mapping[str, Part], way: int) -> Search:
+    def _search(
+        self, formulas: Sequence[Formula], known: Mapping[str, NnfFormula], way: int
+    ) -> ModelFinder:
         conditions = self.conditions
         formulas = (*conditions.sort_axioms, *formulas)
-        return search(formulas, known, conditions.counted, self.reader, self.clock, way)
+        return make_model_finder(formulas, known, conditions.counted, self.reader, self.clock, way)
 
-    def _proved(self, name: str) -> ProvedOfAll:
+    def _proved(self, name: str) -> ProvedForAllSizes:
         """Gather all that a proof rests on."""
         conditions = self.conditions
         every: set[str] = set()
@@ -196,9 +200,11 @@ class Induction:
             lemmas = tuple(each for each in conditions.invariants if each in core.names)
             hints[query.name] = Hints(lemmas, tuple(sorted(core.axioms)))
         assumed = {*conditions.assumptions}
-        return ProvedOfAll(frozenset(every - assumed - {name}), frozenset(every & assumed), hints)
+        return ProvedForAllSizes(
+            frozenset(every - assumed - {name}), frozenset(every & assumed), hints
+        )
 
 
-def _sizes(found: Search, answer: Satisfied) -> Mapping[str, int]:
+def _sizes(found: ModelFinder, answer: Sat) -> Mapping[str, int]:
     """Give the sizes that sorts have in a world."""
     return {name: found.size(name, answer.model) for name in found.elements}

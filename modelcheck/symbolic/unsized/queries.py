@@ -12,12 +12,12 @@ from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalClaim
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.induction import EVALUATION
-from modelcheck.symbolic.pace import Tick
+from modelcheck.symbolic.pace import CancellationCheck
 from modelcheck.symbolic.terms import Formula, conj, neg, z3
-from modelcheck.symbolic.unsized.scope import Counted
-from modelcheck.symbolic.unsized.system import Claimed, Taken, Unsized
+from modelcheck.symbolic.unsized.scope import CardinalityDefinition
+from modelcheck.symbolic.unsized.system import EncodedClaim, FirstOrderSystem, Transition
 
 _EVALUATED_KINDS: Final = frozenset(
     (
@@ -50,7 +50,7 @@ class Query:
 class Conditions:
     """The queries that prove each claim and `evaluation`, and what they may assume."""
 
-    spec: Unsized
+    spec: FirstOrderSystem
     queries: Mapping[str, tuple[Query, ...]]
     sort_axioms: tuple[Formula, ...]
     domain: Formula
@@ -60,7 +60,7 @@ class Conditions:
     """Each invariant, in the pre-state."""
     definitions: Mapping[str, tuple[Formula, ...]]
     """By step, the side axioms that define its auxiliary terms and those of all claims."""
-    counted: Mapping[str, Counted]
+    counted: Mapping[str, CardinalityDefinition]
     unencoded: str | None
     """A part of `evaluation` for which there is no query; then it cannot be proved."""
 
@@ -71,20 +71,20 @@ class Conditions:
         return conj(*ground, *self.assumptions.values())
 
 
-def verification_conditions(spec: Unsized, tick: Tick) -> Conditions:
+def verification_conditions(spec: FirstOrderSystem, tick: CancellationCheck) -> Conditions:
     """Encode all queries of a spec.
 
-    Raises: `BeyondError` for a claim that cannot be encoded; what `tick` raises.
+    Raises: `EncodingError` for a claim that cannot be encoded; what `tick` raises.
     """
     return _Encoder(spec, tick).conditions()
 
 
 @dataclass(eq=False)
 class _Encoder:
-    spec: Unsized
-    tick: Tick
-    encoded: list[tuple[Taken | None, Claimed]] = field(
-        default_factory=list[tuple[Taken | None, Claimed]]
+    spec: FirstOrderSystem
+    tick: CancellationCheck
+    encoded: list[tuple[Transition | None, EncodedClaim]] = field(
+        default_factory=list[tuple[Transition | None, EncodedClaim]]
     )
     unencoded: str | None = None
 
@@ -100,7 +100,7 @@ class _Encoder:
             if claim.kind not in _EVALUATED_KINDS:
                 continue
             after = self._after_steps(claim)
-            if claim.kind.is_broken_by_runs:
+            if claim.kind.has_counterexamples:
                 queries[claim.name] = tuple(
                     _query(_label(step), step, (step.enabled, each.defined), neg(each.holds))
                     for step, each in after
@@ -125,7 +125,7 @@ class _Encoder:
         return Conditions(
             spec,
             {**{name: queries[name] for name in ordered}, EVALUATION: tuple(errors)},
-            tuple(spec.world.facts()),  # last, because encoding finds the named elements
+            tuple(spec.world.axioms()),  # last, because encoding finds the named elements
             domain,
             assumptions,
             invariants,
@@ -134,10 +134,10 @@ class _Encoder:
             self.unencoded,
         )
 
-    def _encode(self, claim: NormalClaim, step: Taken | None) -> Claimed:
+    def _encode(self, claim: NormalClaim, step: Transition | None) -> EncodedClaim:
         self.tick()
         state = self.spec.now if step is None else step.after
-        only_raises = not (claim.kind.is_broken_by_runs or claim.kind is ClaimKind.ASSUME)
+        only_raises = not (claim.kind.has_counterexamples or claim.kind is ClaimKind.ASSUME)
         encoded = self.spec.claimed(claim, state, only_raises=only_raises)
         self.encoded.append((step, encoded))
         return encoded
@@ -146,30 +146,30 @@ class _Encoder:
         encoded = {each.name: self._encode(each, None) for each in self.spec.of_kind(kind)}
         return {name: conj(each.holds, each.defined) for name, each in encoded.items()}
 
-    def _after_steps(self, claim: NormalClaim) -> list[tuple[Taken, Claimed]]:
+    def _after_steps(self, claim: NormalClaim) -> list[tuple[Transition, EncodedClaim]]:
         spec = self.spec
         steps = spec.steps if spec.claim(claim.name).over_steps else (spec.start, *spec.steps)
         try:
             return [(each, self._encode(claim, each)) for each in steps]
-        except BeyondError:
-            if claim.kind.is_broken_by_runs:
+        except EncodingError:
+            if claim.kind.has_counterexamples:
                 raise
             # A cover or constraint that cannot be encoded leaves only `evaluation` unproved.
             self.unencoded = self.unencoded or f"whether `{claim.name}` raises"
             return []
 
-    def _definitions(self, step: Taken) -> tuple[Formula, ...]:
+    def _definitions(self, step: Transition) -> tuple[Formula, ...]:
         claims = (each.defined for after, each in self.encoded if after in {None, step})
         return tuple(each for each in (step.axioms, *claims) if each is not True)
 
 
-def _label(step: Taken) -> str:
+def _label(step: Transition) -> str:
     return step.action or "@init"
 
 
 def _query(
     name: str,
-    step: Taken,
+    step: Transition,
     premise: tuple[Formula, ...],
     failure: Formula,
     raiser: str | None = None,

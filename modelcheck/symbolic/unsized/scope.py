@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.terms import Formula, Term, conj, disj, disj_all, neg
 from modelcheck.symbolic.unsized.values import UNDEFINED, Struct, Value
-from modelcheck.symbolic.unsized.world import World, applied, exists, forall
+from modelcheck.symbolic.unsized.world import Signature, applied, exists, forall
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Counted:
+class CardinalityDefinition:
     """A set of elements whose size has a `name`, for all values of the constants `places`.
 
     `said` tells whether `element` is a member.
@@ -25,7 +25,7 @@ class Counted:
 
 
 @dataclass(eq=False)
-class Notes:
+class SideConditions:
     """What the evaluation of one body has met; each formula is closed.
 
     `faults` say when CPython raises.  `limits` are guards: a step exists only if they hold.
@@ -38,7 +38,9 @@ class Notes:
     definitions: list[Formula] = field(default_factory=list[Formula])
     possible: list[Formula] = field(default_factory=list[Formula])
     """For each choice, that there is something to choose."""
-    counted: dict[str, Counted] = field(default_factory=dict[str, Counted])
+    counted: dict[str, CardinalityDefinition] = field(
+        default_factory=dict[str, CardinalityDefinition]
+    )
 
     @property
     def fault(self) -> Formula:
@@ -47,14 +49,14 @@ class Notes:
 
 
 @dataclass(frozen=True, slots=True)
-class Scope:
+class FirstOrderEnv:
     """A moment of an evaluation, for all values of the constants `bound`, where `path` is true."""
 
-    world: World
+    world: Signature
     constants: Mapping[str, Value]
     """Those that are not known: the others have their values in the IR."""
     fields: Mapping[str, Value]
-    notes: Notes
+    notes: SideConditions
     before: Mapping[str, Value] | None = None
     locals: Mapping[str, Value] = field(default_factory=dict[str, Value])
     path: Formula = True
@@ -68,19 +70,19 @@ class Scope:
     is_lazy: bool = False
     """Whether this is inside a generator expression, whose consumer may stop early."""
 
-    def anything(self, sort: Term) -> Term:
+    def fresh_term(self, sort: Term) -> Term:
         """Give a term of which nothing is known, another one for all values of `bound`."""
         return applied(self.world.unique("anything"), self.bound, sort)
 
-    def under(self, test: Formula) -> Scope:
+    def assuming(self, test: Formula) -> FirstOrderEnv:
         """Give the moment where `test` is true as well."""
         return self if test is True else replace(self, path=conj(self.path, test))
 
-    def within(self, bound: Sequence[Term]) -> Scope:
+    def within(self, bound: Sequence[Term]) -> FirstOrderEnv:
         """Give the moment for all values of further constants."""
         return replace(self, bound=(*self.bound, *bound)) if bound else self
 
-    def in_loop(self, *, is_lazy: bool) -> Scope:
+    def in_loop(self, *, is_lazy: bool) -> FirstOrderEnv:
         """Return the scope of a comprehension's iterations, which run in an unknown order."""
         return replace(self, limits_before_loop=self._passed, is_lazy=self.is_lazy or is_lazy)
 
@@ -90,22 +92,22 @@ class Scope:
         before = self.limits_before_loop
         return tuple(self.notes.limits) if before is None else before
 
-    def with_local(self, name: str, value: Value) -> Scope:
+    def with_local(self, name: str, value: Value) -> FirstOrderEnv:
         """Give the moment after `name = value`."""
         return replace(self, locals={**self.locals, name: value})
 
-    def with_locals(self, names: Sequence[str], values: Sequence[Value]) -> Scope:
+    def with_locals(self, names: Sequence[str], values: Sequence[Value]) -> FirstOrderEnv:
         """Give the moment after `names` got `values`, one each."""
         return replace(self, locals={**self.locals, **dict(zip(names, values, strict=True))})
 
-    def assigned(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> Scope:
+    def assigned(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> FirstOrderEnv:
         """Give the moment after `targets` got the element, taken apart if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
         if element is UNDEFINED:
             return self.with_locals(targets, [UNDEFINED] * len(targets))
         if not isinstance(element, Struct):
-            raise BeyondError("taking apart one of several records")  # noqa: EM101, TRY003  # short
+            raise EncodingError("taking apart one of several records")  # noqa: EM101, TRY003  # short
         return self.with_locals(targets, element.parts)
 
     def raises(self, test: Formula) -> None:
@@ -120,7 +122,7 @@ class Scope:
         """
         self.notes.possible.append(forall(self.bound, self.path, possible))
         if self.limits_before_loop is not None:
-            self.define(unless(possible, test))
+            self.define(guarded_by(possible, test))
         # A short circuit may skip the choice, so its lack of options must not disable the step.
         if not self.is_lazy:
             self.notes.limits.append(forall(self.bound, self.path, test))
@@ -130,6 +132,6 @@ class Scope:
         self.notes.definitions.append(forall(self.bound, True, test))
 
 
-def unless(test: Formula, formula: Formula) -> Formula:
+def guarded_by(test: Formula, formula: Formula) -> Formula:
     """Give the formula, or that `test` is false."""
     return disj(neg(test), formula)

@@ -14,21 +14,21 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Final, TypeAlias
 
-from modelcheck.ir.type_relations.joins import hull
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import Type
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.terms import (
     Formula,
     Substitution,
     Term,
-    choice,
     conj,
     conj_all,
-    decided,
     disj_all,
-    either,
+    fold_constant,
+    iff,
+    ite,
+    ite_term,
     neg,
-    same,
     z3,
 )
 
@@ -85,7 +85,7 @@ class Cases:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Members:
+class SetPredicate:
     """A set: `has` tells of a value of the type `of` whether it is a member."""
 
     of: Type
@@ -93,7 +93,7 @@ class Members:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Table:
+class MapFunction:
     """A dict; what `at` gives for a key that is not there means nothing."""
 
     key: Type
@@ -102,7 +102,7 @@ class Table:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Round:
+class QuantifiedElement:
     """An element of what is iterated, for all values of the constants `bound` where it is given."""
 
     bound: tuple[Term, ...]
@@ -114,11 +114,20 @@ class Round:
 class Stream:
     """What is iterated over, in no order; the elements of a `list` display too."""
 
-    rounds: tuple[Round, ...]
+    rounds: tuple[QuantifiedElement, ...]
 
 
 Value: TypeAlias = (
-    Truth | Element | Member | Number | Nothing | Struct | Cases | Members | Table | Stream
+    Truth
+    | Element
+    | Member
+    | Number
+    | Nothing
+    | Struct
+    | Cases
+    | SetPredicate
+    | MapFunction
+    | Stream
 )
 
 NOTHING: Final = Nothing()
@@ -185,7 +194,7 @@ def _are_alike(one: Value, other: Value) -> bool:
             return True
 
 
-def whether(test: Formula, then: Value, otherwise: Value) -> Value:
+def ite_value(test: Formula, then: Value, otherwise: Value) -> Value:
     """Give `then` where `test` is true, and else `otherwise`."""
     if isinstance(test, bool):
         return then if test else otherwise
@@ -198,42 +207,42 @@ def _chosen(test: Formula, then: Value, otherwise: Value) -> Value:
         return then if test else otherwise
     match [then, otherwise]:
         case Truth(mine), Truth(theirs):
-            return Truth(either(test, mine, theirs))
+            return Truth(ite(test, mine, theirs))
         case Element(mine), Element(theirs):
-            return then if mine.eq(theirs) else Element(choice(test, mine, theirs, _reference))
+            return then if mine.eq(theirs) else Element(ite_term(test, mine, theirs, _reference))
         case Number(mine), Number(theirs):
             if isinstance(mine, int) and isinstance(theirs, int) and mine == theirs:
                 return then
             return Number(z3.If(test, mine, theirs))
         case Struct(name, names, mine), Struct(parts=theirs):
             pairs = zip(mine, theirs, strict=True)
-            return Struct(name, names, tuple(whether(test, *pair) for pair in pairs))
-        case Members(of, mine), Members(other, theirs):
-            return Members(hull(of, other), lambda e: either(test, mine(e), theirs(e)))
-        case Table(key, has, at), Table(other, there, held):
-            return Table(
-                hull(key, other),
-                lambda k: either(test, has(k), there(k)),
-                lambda k: whether(test, at(k), held(k)),
+            return Struct(name, names, tuple(ite_value(test, *pair) for pair in pairs))
+        case SetPredicate(of, mine), SetPredicate(other, theirs):
+            return SetPredicate(interval_join(of, other), lambda e: ite(test, mine(e), theirs(e)))
+        case MapFunction(key, has, at), MapFunction(other, there, held):
+            return MapFunction(
+                interval_join(key, other),
+                lambda k: ite(test, has(k), there(k)),
+                lambda k: ite_value(test, at(k), held(k)),
             )
         case _:
-            raise BeyondError("a choice between two things that are iterated")  # noqa: EM101, TRY003  # short
+            raise EncodingError("a choice between two things that are iterated")  # noqa: EM101, TRY003  # short
 
 
 def _reference(ast: object, context: object) -> Term:
     return z3.z3._to_expr_ref(ast, context)  # noqa: SLF001  # as `z3.If` does
 
 
-def through(value: Value, function: Callable[[Value], Value]) -> Value:
+def map_cases(value: Value, function: Callable[[Value], Value]) -> Value:
     """Give what the function gives for the value, whichever of its cases it is."""
     return cases((guard, function(each)) for guard, each in options(value))
 
 
-def put(value: Value, into: Substitution) -> Value:
+def substitute(value: Value, into: Substitution) -> Value:
     """Give the value with terms in place of others."""
 
     def formula(term: Formula) -> Formula:
-        return term if isinstance(term, bool) else decided(into(term))
+        return term if isinstance(term, bool) else fold_constant(into(term))
 
     match value:
         case Truth(term):
@@ -245,16 +254,19 @@ def put(value: Value, into: Substitution) -> Value:
         case Member() | Nothing():
             return value
         case Struct(name, names, parts):
-            return Struct(name, names, tuple(put(each, into) for each in parts))
+            return Struct(name, names, tuple(substitute(each, into) for each in parts))
         case Cases(of):
-            return cases((formula(guard), put(each, into)) for guard, each in of)
-        case Members(of, has):
-            return Members(of, lambda e: formula(has(e)))
-        case Table(key, has, at):
-            return Table(key, lambda k: formula(has(k)), lambda k: put(at(k), into))
+            return cases((formula(guard), substitute(each, into)) for guard, each in of)
+        case SetPredicate(of, has):
+            return SetPredicate(of, lambda e: formula(has(e)))
+        case MapFunction(key, has, at):
+            return MapFunction(key, lambda k: formula(has(k)), lambda k: substitute(at(k), into))
         case Stream(rounds):
             return Stream(
-                tuple(Round(r.bound, formula(r.given), put(r.value, into)) for r in rounds)
+                tuple(
+                    QuantifiedElement(r.bound, formula(r.given), substitute(r.value, into))
+                    for r in rounds
+                )
             )
 
 
@@ -262,7 +274,7 @@ def spread(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
     """Give the kinds of which the value may be, where it is that, and the terms that it then has.
 
     So predicates can be asked about it: there is one for each kind.
-    Raises: `BeyondError` of a value that holds a set or dict.
+    Raises: `EncodingError` of a value that holds a set or dict.
     """
     match value:
         case Truth(bool(known)):
@@ -288,14 +300,14 @@ def spread(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
                 for inner, kind, terms in spread(each):
                     yield conj(guard, inner), kind, terms
         case _:
-            raise BeyondError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
+            raise EncodingError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
 
 
 def plainly_equal(one: Value, other: Value) -> Formula:
     """Give whether two single values are equal, of which neither has cases or members."""
     match [one, other]:
         case Truth(mine), Truth(theirs):
-            return same(mine, theirs)
+            return iff(mine, theirs)
         case Element(mine), Element(theirs):
             if mine.sort() != theirs.sort():
                 return False
@@ -309,8 +321,8 @@ def plainly_equal(one: Value, other: Value) -> Formula:
         case Nothing(), Nothing():
             return True
         case (Stream(), _) | (_, Stream()):
-            raise BeyondError("lists")  # noqa: EM101  # short
+            raise EncodingError("lists")  # noqa: EM101  # short
         case (Truth(), Number()) | (Number(), Truth()):
-            raise BeyondError("a Boolean as a number")  # noqa: EM101, TRY003  # short
+            raise EncodingError("a Boolean as a number")  # noqa: EM101, TRY003  # short
         case _:
             return False

@@ -20,10 +20,10 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.ir.values import Atom, MapValue, Record, ordered
+from modelcheck.ir.values import Atom, MapValue, Record, sorted_canonically
 from modelcheck.ir.values import Value as Known
-from modelcheck.semantics.membership import all_values, is_instance
-from modelcheck.symbolic.algebra import BeyondError
+from modelcheck.semantics.membership import enumerate_type, is_instance
+from modelcheck.symbolic.algebra import EncodingError
 from modelcheck.symbolic.terms import (
     Formula,
     Substitution,
@@ -31,39 +31,39 @@ from modelcheck.symbolic.terms import (
     as_term,
     conj,
     conj_all,
-    decided,
     disj,
     disj_all,
+    fold_constant,
+    iff,
     implies,
     neg,
-    same,
     z3,
 )
-from modelcheck.symbolic.unsized.kinds import belongs, stretched, within
+from modelcheck.symbolic.unsized.kinds import has_type, in_bounds, widen_bounds
 from modelcheck.symbolic.unsized.values import (
     NOTHING,
     Cases,
     Element,
+    MapFunction,
     Member,
-    Members,
     Nothing,
     Number,
-    Round,
+    QuantifiedElement,
+    SetPredicate,
     Struct,
-    Table,
     Truth,
     Value,
     cases,
     options,
     plainly_equal,
-    put,
     spread,
+    substitute,
 )
 
-_MOST_LISTED: Final = 16
+_MAX_ENUMERATED_RANGE: Final = 16
 """Up to so many integers between bounds are listed one by one."""
 
-_MADE_UP: Final = "!"
+_AUXILIARY_MARKER: Final = "!"
 """Stands in the names of what is not in the state."""
 
 SIZE: Final = "how many"
@@ -73,7 +73,7 @@ Test: TypeAlias = Callable[[Value], Formula]
 
 
 @dataclass(eq=False)
-class World:
+class Signature:
     """The sorts that may have any size; the `named` elements are those that the spec names.
 
     Every dict of the state has all keys, but for those that are `partial`.
@@ -83,7 +83,9 @@ class World:
     partial: frozenset[str] = frozenset()
     named: dict[str, dict[int, Term]] = field(default_factory=dict[str, dict[int, Term]])
     _numbers: Iterator[int] = field(default_factory=count)
-    _standard: dict[Type, tuple[Round, ...]] = field(default_factory=dict[Type, tuple[Round, ...]])
+    _standard: dict[Type, tuple[QuantifiedElement, ...]] = field(
+        default_factory=dict[Type, tuple[QuantifiedElement, ...]]
+    )
     _described: dict[tuple[tuple[str, ...], int], tuple[Formula, str]] = field(
         default_factory=dict[tuple[tuple[str, ...], int], tuple[Formula, str]]
     )
@@ -104,13 +106,13 @@ class World:
 
     def unique(self, wish: str) -> str:
         """Give a name that nothing else has."""
-        return f"{wish}{_MADE_UP}{next(self._numbers)}"
+        return f"{wish}{_AUXILIARY_MARKER}{next(self._numbers)}"
 
     def fresh(self, sort: Term, wish: str) -> Term:
         """Give a constant that nothing else is called."""
         return z3.Const(self.unique(wish), sort)
 
-    def standard(self, type_: Type) -> tuple[Round, ...]:
+    def standard(self, type_: Type) -> tuple[QuantifiedElement, ...]:
         """Give all values of a type with the same constants each time."""
         if type_ not in self._standard:
             self._standard[type_] = tuple(self.each(type_))
@@ -153,20 +155,22 @@ class World:
                 types = (of for _, of in fields)
                 return Struct(name, names, tuple(map(self.lift, values, types)))
             case frozenset(), SetType(element):
-                return self.set_of([self.lift(each, element) for each in ordered(value)], element)
+                return self.set_of(
+                    [self.lift(each, element) for each in sorted_canonically(value)], element
+                )
             case MapValue(items), MapType(key, held):
                 listed = [(self.lift(at, key), self.lift(each, held)) for at, each in items]
                 return self.table_of(listed, key)
             case _:
-                raise BeyondError("lists and Counters")  # noqa: EM101, TRY003  # short
+                raise EncodingError("lists and Counters")  # noqa: EM101, TRY003  # short
 
-    def set_of(self, elements: Sequence[Value], of: Type) -> Members:
+    def set_of(self, elements: Sequence[Value], of: Type) -> SetPredicate:
         """Return the set of these elements, which may exceed the bounds of their type."""
-        return Members(
-            stretched(of, elements), lambda e: disj_all(self.equal(e, x) for x in elements)
+        return SetPredicate(
+            widen_bounds(of, elements), lambda e: disj_all(self.equal(e, x) for x in elements)
         )
 
-    def table_of(self, items: Sequence[tuple[Value, Value]], key: Type) -> Table:
+    def table_of(self, items: Sequence[tuple[Value, Value]], key: Type) -> MapFunction:
         """Give the dict of these items; of several with one key the last counts."""
 
         def at(wanted: Value) -> Value:
@@ -179,10 +183,10 @@ class World:
             return cases(found)
 
         keys = self.set_of([each for each, _ in items], key)
-        return Table(keys.of, keys.has, at)
+        return MapFunction(keys.of, keys.has, at)
 
     def pick(
-        self, rounds: Sequence[Round], name: str, of: tuple[Term, ...]
+        self, rounds: Sequence[QuantifiedElement], name: str, of: tuple[Term, ...]
     ) -> tuple[Value, Formula]:
         """Return an arbitrary element for each tuple `of`, and the condition that it is present.
 
@@ -195,11 +199,11 @@ class World:
             sorts = [term.sort() for term in each.bound]
             witnesses = [applied(f"{name}.{s}{at}", of, s) for at, s in enumerate(sorts)]
             into = Substitution(tuple(zip(each.bound, witnesses, strict=True)))
-            found.append((is_it, put(each.value, into)))
+            found.append((is_it, substitute(each.value, into)))
             present.append(conj(is_it, _put(into, each.given)))
         return cases(found), disj_all(present)
 
-    def facts(self) -> Iterator[Formula]:
+    def axioms(self) -> Iterator[Formula]:
         """Give what is true of the sorts: named elements differ, and an order is total."""
         for name, type_ in self.open.items():
             known = list(self.named.get(name, {}).values())
@@ -215,31 +219,33 @@ class World:
 
     # All values of a type
 
-    def each(self, type_: Type) -> Iterator[Round]:
+    def each(self, type_: Type) -> Iterator[QuantifiedElement]:
         """Give all values of a type: for all values of the constants of each round.
 
-        Raises: `BeyondError` of sets and dicts, of which z3 is not to try all.
+        Raises: `EncodingError` of sets and dicts, of which z3 is not to try all.
         """
         match type_:
             case BoolType():
-                yield from (Round((), True, Truth(each)) for each in (False, True))
+                yield from (QuantifiedElement((), True, Truth(each)) for each in (False, True))
             case NoneType():
-                yield Round((), True, NOTHING)
+                yield QuantifiedElement((), True, NOTHING)
             case SortType(name) if name in self.open:
                 term = self.fresh(self.sort(name), name.lower())
-                yield Round((term,), True, Element(term))
+                yield QuantifiedElement((term,), True, Element(term))
             case EnumType() | SortType():
-                atoms = (each for each in all_values(type_) if isinstance(each, Atom))
-                yield from (Round((), True, self.element(each)) for each in atoms)
-            case IntType(int(low), int(high)) if high - low < _MOST_LISTED:
-                yield from (Round((), True, Number(each)) for each in range(low, high + 1))
+                atoms = (each for each in enumerate_type(type_) if isinstance(each, Atom))
+                yield from (QuantifiedElement((), True, self.element(each)) for each in atoms)
+            case IntType(int(low), int(high)) if high - low < _MAX_ENUMERATED_RANGE:
+                yield from (
+                    QuantifiedElement((), True, Number(each)) for each in range(low, high + 1)
+                )
             case IntType():
                 term = self.fresh(z3.IntSort(), "number")
-                yield Round((term,), within(type_, term), Number(term))
+                yield QuantifiedElement((term,), in_bounds(type_, term), Number(term))
             case RecordType(name, fields):
                 names = tuple(each for each, _ in fields)
                 for parts in product(*(list(self.each(of)) for _, of in fields)):
-                    yield Round(
+                    yield QuantifiedElement(
                         tuple(term for each in parts for term in each.bound),
                         conj_all(each.given for each in parts),
                         Struct(name, names, tuple(each.value for each in parts)),
@@ -250,7 +256,7 @@ class World:
             case NeverType():
                 return
             case _:
-                raise BeyondError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
+                raise EncodingError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
 
     # Values that are not known
 
@@ -267,7 +273,7 @@ class World:
             case SortType(sort) if sort in self.open:
                 return Element(applied(name, of, self.sort(sort)))
             case EnumType() | SortType():
-                atoms = [each for each in all_values(type_) if isinstance(each, Atom)]
+                atoms = [each for each in enumerate_type(type_) if isinstance(each, Atom)]
                 return _one_of(name, of, [self.element(each) for each in atoms])
             case IntType():
                 return Number(applied(name, of, z3.IntSort()))
@@ -280,24 +286,24 @@ class World:
             case SetType(element):
                 return self.predicate(element, name, of)
             case MapType(key, held):
-                return Table(
+                return MapFunction(
                     key,
                     lambda k: (
-                        belongs(k, key)
+                        has_type(k, key)
                         if self._has_every_key(name)
                         else _asked(f"{name}?", of, key, k)
                     ),
                     lambda k: self._held(held, name, of, k),
                 )
             case _:
-                raise BeyondError("lists and Counters")  # noqa: EM101, TRY003  # short
+                raise EncodingError("lists and Counters")  # noqa: EM101, TRY003  # short
 
-    def predicate(self, element: Type, name: str, of: tuple[Term, ...]) -> Members:
+    def predicate(self, element: Type, name: str, of: tuple[Term, ...]) -> SetPredicate:
         """Return an arbitrary set of values within the bounds of `element`, for each tuple `of`."""
-        return Members(element, lambda e: _asked(name, of, element, e))
+        return SetPredicate(element, lambda e: _asked(name, of, element, e))
 
     def _has_every_key(self, name: str) -> bool:
-        return _MADE_UP not in name and name not in self.partial
+        return _AUXILIARY_MARKER not in name and name not in self.partial
 
     def _held(self, type_: Type, name: str, of: tuple[Term, ...], key: Value) -> Value:
         return cases(
@@ -320,13 +326,13 @@ class World:
                 if mine != theirs or len(left) != len(right):
                     return False
                 return conj_all(self.equal(*pair) for pair in zip(left, right, strict=True))
-            case Members(mine, has), Members(theirs, holds):
-                return self.all_of((mine, theirs), lambda e: same(has(e), holds(e)))
-            case Table(mine, has, at), Table(theirs, there, held):
+            case SetPredicate(mine, has), SetPredicate(theirs, holds):
+                return self.all_of((mine, theirs), lambda e: iff(has(e), holds(e)))
+            case MapFunction(mine, has, at), MapFunction(theirs, there, held):
                 return self.all_of(
                     (mine, theirs),
                     lambda k: conj(
-                        same(has(k), there(k)), implies(has(k), self.equal(at(k), held(k)))
+                        iff(has(k), there(k)), implies(has(k), self.equal(at(k), held(k)))
                     ),
                 )
             case _:
@@ -358,7 +364,7 @@ class World:
             case Member(), Member():
                 return one.index < other.index
             case _:
-                raise BeyondError("an order of records")  # noqa: EM101, TRY003  # short
+                raise EncodingError("an order of records")  # noqa: EM101, TRY003  # short
 
 
 def size_of(name: str) -> Term:
@@ -373,12 +379,12 @@ def applied(name: str, of: tuple[Term, ...], sort: Term) -> Term:
     return z3.Function(name, *(each.sort() for each in of), sort)(*of)
 
 
-def matched(
+def match_pattern(
     known: Value, bound: Sequence[Term], wanted: Value
 ) -> Iterator[tuple[Formula, tuple[tuple[Term, Term], ...]]]:
     """Give where a value is the one that is wanted, and what the constants `bound` are then.
 
-    Raises: `BeyondError` where the value does not say what each of them is.
+    Raises: `EncodingError` where the value does not say what each of them is.
     """
     sought = list(spread(wanted))
     for is_known, name, terms in spread(known):
@@ -393,14 +399,14 @@ def matched(
                 else:
                     tests.append(mine == theirs)
             if len(into) < len(bound):
-                raise BeyondError("a dict whose keys are computed")  # noqa: EM101, TRY003  # short
+                raise EncodingError("a dict whose keys are computed")  # noqa: EM101, TRY003  # short
             instead = Substitution(tuple(into.values()))
             yield conj_all(_put(instead, each) for each in tests), tuple(into.values())
 
 
 def _asked(name: str, of: tuple[Term, ...], type_: Type, value: Value) -> Formula:
     """Give whether a value is among some of a type."""
-    fitting = [(conj(at, belongs(each, type_)), each) for at, each in options(value)]
+    fitting = [(conj(at, has_type(each, type_)), each) for at, each in options(value)]
     return disj_all(
         conj(at, guard, applied(f"{name}[{kind}]", (*of, *terms), z3.BoolSort()))
         for at, each in fitting
@@ -428,7 +434,7 @@ def _selectors(name: str, of: tuple[Term, ...], many: int) -> Iterator[Formula]:
 
 def exists(bound: Sequence[Term], *formulas: Formula) -> Formula:
     """Give that all formulas are true together for some values of the constants `bound`."""
-    left, parts = _reduced(bound, formulas)
+    left, parts = _one_point_rule(bound, formulas)
     body = conj_all(parts)
     if isinstance(body, bool) or not left:
         return body
@@ -442,7 +448,7 @@ def forall(bound: Sequence[Term], given: Formula, formula: Formula) -> Formula:
     return neg(exists(bound, given, neg(formula)))
 
 
-def _reduced(
+def _one_point_rule(
     bound: Sequence[Term], formulas: Sequence[Formula]
 ) -> tuple[list[Term], list[Formula]]:
     """Leave out constants that equal a term, and those that nothing is said of."""
@@ -461,7 +467,7 @@ def _reduced(
 
 
 def _put(into: Substitution, formula: Formula) -> Formula:
-    return formula if isinstance(formula, bool) else decided(into(formula))
+    return formula if isinstance(formula, bool) else fold_constant(into(formula))
 
 
 def _conjuncts(formulas: Sequence[Formula]) -> Iterator[Formula]:

@@ -4,138 +4,145 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from modelcheck.explicit.native.emitter import Native
+from modelcheck.explicit.native.emitter import LLVMObject
 from modelcheck.explicit.native.kernel.code import (
+    U64,
     Array,
-    Code,
-    Number,
-    Truth,
+    Bool,
+    FunctionBuilder,
     define,
     has_function,
 )
-from modelcheck.explicit.native.kernel.fields import ACTION, POSITION, RAISED, Desk, Place, Status
-from modelcheck.explicit.native.kernel.indexes import Indexes
-from modelcheck.explicit.native.kernel.table import NOWHERE, bucket_at, put
-from modelcheck.explicit.native.kernel.words import copy
+from modelcheck.explicit.native.kernel.fields import (
+    ACTION,
+    POSITION,
+    RAISED,
+    SearchField,
+    Status,
+    WorkerField,
+)
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+from modelcheck.explicit.native.kernel.table import NOT_FOUND, bucket_at, insert_into_bucket
+from modelcheck.explicit.native.kernel.words import copy_state
 
 _RAISED_BIT = 1 << RAISED
 
 
-def define_commit(module: Native, words: int, indexes: Indexes) -> None:
+def define_commit(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     """Add `commit(places, desk)`, which gives the status: `DONE`, or why not all was added.
 
     What stands before `POSITION` is then counted and added, what is there and after it is not.
     Past the limit, the step at `POSITION` is counted, and the state that it leads to is not.
     """
 
-    def write(code: Code, places: Array, desk: Array) -> None:
-        start, count = desk[Desk.START], desk[Desk.COUNT]
-        wanted = places[Place.STORED] + desk[Desk.KEPT_COUNT]
-        with code.when(wanted > places[Place.CAPACITY]):
-            places[Place.WANTED] = wanted
+    def write(code: FunctionBuilder, places: Array, desk: Array) -> None:
+        start, count = desk[WorkerField.START], desk[WorkerField.COUNT]
+        wanted = places[SearchField.STORED] + desk[WorkerField.KEPT_COUNT]
+        with code.when(wanted > places[SearchField.CAPACITY]):
+            places[SearchField.WANTED] = wanted
             _stop(code, places, Status.FULL, start)
-        kept = desk.array(Desk.KEPT, POSITION)
-        with code.span(0, desk[Desk.KEPT_COUNT]) as at:
-            _admit(code, words, indexes, places, desk, kept[at])
-        _tally(code, places, desk, count)
+        kept = desk.array(WorkerField.KEPT, POSITION)
+        with code.span(0, desk[WorkerField.KEPT_COUNT]) as at:
+            _insert_state(code, words, indexes, places, desk, kept[at])
+        _count_transitions(code, places, desk, count)
         code.give(Status.DONE)
 
     define(module, "kernel.commit", (64, 64), write)
 
 
-def _stop(code: Code, places: Array, status: Status, position: Number) -> None:
-    places[Place.POSITION] = position
+def _stop(code: FunctionBuilder, places: Array, status: Status, position: U64) -> None:
+    places[SearchField.POSITION] = position
     code.give(status)
 
 
-def _tally(code: Code, places: Array, desk: Array, stop: Number) -> None:
+def _count_transitions(code: FunctionBuilder, places: Array, desk: Array, stop: U64) -> None:
     """Count the steps up to a position."""
-    start, actions = desk[Desk.START], desk.array(Desk.ACTIONS, ACTION)
-    taken = places.array(Place.TAKEN)
-    places[Place.GENERATED] = places[Place.GENERATED] + (stop - start)
+    start, actions = desk[WorkerField.START], desk.array(WorkerField.ACTIONS, ACTION)
+    taken = places.array(SearchField.TAKEN)
+    places[SearchField.GENERATED] = places[SearchField.GENERATED] + (stop - start)
     with code.span(start, stop) as at:
         action = actions[at]
         taken[action] = taken[action] + 1
 
 
-def _admit(
-    code: Code, words: int, indexes: Indexes, places: Array, desk: Array, at: Number
+def _insert_state(
+    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array, at: U64
 ) -> None:
-    table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-    store, state = places.array(Place.STORE), desk.array(Desk.OUT).from_(at * words)
-    hash_, is_judged = desk.array(Desk.HASHES)[at], desk[Desk.IS_JUDGED].differs(0)
+    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+    store, state = places.array(SearchField.STORE), desk.array(WorkerField.OUT).from_(at * words)
+    hash_, is_judged = desk.array(WorkerField.HASHES)[at], desk[WorkerField.IS_JUDGED].differs(0)
     where = code.scratch(1)
     if has_function(code.module, "judge_step"):
-        _note_step(code, words, indexes, places, desk, at, is_judged)
+        _record_step_hits(code, words, indexes, places, desk, at, is_judged)
     found = code.call("kernel.find", table, buckets, store, hash_, state, where)
-    with code.when(found.equals(NOWHERE)):
-        bits = desk.array(Desk.BITS)[at]
-        _hard_if(code, places, desk, at, bits, is_judged)
-        is_outside = (bits & places[Place.OUTSIDE_MASK]).differs(0).number()
-        index, outside = places[Place.STORED], places[Place.OUTSIDE]
+    with code.when(found.equals(NOT_FOUND)):
+        bits = desk.array(WorkerField.BITS)[at]
+        _bail_out_if(code, places, desk, at, bits, is_judged)
+        is_outside = (bits & places[SearchField.OUTSIDE_MASK]).differs(0).number()
+        index, outside = places[SearchField.STORED], places[SearchField.OUTSIDE]
         distinct = index - outside
-        with code.when(is_outside.equals(0) & distinct.equals(places[Place.LIMIT])):
-            _tally(code, places, desk, at + 1)
+        with code.when(is_outside.equals(0) & distinct.equals(places[SearchField.LIMIT])):
+            _count_transitions(code, places, desk, at + 1)
             _stop(code, places, Status.LIMIT, at)
-        copy(code, words, state, store.from_(index * words))
-        parent = desk.array(Desk.PARENTS, indexes.bits)[at] | (is_outside * indexes.outside)
-        places.array(Place.PARENTS, indexes.bits)[index] = parent
-        put(bucket_at(table, where[0]), indexes, hash_, index)
-        places[Place.STORED] = index + 1
-        places[Place.OUTSIDE] = outside + is_outside
-        note(code, places, bits, index)
+        copy_state(code, words, state, store.from_(index * words))
+        parent = desk.array(WorkerField.PARENTS, indexes.bits)[at] | (is_outside * indexes.outside)
+        places.array(SearchField.PARENTS, indexes.bits)[index] = parent
+        insert_into_bucket(bucket_at(table, where[0]), indexes, hash_, index)
+        places[SearchField.STORED] = index + 1
+        places[SearchField.OUTSIDE] = outside + is_outside
+        record_first_hits(code, places, bits, index)
 
 
-def _hard_if(
-    code: Code, places: Array, desk: Array, at: Number, bits: Number, is_judged: Truth
+def _bail_out_if(
+    code: FunctionBuilder, places: Array, desk: Array, at: U64, bits: U64, is_judged: Bool
 ) -> None:
     """Stop before the step at a position where its bits leave it to the fallback."""
     is_hard = code.either(is_judged, 0, bits & _RAISED_BIT)
     with code.when(is_hard.differs(0)):
-        _tally(code, places, desk, at)
+        _count_transitions(code, places, desk, at)
         _stop(code, places, Status.HARD, at)
 
 
-def note(code: Code, places: Array, bits: Number, index: Number) -> None:
+def record_first_hits(code: FunctionBuilder, places: Array, bits: U64, index: U64) -> None:
     """Write down the state for each bit that is seen for the first time."""
-    seen = places[Place.SEEN]
+    seen = places[SearchField.SEEN]
     new = bits & seen.inverted()
     with code.when(new.differs(0)):
-        places[Place.SEEN] = seen | new
-        first = places.array(Place.FIRST)
+        places[SearchField.SEEN] = seen | new
+        first = places.array(SearchField.FIRST)
 
-        def write(bit: Number) -> None:
+        def write(bit: U64) -> None:
             first[bit] = index
 
         _each_bit(code, new, write)
 
 
-def _note_step(
-    code: Code,
+def _record_step_hits(
+    code: FunctionBuilder,
     words: int,
-    indexes: Indexes,
+    indexes: StateIdFormat,
     places: Array,
     desk: Array,
-    at: Number,
-    is_judged: Truth,
+    at: U64,
+    is_judged: Bool,
 ) -> None:
-    bits, seen = desk.array(Desk.STEP_BITS)[at], places[Place.STEPS_SEEN]
-    _hard_if(code, places, desk, at, bits, is_judged)
+    bits, seen = desk.array(WorkerField.STEP_BITS)[at], places[SearchField.STEPS_SEEN]
+    _bail_out_if(code, places, desk, at, bits, is_judged)
     new = bits & seen.inverted()
     with code.when(new.differs(0)):
-        places[Place.STEPS_SEEN] = seen | new
-        before, after = places.array(Place.STEP_BEFORE), places.array(Place.STEP_AFTER)
-        parent = desk.array(Desk.PARENTS, indexes.bits)[at]
-        state = desk.array(Desk.OUT).from_(at * words)
+        places[SearchField.STEPS_SEEN] = seen | new
+        before, after = places.array(SearchField.STEP_BEFORE), places.array(SearchField.STEP_AFTER)
+        parent = desk.array(WorkerField.PARENTS, indexes.bits)[at]
+        state = desk.array(WorkerField.OUT).from_(at * words)
 
-        def write(bit: Number) -> None:
+        def write(bit: U64) -> None:
             before[bit] = parent
-            copy(code, words, state, after.from_(bit * words))
+            copy_state(code, words, state, after.from_(bit * words))
 
         _each_bit(code, new, write)
 
 
-def _each_bit(code: Code, bits: Number, write: Callable[[Number], None]) -> None:
+def _each_bit(code: FunctionBuilder, bits: U64, write: Callable[[U64], None]) -> None:
     left = code.variable(bits)
     with code.loop() as loop:
         loop.leave_if(left.get().equals(0))

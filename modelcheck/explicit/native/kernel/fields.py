@@ -28,11 +28,11 @@ UNMATCHED: Final = DEADLOCK
 """The bit of `judge_step` that says, beside `RAISED`, that the fallback is to tell only whether
 the step is one of the specs that are refined."""
 
-LET_OTHERS_RUN: Final = "modelcheck.let_others_run"
+YIELD_SYMBOL: Final = "modelcheck.let_others_run"
 """The function of the system that offers the processor; whoever loads the code says where it is."""
 
 BITS: Final = 64
-_LINE: Final = 8
+_CACHE_LINE_WORDS: Final = 8
 """The numbers in a line of memory: two threads that write into one line hinder each other."""
 
 
@@ -57,7 +57,7 @@ class Status(IntEnum):
     """The step at `POSITION`, or the state it leads to, must be judged by the fallback."""
 
 
-class Place(IntEnum):
+class SearchField(IntEnum):
     """The places of a search.
 
     Bits of claims seen are kept with the first state each was seen in; of claims over steps
@@ -87,7 +87,7 @@ class Place(IntEnum):
     ALWAYS = auto()
     EVERY = auto()
     """Whether every state is stored, though the spec's code knows of orbits."""
-    STORED = 4 * _LINE
+    STORED = 4 * _CACHE_LINE_WORDS
     OUTSIDE = auto()
     GENERATED = auto()
     SEEN = auto()
@@ -97,15 +97,15 @@ class Place(IntEnum):
     POSITION = auto()
     WANTED = auto()
     WORKER = auto()
-    TICKET = 6 * _LINE
-    TURN = 7 * _LINE
-    HALT = 8 * _LINE
+    TICKET = 6 * _CACHE_LINE_WORDS
+    TURN = 7 * _CACHE_LINE_WORDS
+    HALT = 8 * _CACHE_LINE_WORDS
 
 
-PLACES: Final = 9 * _LINE
+SEARCH_CONTEXT_WORDS: Final = 9 * _CACHE_LINE_WORDS
 
 
-class Desk(IntEnum):
+class WorkerField(IntEnum):
     """The places of a worker: buffers of `ROOM` successors, of which `COUNT` are there.
 
     Positions from `START` on are looked at; `KEPT` lists those that may be new.
@@ -127,4 +127,4 @@ class Desk(IntEnum):
     """Whether the bits come from the fallback."""
 
 
-DESK: Final = 2 * _LINE
+WORKER_CONTEXT_WORDS: Final = 2 * _CACHE_LINE_WORDS

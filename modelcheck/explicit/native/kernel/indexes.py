@@ -9,17 +9,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final, Literal
 
-BUCKET: Final = 64
+BUCKET_BYTES: Final = 64
 """The bytes of a bucket of the table: a line of memory."""
 
-TAGS: Final = 16
+TAG_BYTES: Final = 16
 """Those of them that hold the tags and the number of indexes; indexes fill the rest."""
 
 _WORD: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
-class Indexes:
+class StateIdFormat:
     """Numbers of states, of so many bits each."""
 
     bits: Literal[32, 64]
@@ -42,12 +42,12 @@ class Indexes:
     @property
     def slots(self) -> int:
         """The indexes that there is room for in a bucket."""
-        return (BUCKET - TAGS) // self.bytes
+        return (BUCKET_BYTES - TAG_BYTES) // self.bytes
 
     @property
     def first_slot(self) -> int:
         """Where they begin in a bucket, in indexes."""
-        return TAGS // self.bytes
+        return TAG_BYTES // self.bytes
 
     @property
     def filled(self) -> int:
@@ -57,18 +57,18 @@ class Indexes:
     def most_states(self, words: int, size: int) -> int:
         """Give how many states of so many words `size` bytes hold, parents and table included."""
         each = words * _WORD + self.bytes
-        return size * self.filled // (each * self.filled + BUCKET)
+        return size * self.filled // (each * self.filled + BUCKET_BYTES)
 
 
-NARROW: Final = Indexes(32)
-WIDE: Final = Indexes(64)
+IDS_32: Final = StateIdFormat(32)
+IDS_64: Final = StateIdFormat(64)
 
 
-def indexes_for(words: int, used: int, size: int) -> Indexes:
+def state_id_format(words: int, used: int, size: int) -> StateIdFormat:
     """Give the narrowest indexes than which no wider ones would number more states.
 
     States have so many words, of which `used` bits are ever set, and `size` bytes are the most
     that they and what belongs to them will be given.
     """
-    states = min(1 << used, WIDE.most_states(words, size))
-    return NARROW if states <= NARROW.no_parent else WIDE
+    states = min(1 << used, IDS_64.most_states(words, size))
+    return IDS_32 if states <= IDS_32.no_parent else IDS_64

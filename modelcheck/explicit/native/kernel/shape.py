@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from modelcheck.explicit.native.kernel.indexes import Indexes
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
 
 
 @dataclass(frozen=True, slots=True)
-class Shape:
+class KernelConfig:
     """What the kernel of a spec depends on: nothing else of the spec is written into it.
 
     Where there is a function `canonical`, it replaces each successor by the state that is
@@ -16,6 +16,6 @@ class Shape:
     """
 
     words: int
-    indexes: Indexes
+    indexes: StateIdFormat
     has_canonical: bool = False
     has_judge_step: bool = False

@@ -9,25 +9,31 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from modelcheck.explicit.native.emitter import Native
-from modelcheck.explicit.native.kernel.code import Array, Code, Number, define, has_function
-from modelcheck.explicit.native.kernel.fields import ACTION, POSITION, RAISED, Desk, Place
-from modelcheck.explicit.native.kernel.indexes import Indexes
-from modelcheck.explicit.native.kernel.resting import look_for_rest
+from modelcheck.explicit.native.emitter import LLVMObject
+from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder, define, has_function
+from modelcheck.explicit.native.kernel.fields import (
+    ACTION,
+    POSITION,
+    RAISED,
+    SearchField,
+    WorkerField,
+)
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+from modelcheck.explicit.native.kernel.resting import flag_deadlock_candidate
 from modelcheck.explicit.native.kernel.table import (
-    NOWHERE,
+    NOT_FOUND,
     bucket_at,
     bucket_of,
     count_in,
     index_in,
-    matches,
+    match_tags,
 )
-from modelcheck.explicit.native.kernel.words import mixed
+from modelcheck.explicit.native.kernel.words import hash_state
 
 _LARGEST = (1 << 63) - 1
 
 
-def define_gather(module: Native, words: int, indexes: Indexes) -> None:
+def define_expand_batch(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     """Add `gather(places, desk, from, until, ends)`: write the successors of these states.
 
     It gives the state at which it ended, and writes to `ends` what `expand` said of it: 1 if
@@ -35,11 +41,14 @@ def define_gather(module: Native, words: int, indexes: Indexes) -> None:
     """
 
     def write(
-        code: Code, places: Array, desk: Array, start: Number, until: Number, ends: Array
+        code: FunctionBuilder, places: Array, desk: Array, start: U64, until: U64, ends: Array
     ) -> None:
-        store, parents_of = places.array(Place.STORE), places.array(Place.PARENTS, indexes.bits)
-        out, actions = desk.array(Desk.OUT), desk.array(Desk.ACTIONS, ACTION)
-        parents, room = desk.array(Desk.PARENTS, indexes.bits), desk[Desk.ROOM]
+        store, parents_of = (
+            places.array(SearchField.STORE),
+            places.array(SearchField.PARENTS, indexes.bits),
+        )
+        out, actions = desk.array(WorkerField.OUT), desk.array(WorkerField.ACTIONS, ACTION)
+        parents, room = desk.array(WorkerField.PARENTS, indexes.bits), desk[WorkerField.ROOM]
         at, count, said = code.variable(start), code.variable(0), code.variable(1)
         with code.loop() as loop:
             state = at.get()
@@ -58,100 +67,109 @@ def define_gather(module: Native, words: int, indexes: Indexes) -> None:
                 after = before + found
                 with code.span(before, after) as position:
                     parents[position] = state
-                with code.when((places[Place.FINAL_MASK] | places[Place.ALWAYS]).differs(0)):
+                with code.when(
+                    (places[SearchField.FINAL_MASK] | places[SearchField.ALWAYS]).differs(0)
+                ):
                     here = store.from_(state * words)
-                    look_for_rest(code, words, places, desk, here, state, before, after)
+                    flag_deadlock_candidate(code, words, places, desk, here, state, before, after)
                 count.set(after)
             said.set(1)
             at.set(state + 1)
-        desk[Desk.COUNT] = count.get()
+        desk[WorkerField.COUNT] = count.get()
         ends[0] = said.get()
         code.give(at.get())
 
     define(module, "kernel.gather", (64, 64, 0, 0, 64), write)
 
 
-def define_sift(module: Native, words: int, indexes: Indexes) -> None:
+def define_filter_visited(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     """Add `sift(places, desk)`: hash and judge the successors, and keep those that may be new.
 
     Those whose step says something of a claim for the first time are kept as well.
     """
 
-    def write(code: Code, places: Array, desk: Array) -> None:
+    def write(code: FunctionBuilder, places: Array, desk: Array) -> None:
         _hash_all(code, words, indexes, places, desk)
-        _look_ahead(code, words, indexes, places, desk)
+        _prefetch_states(code, words, indexes, places, desk)
         _keep_new(code, words, places, desk)
         code.give(0)
 
     define(module, "kernel.sift", (64, 64), write)
 
 
-def _hash_all(code: Code, words: int, indexes: Indexes, places: Array, desk: Array) -> None:
-    table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-    out, hashes = desk.array(Desk.OUT), desk.array(Desk.HASHES)
-    with _until_halt(code, places, desk) as at:
+def _hash_all(
+    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array
+) -> None:
+    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+    out, hashes = desk.array(WorkerField.OUT), desk.array(WorkerField.HASHES)
+    with _loop_until_halted(code, places, desk) as at:
         state = out.from_(at * words)
         if has_function(code.module, "judge_step"):
-            _judge_step(code, words, indexes, places, desk, at)
+            _eval_step_claims(code, words, indexes, places, desk, at)
         if has_function(code.module, "canonical"):
-            with code.when(places[Place.EVERY].equals(0)):
+            with code.when(places[SearchField.EVERY].equals(0)):
                 code.call("canonical", state)
-        hash_ = mixed(code, words, state)
+        hash_ = hash_state(code, words, state)
         hashes[at] = hash_
         bucket_at(table, bucket_of(hash_, buckets)).fetch()
 
 
 @contextmanager
-def _until_halt(code: Code, places: Array, desk: Array) -> Generator[Number]:
+def _loop_until_halted(code: FunctionBuilder, places: Array, desk: Array) -> Generator[U64]:
     """Write a loop over the positions to look at, which is left early if nobody wants the rest."""
-    at, end = code.variable(desk[Desk.START]), desk[Desk.COUNT]
+    at, end = code.variable(desk[WorkerField.START]), desk[WorkerField.COUNT]
     with code.loop() as loop:
         now = at.get()
-        loop.leave_if((now >= end) | places.acquire(Place.HALT).differs(0))
+        loop.leave_if((now >= end) | places.acquire(SearchField.HALT).differs(0))
         yield now
         at.set(now + 1)
 
 
-def _judge_step(
-    code: Code, words: int, indexes: Indexes, places: Array, desk: Array, at: Number
+def _eval_step_claims(
+    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array, at: U64
 ) -> None:
-    store, out = places.array(Place.STORE), desk.array(Desk.OUT)
-    parent, bits = desk.array(Desk.PARENTS, indexes.bits)[at], desk.array(Desk.STEP_BITS)
+    store, out = places.array(SearchField.STORE), desk.array(WorkerField.OUT)
+    parent, bits = (
+        desk.array(WorkerField.PARENTS, indexes.bits)[at],
+        desk.array(WorkerField.STEP_BITS),
+    )
     bits[at] = 0
     with code.when(parent.differs(indexes.no_parent)):
         bits[at] = code.call("judge_step", store.from_(parent * words), out.from_(at * words))
 
 
-def _look_ahead(code: Code, words: int, indexes: Indexes, places: Array, desk: Array) -> None:
+def _prefetch_states(
+    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array
+) -> None:
     """Have the stored states fetched that will be compared with."""
-    table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-    store, hashes = places.array(Place.STORE), desk.array(Desk.HASHES)
-    with code.span(desk[Desk.START], desk[Desk.COUNT]) as at:
+    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+    store, hashes = places.array(SearchField.STORE), desk.array(WorkerField.HASHES)
+    with code.span(desk[WorkerField.START], desk[WorkerField.COUNT]) as at:
         hash_ = hashes[at]
         bucket = bucket_at(table, bucket_of(hash_, buckets))
-        found = matches(bucket, hash_, count_in(bucket))
+        found = match_tags(bucket, hash_, count_in(bucket))
         # Where nothing fits, any index does: fetching one line too many is cheap.
         slot = (found | (1 << indexes.slots - 1)).lowest()
         index = index_in(bucket, indexes, slot)
         store.from_(index * words).fetch()
 
 
-def _keep_new(code: Code, words: int, places: Array, desk: Array) -> None:
-    table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-    store, out = places.array(Place.STORE), desk.array(Desk.OUT)
-    hashes, bits = desk.array(Desk.HASHES), desk.array(Desk.BITS)
-    kept, count = desk.array(Desk.KEPT, POSITION), code.variable(0)
+def _keep_new(code: FunctionBuilder, words: int, places: Array, desk: Array) -> None:
+    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+    store, out = places.array(SearchField.STORE), desk.array(WorkerField.OUT)
+    hashes, bits = desk.array(WorkerField.HASHES), desk.array(WorkerField.BITS)
+    kept, count = desk.array(WorkerField.KEPT, POSITION), code.variable(0)
     where = code.scratch(1)
     # Behind what raises there may be more: it is open however often something has raised.
-    open_ = places[Place.STEPS_SEEN].inverted() | 1 << RAISED
-    with _until_halt(code, places, desk) as at:
+    open_ = places[SearchField.STEPS_SEEN].inverted() | 1 << RAISED
+    with _loop_until_halted(code, places, desk) as at:
         state = out.from_(at * words)
         found = code.call("kernel.find", table, buckets, store, hashes[at], state, where)
-        is_kept = found.equals(NOWHERE)
+        is_kept = found.equals(NOT_FOUND)
         if has_function(code.module, "judge_step"):
-            is_kept = is_kept | (desk.array(Desk.STEP_BITS)[at] & open_).differs(0)
+            is_kept = is_kept | (desk.array(WorkerField.STEP_BITS)[at] & open_).differs(0)
         with code.when(is_kept):
             bits[at] = code.call("judge", state)
             kept[count.get()] = at
             count.set(count.get() + 1)
-    desk[Desk.KEPT_COUNT] = count.get()
+    desk[WorkerField.KEPT_COUNT] = count.get()

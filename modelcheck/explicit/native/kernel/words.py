@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from modelcheck.explicit.native.kernel.code import Array, Code, Number
+from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder
 
-_UNROLLED: Final = 8
+_UNROLL_LIMIT: Final = 8
 _SEED: Final = 0x9E3779B97F4A7C15
 _FACTOR: Final = 0xD6E8FEB86659FD93
-_LAST: Final = 0xA0761D6478BD642F
+_FINAL_MULTIPLIER: Final = 0xA0761D6478BD642F
 
 
-def copy(code: Code, words: int, source: Array, target: Array) -> None:
+def copy_state(code: FunctionBuilder, words: int, source: Array, target: Array) -> None:
     """Write the words of `source` to `target`."""
-    if words <= _UNROLLED:
+    if words <= _UNROLL_LIMIT:
         for word in range(words):
             target[word] = source[word]
         return
@@ -22,9 +22,9 @@ def copy(code: Code, words: int, source: Array, target: Array) -> None:
         target[at] = source[at]
 
 
-def differ(code: Code, words: int, one: Array, other: Array) -> Number:
+def states_differ(code: FunctionBuilder, words: int, one: Array, other: Array) -> U64:
     """Give a number that is 0 exactly if all words are the same."""
-    if words <= _UNROLLED:
+    if words <= _UNROLL_LIMIT:
         difference = one[0] ^ other[0]
         for word in range(1, words):
             difference = difference | (one[word] ^ other[word])
@@ -38,17 +38,17 @@ def differ(code: Code, words: int, one: Array, other: Array) -> Number:
     return found.get()
 
 
-def mixed(code: Code, words: int, state: Array) -> Number:
+def hash_state(code: FunctionBuilder, words: int, state: Array) -> U64:
     """Give 64 bits that depend on all of the state; different states may have the same.
 
     Each word is multiplied into what came before, and the product of 128 bits folded, as
     wyhash does (Wang Yi, https://github.com/wangyi-fudan/wyhash).
     """
     total = code.variable(_SEED)
-    if words <= _UNROLLED:
+    if words <= _UNROLL_LIMIT:
         for word in range(words):
             total.set((total.get() ^ state[word]).product_folded(_FACTOR))
     else:
         with code.span(0, words) as at:
             total.set((total.get() ^ state[at]).product_folded(_FACTOR))
-    return total.get().product_folded(_LAST)
+    return total.get().product_folded(_FINAL_MULTIPLIER)

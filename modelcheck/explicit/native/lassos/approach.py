@@ -2,38 +2,44 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.native.emitter import Native
-from modelcheck.explicit.native.kernel.code import Array, Code, Number, define
-from modelcheck.explicit.native.kernel.fields import ACTION, Place
-from modelcheck.explicit.native.kernel.indexes import Indexes
-from modelcheck.explicit.native.kernel.words import mixed
-from modelcheck.explicit.native.lassos.fields import NODE, OWED, Web
-from modelcheck.explicit.native.lassos.nodes import Ways
+from modelcheck.explicit.native.emitter import LLVMObject
+from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder, define
+from modelcheck.explicit.native.kernel.fields import ACTION, SearchField
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+from modelcheck.explicit.native.kernel.words import hash_state
+from modelcheck.explicit.native.lassos.fields import BUCHI_STATE_BITS, NODE, LivenessField
+from modelcheck.explicit.native.lassos.nodes import ProductEdges
 
 
-def define_approach(module: Native, words: int, indexes: Indexes) -> None:
+def define_stem_faults(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     """Add `approach(places, web, from, until)`: write the `FAULTS` of these nodes.
 
     Requires: those of the nodes that the next step leads to are known.
     """
 
-    def write(code: Code, places: Array, web: Array, start: Number, until: Number) -> None:
-        on, store = Ways(code, places, web, indexes), places.array(Place.STORE)
-        table, buckets = places.array(Place.TABLE, 8), places[Place.BUCKETS]
-        out, actions = web.array(Web.OUT), web.array(Web.ACTIONS, ACTION)
-        state_of, owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
-        numbers, states = web.array(Web.NUMBERS, NODE), web[Web.STATES]
-        faults, is_fault = web.array(Web.FAULTS, NODE), web.array(Web.IS_FAULT, 8)
-        begin, end, where = web[Web.BEGIN], web[Web.END], code.scratch(1)
+    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
+        on, store = ProductEdges(code, places, web, indexes), places.array(SearchField.STORE)
+        table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
+        out, actions = web.array(LivenessField.OUT), web.array(LivenessField.ACTIONS, ACTION)
+        state_of, owing = (
+            web.array(LivenessField.STATE, NODE),
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        numbers, states = web.array(LivenessField.NUMBERS, NODE), web[LivenessField.STATES]
+        faults, is_fault = (
+            web.array(LivenessField.FAULTS, NODE),
+            web.array(LivenessField.IS_FAULT, 8),
+        )
+        begin, end, where = web[LivenessField.BEGIN], web[LivenessField.END], code.scratch(1)
         with code.span(start, until) as node:
-            with code.when(places.acquire(Place.HALT).differs(0)):
+            with code.when(places.acquire(SearchField.HALT).differs(0)):
                 code.give(node)
             state, way = state_of[node], code.variable(on.heads[state_of[node]])
             here, fewest = store.from_(state * words), code.variable(0)
-            found = code.call("expand", here, out, actions, web[Web.ROOM])
+            found = code.call("expand", here, out, actions, web[LivenessField.ROOM])
             with code.span(0, found) as number:
                 then = out.from_(number * words)
-                hash_ = mixed(code, words, then)
+                hash_ = hash_state(code, words, then)
                 after = code.call("kernel.find", table, buckets, store, hash_, then, where)
                 # As the ways were written: none leads from a state to itself.
                 with code.when(after.differs(state)):

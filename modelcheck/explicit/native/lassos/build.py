@@ -30,31 +30,35 @@ left to the class:
 from __future__ import annotations
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import Native
+from modelcheck.explicit.native.emitter import LLVMObject
 from modelcheck.explicit.native.kernel.code import declare
 from modelcheck.explicit.native.kernel.fields import ACTION
-from modelcheck.explicit.native.kernel.indexes import Indexes
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
 from modelcheck.explicit.native.kernel.table import define_find
-from modelcheck.explicit.native.lassos.approach import define_approach
+from modelcheck.explicit.native.lassos.approach import define_stem_faults
 from modelcheck.explicit.native.lassos.links import (
+    define_build_edges,
+    define_check_bailout,
+    define_enabled_actions,
+    define_enabled_sets,
     define_label,
-    define_link,
-    define_noted,
-    define_possible,
-    define_rouses,
-    define_survey,
+    define_label_summary,
 )
 from modelcheck.explicit.native.lassos.nodes import (
-    define_begin,
-    define_end,
-    define_enter,
+    define_add_node,
+    define_find_terminal_node,
     define_predecessor,
-    define_roam,
+    define_product_bfs,
+    define_reset_sccs,
 )
-from modelcheck.explicit.native.lassos.parts import define_split, define_strike, define_weigh
+from modelcheck.explicit.native.lassos.parts import (
+    define_classify_sccs,
+    define_remove_enabled_nodes,
+    define_tarjan,
+)
 
 
-def lassos_module(words: int, indexes: Indexes) -> Native:
+def liveness_module(words: int, indexes: StateIdFormat) -> LLVMObject:
     """Give these functions for states of so many words, without what they call."""
     module = llvm.Module("lassos")
     declare(module, "expand", (64, 64, ACTION, 0))
@@ -64,19 +68,19 @@ def lassos_module(words: int, indexes: Indexes) -> Native:
     declare(module, "rouses", (64,))
     declare(module, "stirred", (64, 64))
     define_find(module, words, indexes)
-    define_noted(module)
-    define_link(module, words, indexes)
+    define_check_bailout(module)
+    define_build_edges(module, words, indexes)
     define_label(module, words, indexes)
-    define_possible(module, words, indexes)
-    define_rouses(module, words, indexes)
-    define_survey(module)
-    define_enter(module)
-    define_roam(module, indexes)
+    define_enabled_sets(module, words, indexes)
+    define_enabled_actions(module, words, indexes)
+    define_label_summary(module)
+    define_add_node(module)
+    define_product_bfs(module, indexes)
     define_predecessor(module, indexes)
-    define_end(module)
-    define_approach(module, words, indexes)
-    define_begin(module)
-    define_split(module, indexes)
-    define_weigh(module, words, indexes)
-    define_strike(module)
+    define_find_terminal_node(module)
+    define_stem_faults(module, words, indexes)
+    define_reset_sccs(module)
+    define_tarjan(module, indexes)
+    define_classify_sccs(module, words, indexes)
+    define_remove_enabled_nodes(module)
     return module

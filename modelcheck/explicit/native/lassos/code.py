@@ -7,60 +7,62 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.native.code import object_code
-from modelcheck.explicit.native.errand import Errand
-from modelcheck.explicit.native.jit import Care
-from modelcheck.explicit.native.lassos.build import lassos_module
-from modelcheck.explicit.native.lassos.judges import Judges, judges_of
+from modelcheck.explicit.native.errand import Future
+from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.explicit.native.lassos.build import liveness_module
+from modelcheck.explicit.native.lassos.judges import CompiledPredicates, compile_predicates
 from modelcheck.explicit.native.lassos.loading import load_functions
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.liveness import asked_of_runs
+from modelcheck.explicit.reference.liveness import liveness_claims
 
 if TYPE_CHECKING:
     from modelcheck.explicit.native.cache import Cache
-    from modelcheck.explicit.native.kernel.indexes import Indexes
+    from modelcheck.explicit.native.kernel.indexes import StateIdFormat
     from modelcheck.explicit.native.lassos.search import Functions
-    from modelcheck.explicit.native.searched import Found
+    from modelcheck.explicit.native.searched import SearchResult
     from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Module
 
-_SOON_DONE: Final = 1 << 18
+_OPTIMISE_THRESHOLD: Final = 1 << 18
 """With fewer steps than that, it takes longer to compile well than to look at them."""
 
 
 @dataclass(frozen=True)
-class _States:
+class _StoreFormat:
     """How states are stored, as far as code depends on it."""
 
     words: int
-    indexes: Indexes
+    indexes: StateIdFormat
 
 
-class RunsCode:
+class LivenessCode:
     """The code that looks for runs of a spec that break its claims.
 
     It is compiled quickly beside whatever is done meanwhile: for a long search, it is compiled well
     once that is over.
     """
 
-    def __init__(self, cache: Cache, words: int, indexes: Indexes) -> None:
+    def __init__(self, cache: Cache, words: int, indexes: StateIdFormat) -> None:
         """Begin to compile what all specs share whose states have so many words."""
-        self._cache, self._states = cache, _States(words, indexes)
-        self._shared = Errand(partial(self._shared_code, self._states, Care.QUICK))
-        self._judges: Judges | Unsupported = Unsupported("what judges moments is not written")
-        self._judging: Errand[bytes] | None = None
+        self._cache, self._states = cache, _StoreFormat(words, indexes)
+        self._shared = Future(partial(self._shared_code, self._states, OptLevel.QUICK))
+        self._judges: CompiledPredicates | Unsupported = Unsupported(
+            "what judges moments is not written"
+        )
+        self._judging: Future[bytes] | None = None
 
     def write(self, module: Module, options: Options) -> None:
         """Write what judges the moments of runs, for the claims that are asked for."""
         every = options.needs_fairness
         fair = [each.name for each in module.actions if every or each.fair is not None]
-        claims = asked_of_runs(module, options.properties)
+        claims = liveness_claims(module, options.properties)
         try:
-            self._judges = judges_of(module, fair, claims)
+            self._judges = compile_predicates(module, fair, claims)
         except Unsupported as why:
             self._judges = why
 
     @property
-    def judges(self) -> Judges:
+    def judges(self) -> CompiledPredicates:
         """What judges moments.  Raises: `Unsupported` where the class has to be asked."""
         if isinstance(self._judges, Unsupported):
             raise self._judges
@@ -68,24 +70,24 @@ class RunsCode:
 
     def begin(self) -> None:
         """Compile the rest."""
-        if isinstance(self._judges, Judges):
-            self._judging = Errand(partial(self._code, self._judges.text, Care.QUICK))
+        if isinstance(self._judges, CompiledPredicates):
+            self._judging = Future(partial(self._code, self._judges.text, OptLevel.QUICK))
 
-    def functions(self, found: Found) -> Functions:
+    def functions(self, found: SearchResult) -> Functions:
         """Give the functions that look in the states of a search.  Raises: as `judges`."""
         text, engine = self.judges.text, found.kernels[-1].engine
-        states = _States(found.arrays.words, found.arrays.indexes)
-        care = Care.QUICK if found.generated < _SOON_DONE else Care.PLAIN
+        states = _StoreFormat(found.arrays.words, found.arrays.indexes)
+        care = OptLevel.QUICK if found.generated < _OPTIMISE_THRESHOLD else OptLevel.PLAIN
         judging, shared = self._judging, self._shared
-        if judging is None or care is not Care.QUICK:
-            judging = Errand(partial(self._code, text, care))
-        if states != self._states or care is not Care.QUICK:
-            shared = Errand(partial(self._shared_code, states, care))
+        if judging is None or care is not OptLevel.QUICK:
+            judging = Future(partial(self._code, text, care))
+        if states != self._states or care is not OptLevel.QUICK:
+            shared = Future(partial(self._shared_code, states, care))
         objects = judging.result(), shared.result()
-        return Errand(lambda: load_functions(objects, engine)).result()
+        return Future(lambda: load_functions(objects, engine)).result()
 
-    def _shared_code(self, states: _States, care: Care) -> bytes:
-        return self._code(str(lassos_module(states.words, states.indexes)), care)
+    def _shared_code(self, states: _StoreFormat, care: OptLevel) -> bytes:
+        return self._code(str(liveness_module(states.words, states.indexes)), care)
 
-    def _code(self, text: str, care: Care) -> bytes:
+    def _code(self, text: str, care: OptLevel) -> bytes:
         return object_code(text, care, self._cache)

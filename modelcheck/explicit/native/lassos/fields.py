@@ -12,7 +12,7 @@ from typing import Final
 LETTER: Final = 16
 """The bits of a letter: one for each condition that is true at a moment."""
 
-OWED: Final = 8
+BUCHI_STATE_BITS: Final = 8
 """The bits of a state of the automaton."""
 
 NODE: Final = 32
@@ -22,15 +22,15 @@ NO_NODE: Final = (1 << NODE) - 1
 """What stands for the node before one in which runs begin, and for a zone that is not looked at."""
 
 
-LOST: Final = 0
+SCC_REJECTED: Final = 0
 """A part in which no loop is accepted and fair."""
-FOUND: Final = 1
+SCC_ACCEPTING: Final = 1
 """A part in which a loop through all ways is."""
-OPEN: Final = 2
+SCC_UNDECIDED: Final = 2
 """A part in which one may be that stays away from steps that strong sets ask for."""
 
 
-class Web(IntEnum):
+class LivenessField(IntEnum):
     """The places of what is looked at."""
 
     HEADS = 0
@@ -112,7 +112,7 @@ class Web(IntEnum):
     NEAREST = auto()
     """The node of each part with the smallest number."""
     ASKING = auto()
-    """For each part that is `OPEN` the strong sets that it must stay away from."""
+    """For each part that is `SCC_UNDECIDED` the strong sets that it must stay away from."""
     VERDICTS = auto()
     """For each part whether a loop in it is accepted and fair."""
     ZONES = auto()
@@ -139,5 +139,5 @@ class Web(IntEnum):
     """For each edge whether its action is a fault; null unless faults are in no fairness set."""
 
 
-WEB: Final = 64
+CONTEXT_WORDS: Final = 64
 """How many numbers there are."""

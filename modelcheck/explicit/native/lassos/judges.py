@@ -5,24 +5,30 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.native.lassos.fields import Web
-from modelcheck.explicit.native.listing import Listed, entry, size_of
-from modelcheck.explicit.native.steps import Moments, compile_moments
-from modelcheck.explicit.reference.mirror import value_of
-from modelcheck.passes.moments import Condition, fair_sets, open_conditions, opened, rousing
+from modelcheck.explicit.native.lassos.fields import LivenessField
+from modelcheck.explicit.native.listing import TableLocation, encode_entry, entry_words
+from modelcheck.explicit.native.steps import LivenessPredicates, compile_liveness_predicates
+from modelcheck.explicit.reference.mirror import to_value
+from modelcheck.passes.moments import (
+    AtomicProposition,
+    abstract_free_variables,
+    enabled_predicates,
+    parametric_propositions,
+    taken_predicates,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from modelcheck.explicit.reference.fairness import Steps
+    from modelcheck.explicit.reference.fairness import FairnessConstraint
     from modelcheck.ir.module import Claim, Module
     from modelcheck.ir.stmt import Function
     from modelcheck.ir.temporal import Temporal
-    from modelcheck.semantics.grounding import Asked
+    from modelcheck.semantics.grounding import GroundAtom
 
 
 @dataclass(frozen=True)
-class Judges:
+class CompiledPredicates:
     """The functions of `steps.compile_moments`, as `text`."""
 
     text: str
@@ -32,47 +38,53 @@ class Judges:
     """The actions and methods to which runs may be fair."""
     _sets: tuple[Claim, ...]
     """What says for each of them which steps those are."""
-    _conditions: Mapping[Function, tuple[int, Condition]]
+    _conditions: Mapping[Function, tuple[int, AtomicProposition]]
     _size: int
     """How many numbers say which condition is meant."""
 
-    def set_entry(self, steps: Steps) -> list[int]:
+    def set_entry(self, steps: FairnessConstraint) -> list[int]:
         """Give how a list says that this fair set is meant."""
         number = self.names.index(steps.name)
-        given = [value_of(each) for each in steps.arguments]
-        return entry(number, self._sets[number], given, size_of(self._sets))
+        given = [to_value(each) for each in steps.arguments]
+        return encode_entry(number, self._sets[number], given, entry_words(self._sets))
 
-    def condition_entry(self, asked: Asked) -> list[int]:
+    def condition_entry(self, asked: GroundAtom) -> list[int]:
         """Give how a list says that this condition is meant."""
         given = dict(asked.names)
-        number, condition = self._conditions[opened(asked.condition, given)]
+        number, condition = self._conditions[abstract_free_variables(asked.condition, given)]
         values = [given[each.name] for each in condition.moved.function.parameters]
-        return entry(number, condition.moved, values, self._size)
+        return encode_entry(number, condition.moved, values, self._size)
 
-    def looks_back(self, asked: Asked) -> bool:
+    def looks_back(self, asked: GroundAtom) -> bool:
         """Tell whether a condition asks about the step to a moment, or the state before."""
-        return self._conditions[opened(asked.condition, dict(asked.names))][1].looks_back
+        return self._conditions[abstract_free_variables(asked.condition, dict(asked.names))][
+            1
+        ].looks_back
 
 
-def judges_of(module: Module, actions: Sequence[str], claims: Sequence[Temporal]) -> Judges:
+def compile_predicates(
+    module: Module, actions: Sequence[str], claims: Sequence[Temporal]
+) -> CompiledPredicates:
     """Give what judges the conditions of claims, and steps of these actions and `@fair` methods.
 
     Raises: `Unsupported` when something of the spec has no bits.
     """
-    sets, found = fair_sets(module, actions), open_conditions(claims)
+    sets, found = taken_predicates(module, actions), parametric_propositions(claims)
     conditions = [*found.values()]
     still = tuple(each.still for each in conditions)
     moved = tuple(each.moved for each in conditions)
-    size = size_of(moved)
-    asked = Moments(
-        rousing(actions),
+    size = entry_words(moved)
+    asked = LivenessPredicates(
+        enabled_predicates(actions),
         sets,
-        Listed(Web.TABLE, Web.COUNT, size_of(sets)),
+        TableLocation(LivenessField.TABLE, LivenessField.COUNT, entry_words(sets)),
         still,
         moved if any(each.looks_back for each in conditions) else (),
-        Listed(Web.ASKED, Web.CONDITIONS, size),
+        TableLocation(LivenessField.ASKED, LivenessField.CONDITIONS, size),
     )
     numbered = {each: (number, found[each]) for number, each in enumerate(found)}
     names = (*actions, *(each.name for each in module.fair))
     named = {each.name: each for each in claims}
-    return Judges(str(compile_moments(module, asked)), named, names, sets, numbered, size)
+    return CompiledPredicates(
+        str(compile_liveness_predicates(module, asked)), named, names, sets, numbered, size
+    )

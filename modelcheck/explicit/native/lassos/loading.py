@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.native.binding import Native, binding
+from modelcheck.explicit.native.binding import LLVMObject, binding
 from modelcheck.explicit.native.jit import load_objects
 from modelcheck.explicit.native.lassos.search import Functions
 
@@ -30,7 +30,7 @@ _ARGUMENTS: Final = {
 }
 
 
-def load_functions(objects: Iterable[bytes], spec: Native) -> Functions:
+def load_functions(objects: Iterable[bytes], spec: LLVMObject) -> Functions:
     """Give the functions of object codes, which call `expand` of the engine `spec`.
 
     Calls release the lock of the interpreter.  Requires: `spec` lives as long as they do.
@@ -38,7 +38,7 @@ def load_functions(objects: Iterable[bytes], spec: Native) -> Functions:
     binding.add_symbol("expand", spec.get_function_address("expand"))
     engine = load_objects(objects)
 
-    def function(name: str) -> Native:
+    def function(name: str) -> LLVMObject:
         kind = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * _ARGUMENTS[name])
         return kind(engine.get_function_address(name))
 

@@ -2,36 +2,59 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.native.emitter import Native
-from modelcheck.explicit.native.kernel.code import Array, Code, Number, Truth, define
-from modelcheck.explicit.native.kernel.fields import Place
-from modelcheck.explicit.native.kernel.indexes import Indexes
-from modelcheck.explicit.native.kernel.table import NOWHERE
-from modelcheck.explicit.native.lassos.fields import LETTER, NO_NODE, NODE, OWED, Web
+from modelcheck.explicit.native.emitter import LLVMObject
+from modelcheck.explicit.native.kernel.code import U64, Array, Bool, FunctionBuilder, define
+from modelcheck.explicit.native.kernel.fields import SearchField
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+from modelcheck.explicit.native.kernel.table import NOT_FOUND
+from modelcheck.explicit.native.lassos.fields import (
+    BUCHI_STATE_BITS,
+    LETTER,
+    NO_NODE,
+    NODE,
+    LivenessField,
+)
 
 
-class Ways:
+class ProductEdges:
     """The ways on from a node, as code that is being written.
 
     Arrays are looked up once, where this is made: what the code writes could otherwise have
     changed where they are.
     """
 
-    def __init__(self, code: Code, places: Array, web: Array, indexes: Indexes) -> None:
+    def __init__(
+        self, code: FunctionBuilder, places: Array, web: Array, indexes: StateIdFormat
+    ) -> None:
         """Look up the arrays."""
         self._code = code
-        self.heads, self.ways = web.array(Web.HEADS), web.array(Web.WAYS, indexes.bits)
-        self.first, self.owes = web.array(Web.FIRST, NODE), web.array(Web.OWES, OWED)
-        self._still, self._moved = web.array(Web.STILL, LETTER), web.array(Web.MOVED, LETTER)
-        self._looks_back, self._conditions = web[Web.LOOKS_BACK].differs(0), web[Web.CONDITIONS]
-        self._parents, self._outside = places.array(Place.PARENTS, indexes.bits), indexes.outside
-        self._expanded = web[Web.EXPANDED]
+        self.heads, self.ways = (
+            web.array(LivenessField.HEADS),
+            web.array(LivenessField.WAYS, indexes.bits),
+        )
+        self.first, self.owes = (
+            web.array(LivenessField.FIRST, NODE),
+            web.array(LivenessField.OWES, BUCHI_STATE_BITS),
+        )
+        self._still, self._moved = (
+            web.array(LivenessField.STILL, LETTER),
+            web.array(LivenessField.MOVED, LETTER),
+        )
+        self._looks_back, self._conditions = (
+            web[LivenessField.LOOKS_BACK].differs(0),
+            web[LivenessField.CONDITIONS],
+        )
+        self._parents, self._outside = (
+            places.array(SearchField.PARENTS, indexes.bits),
+            indexes.outside,
+        )
+        self._expanded = web[LivenessField.EXPANDED]
 
-    def is_within(self, state: Number) -> Truth:
+    def is_within(self, state: U64) -> Bool:
         """Tell whether a state is within the constraints, and its steps are known."""
         return (self._parents[state] < self._outside) & (state < self._expanded)
 
-    def row(self, owed: Number, way: Number, after: Number) -> Number:
+    def row(self, owed: U64, way: U64, after: U64) -> U64:
         """Give the row of the transitions by the moment after a way, which leads to `after`."""
         letter = self._code.variable(self._still[after])
         with self._code.when(self._looks_back):
@@ -39,34 +62,37 @@ class Ways:
         return (owed << self._conditions) | letter.get()
 
 
-def define_enter(module: Native) -> None:
+def define_add_node(module: LLVMObject) -> None:
     """Add `enter(web, state, owed, parent)`: give a pair a number, unless it has one."""
 
-    def write(code: Code, web: Array, state: Number, owed: Number, parent: Number) -> None:
-        numbers = web.array(Web.NUMBERS, NODE)
-        place = owed * web[Web.STATES] + state
+    def write(code: FunctionBuilder, web: Array, state: U64, owed: U64, parent: U64) -> None:
+        numbers = web.array(LivenessField.NUMBERS, NODE)
+        place = owed * web[LivenessField.STATES] + state
         with code.when(numbers[place].equals(0)):
-            node = web[Web.NODES]
-            web[Web.NODES] = node + 1
+            node = web[LivenessField.NODES]
+            web[LivenessField.NODES] = node + 1
             numbers[place] = node + 1
-            web.array(Web.STATE, NODE)[node] = state
-            web.array(Web.OWING, OWED)[node] = owed
-            web.array(Web.PARENT, NODE)[node] = parent
+            web.array(LivenessField.STATE, NODE)[node] = state
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS)[node] = owed
+            web.array(LivenessField.PARENT, NODE)[node] = parent
         code.give(0)
 
     define(module, "enter", (64, 0, 0, 0), write, is_public=True)
 
 
-def define_roam(module: Native, indexes: Indexes) -> None:
+def define_product_bfs(module: LLVMObject, indexes: StateIdFormat) -> None:
     """Add `roam(places, web)`: explore nodes from `NEXT` on, at most up to `PAUSE_AT`."""
 
-    def write(code: Code, places: Array, web: Array) -> None:
-        state_of, owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
-        on, next_ = Ways(code, places, web, indexes), code.variable(web[Web.NEXT])
+    def write(code: FunctionBuilder, places: Array, web: Array) -> None:
+        state_of, owing = (
+            web.array(LivenessField.STATE, NODE),
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        on, next_ = ProductEdges(code, places, web, indexes), code.variable(web[LivenessField.NEXT])
         with code.loop() as loop:
             node = next_.get()
-            is_over = (node >= web[Web.NODES]) | (node >= web[Web.PAUSE_AT])
-            loop.leave_if(is_over | places.acquire(Place.HALT).differs(0))
+            is_over = (node >= web[LivenessField.NODES]) | (node >= web[LivenessField.PAUSE_AT])
+            loop.leave_if(is_over | places.acquire(SearchField.HALT).differs(0))
             state, owed = state_of[node], owing[node]
             with code.span(on.heads[state], on.heads[state + 1]) as way:
                 after = on.ways[way]
@@ -75,24 +101,27 @@ def define_roam(module: Native, indexes: Indexes) -> None:
                     with code.span(on.first[row], on.first[row + 1]) as transition:
                         code.call("enter", web, after, on.owes[transition], node)
             next_.set(node + 1)
-        web[Web.NEXT] = next_.get()
+        web[LivenessField.NEXT] = next_.get()
         code.give(0)
 
     define(module, "roam", (64, 64), write, is_public=True)
 
 
-def define_predecessor(module: Native, indexes: Indexes) -> None:
+def define_predecessor(module: LLVMObject, indexes: StateIdFormat) -> None:
     """Add `predecessor(places, web, target)`: the first node with an edge to that Büchi state.
 
-    Edges that leave the explored graph count.  The result is `NOWHERE` if there is none.
+    Edges that leave the explored graph count.  The result is `NOT_FOUND` if there is none.
     """
 
-    def write(code: Code, places: Array, web: Array, target: Number) -> None:
-        state_of, owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
-        on = Ways(code, places, web, indexes)
-        with code.span(0, web[Web.NODES]) as node:
-            with code.when(places.acquire(Place.HALT).differs(0)):
-                code.give(NOWHERE)
+    def write(code: FunctionBuilder, places: Array, web: Array, target: U64) -> None:
+        state_of, owing = (
+            web.array(LivenessField.STATE, NODE),
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        on = ProductEdges(code, places, web, indexes)
+        with code.span(0, web[LivenessField.NODES]) as node:
+            with code.when(places.acquire(SearchField.HALT).differs(0)):
+                code.give(NOT_FOUND)
             state = state_of[node]
             with code.span(on.heads[state], on.heads[state + 1]) as way:
                 row = on.row(owing[node], way, on.ways[way])
@@ -101,18 +130,21 @@ def define_predecessor(module: Native, indexes: Indexes) -> None:
                     code.when(on.owes[transition].equals(target)),
                 ):
                     code.give(node)
-        code.give(NOWHERE)
+        code.give(NOT_FOUND)
 
     define(module, "predecessor", (64, 64, 0), write, is_public=True)
 
 
-def define_begin(module: Native) -> None:
+def define_reset_sccs(module: LLVMObject) -> None:
     """Add `begin(web)`: put every node back into zone 0, or none if there is no hope for it."""
 
-    def write(code: Code, web: Array) -> None:
-        owing, hopes = web.array(Web.OWING, OWED), web.array(Web.HOPES, 8)
-        zones, order = web.array(Web.ZONE, NODE), web.array(Web.ORDER, NODE)
-        with code.span(0, web[Web.NODES]) as node:
+    def write(code: FunctionBuilder, web: Array) -> None:
+        owing, hopes = (
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+            web.array(LivenessField.HOPES, 8),
+        )
+        zones, order = web.array(LivenessField.ZONE, NODE), web.array(LivenessField.ORDER, NODE)
+        with code.span(0, web[LivenessField.NODES]) as node:
             zones[node] = code.either(hopes[owing[node]].differs(0), 0, NO_NODE)
             order[node] = 0
         code.give(0)
@@ -120,21 +152,28 @@ def define_begin(module: Native) -> None:
     define(module, "begin", (64,), write, is_public=True)
 
 
-def define_end(module: Native) -> None:
-    """Add `end(places, web, from)`: give the first node in which a run may end, or `NOWHERE`.
+def define_find_terminal_node(module: LLVMObject) -> None:
+    """Add `end(places, web, from)`: give the first node in which a run may end, or `NOT_FOUND`.
 
     The automaton accepts that, and nothing that runs are fair to begins there; what does is noted
     in `BLOCKING`, the first of each such node.
     """
 
-    def write(code: Code, places: Array, web: Array, start: Number) -> None:
-        state_of, owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
-        still, rests = web.array(Web.STILL, LETTER), web.array(Web.RESTS, 8)
-        names, conditions, count = web[Web.NAMES], web[Web.CONDITIONS], web[Web.NODES]
+    def write(code: FunctionBuilder, places: Array, web: Array, start: U64) -> None:
+        state_of, owing = (
+            web.array(LivenessField.STATE, NODE),
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        still, rests = web.array(LivenessField.STILL, LETTER), web.array(LivenessField.RESTS, 8)
+        names, conditions, count = (
+            web[LivenessField.NAMES],
+            web[LivenessField.CONDITIONS],
+            web[LivenessField.NODES],
+        )
         at, blocking = code.variable(start), code.variable(0)
         with code.loop() as loop:
             node = at.get()
-            loop.leave_if((node >= count) | places.acquire(Place.HALT).differs(0))
+            loop.leave_if((node >= count) | places.acquire(SearchField.HALT).differs(0))
             state = state_of[node]
             with code.when(rests[(owing[node] << conditions) | still[state]].differs(0)):
                 possible = code.variable(0)
@@ -145,7 +184,7 @@ def define_end(module: Native) -> None:
                 first = possible.get() & (code.number(0) - possible.get())
                 blocking.set(blocking.get() | first)
             at.set(node + 1)
-        web[Web.BLOCKING] = blocking.get()
-        code.give(NOWHERE)
+        web[LivenessField.BLOCKING] = blocking.get()
+        code.give(NOT_FOUND)
 
     define(module, "end", (64, 64, 0), write, is_public=True)

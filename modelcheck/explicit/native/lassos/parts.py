@@ -6,16 +6,24 @@ This is Tarjan's algorithm, without recursion: `PATH` has the nodes on the way t
 
 from __future__ import annotations
 
-from modelcheck.explicit.native.emitter import Native
-from modelcheck.explicit.native.kernel.code import Array, Code, Number, define
-from modelcheck.explicit.native.kernel.fields import Place
-from modelcheck.explicit.native.kernel.indexes import Indexes
-from modelcheck.explicit.native.lassos.fields import FOUND, LOST, NO_NODE, NODE, OPEN, OWED, Web
+from modelcheck.explicit.native.emitter import LLVMObject
+from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder, define
+from modelcheck.explicit.native.kernel.fields import SearchField
+from modelcheck.explicit.native.kernel.indexes import StateIdFormat
+from modelcheck.explicit.native.lassos.fields import (
+    BUCHI_STATE_BITS,
+    NO_NODE,
+    NODE,
+    SCC_ACCEPTING,
+    SCC_REJECTED,
+    SCC_UNDECIDED,
+    LivenessField,
+)
 from modelcheck.explicit.native.lassos.links import fair_bits
-from modelcheck.explicit.native.lassos.nodes import Ways
+from modelcheck.explicit.native.lassos.nodes import ProductEdges
 
 
-def define_split(module: Native, indexes: Indexes) -> None:
+def define_tarjan(module: LLVMObject, indexes: StateIdFormat) -> None:
     """Add `split(places, web, zone, from, until)`: find the parts of a zone, of two nodes or more.
 
     The nodes of the zone are these members or, of zone 0, the nodes of these numbers.  The parts
@@ -24,9 +32,9 @@ def define_split(module: Native, indexes: Indexes) -> None:
     """
 
     def write(
-        code: Code, places: Array, web: Array, zone: Number, start: Number, until: Number
+        code: FunctionBuilder, places: Array, web: Array, zone: U64, start: U64, until: U64
     ) -> None:
-        split = _Split(code, places, web, indexes, zone)
+        split = _TarjanEmitter(code, places, web, indexes, zone)
         is_all = zone.equals(0)
         with code.span(start, until) as at:
             root = code.either(is_all, at, split.members[at])
@@ -34,41 +42,59 @@ def define_split(module: Native, indexes: Indexes) -> None:
             with code.when(is_new):
                 split.push(root)
                 with code.loop() as loop:
-                    loop.leave_if(places.acquire(Place.HALT).differs(0))
+                    loop.leave_if(places.acquire(SearchField.HALT).differs(0))
                     split.look_on()
                     loop.leave_if(split.depth.get().equals(0))
-            with code.when(places.acquire(Place.HALT).differs(0)):
+            with code.when(places.acquire(SearchField.HALT).differs(0)):
                 code.give(1)
-        web[Web.PARTS], web[Web.LISTED] = split.parts.get(), split.listed.get()
+        web[LivenessField.PARTS], web[LivenessField.LISTED] = split.parts.get(), split.listed.get()
         code.give(0)
 
     define(module, "split", (64, 64, 0, 0, 0), write, is_public=True)
 
 
-class _Split:
+class _TarjanEmitter:
     """The search for parts, as code that is being written."""
 
     def __init__(
-        self, code: Code, places: Array, web: Array, indexes: Indexes, zone: Number
+        self, code: FunctionBuilder, places: Array, web: Array, indexes: StateIdFormat, zone: U64
     ) -> None:
         self.code, self.zone = code, zone
-        self.on = Ways(code, places, web, indexes)
-        self.state_of, self.owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
-        self.numbers, self.states = web.array(Web.NUMBERS, NODE), web[Web.STATES]
-        self.zone_of, self.order = web.array(Web.ZONE, NODE), web.array(Web.ORDER, NODE)
-        self.low, self.path = web.array(Web.LOW, NODE), web.array(Web.PATH, NODE)
-        self.waiting, self.members = web.array(Web.WAITING, NODE), web.array(Web.MEMBERS, NODE)
-        self.begins, self.bounds = web.array(Web.BEGINS, NODE), web.array(Web.BOUNDS, NODE)
-        self.nearest = web.array(Web.NEAREST, NODE)
+        self.on = ProductEdges(code, places, web, indexes)
+        self.state_of, self.owing = (
+            web.array(LivenessField.STATE, NODE),
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        self.numbers, self.states = (
+            web.array(LivenessField.NUMBERS, NODE),
+            web[LivenessField.STATES],
+        )
+        self.zone_of, self.order = (
+            web.array(LivenessField.ZONE, NODE),
+            web.array(LivenessField.ORDER, NODE),
+        )
+        self.low, self.path = (
+            web.array(LivenessField.LOW, NODE),
+            web.array(LivenessField.PATH, NODE),
+        )
+        self.waiting, self.members = (
+            web.array(LivenessField.WAITING, NODE),
+            web.array(LivenessField.MEMBERS, NODE),
+        )
+        self.begins, self.bounds = (
+            web.array(LivenessField.BEGINS, NODE),
+            web.array(LivenessField.BOUNDS, NODE),
+        )
+        self.nearest = web.array(LivenessField.NEAREST, NODE)
         self.at_way, self.at_transition = (
-            web.array(Web.AT_WAY),
-            web.array(Web.AT_TRANSITION, NODE),
+            web.array(LivenessField.AT_WAY),
+            web.array(LivenessField.AT_TRANSITION, NODE),
         )
         self.depth, self.found = code.variable(0), code.variable(0)
-        self.left, self.parts = code.variable(0), code.variable(web[Web.PARTS])
-        self.listed = code.variable(web[Web.LISTED])
+        self.left, self.parts = code.variable(0), code.variable(web[LivenessField.PARTS])
+        self.listed = code.variable(web[LivenessField.LISTED])
 
-    def push(self, node: Number) -> None:
+    def push(self, node: U64) -> None:
         """Go on to a node that is new."""
         depth, left, found = self.depth.get(), self.left.get(), self.found.get() + 1
         self.found.set(found)
@@ -119,7 +145,7 @@ class _Split:
         with code.when(new.get().equals(NO_NODE)):
             self._leave(node, low.get())
 
-    def _leave(self, node: Number, low: Number) -> None:
+    def _leave(self, node: U64, low: U64) -> None:
         """Leave a node: it closes its part, unless it leads back to one before it."""
         code, depth = self.code, self.depth.get() - 1
         self.depth.set(depth)
@@ -147,49 +173,66 @@ class _Split:
                 self.parts.set(self.parts.get() + 1)
 
 
-def define_weigh(module: Native, words: int, indexes: Indexes) -> None:
+def define_classify_sccs(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     """Add `weigh(places, web, from, until)`: see in which parts a loop is accepted and fair.
 
-    Each part becomes a zone of its own, and gets a verdict: `LOST`, `FOUND` or `OPEN`.
+    Each part becomes a zone of its own, and gets a verdict: `SCC_REJECTED`, `SCC_ACCEPTING` or
+    `SCC_UNDECIDED`.
     """
-    _define_look(module, words, indexes)
+    _define_summarise_scc(module, words, indexes)
 
-    def write(code: Code, places: Array, web: Array, start: Number, until: Number) -> None:
-        begins, bounds = web.array(Web.BEGINS, NODE), web.array(Web.BOUNDS, NODE)
-        verdicts, zones = web.array(Web.VERDICTS, 8), web.array(Web.ZONES, NODE)
-        asking = web.array(Web.ASKING)
-        wanted, weak, strong = web[Web.WANTED], web[Web.WEAK], web[Web.SETS] ^ web[Web.WEAK]
+    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
+        begins, bounds = (
+            web.array(LivenessField.BEGINS, NODE),
+            web.array(LivenessField.BOUNDS, NODE),
+        )
+        verdicts, zones = web.array(LivenessField.VERDICTS, 8), web.array(LivenessField.ZONES, NODE)
+        asking = web.array(LivenessField.ASKING)
+        wanted, weak, strong = (
+            web[LivenessField.WANTED],
+            web[LivenessField.WEAK],
+            web[LivenessField.SETS] ^ web[LivenessField.WEAK],
+        )
         with code.span(start, until) as part:
-            zone = web[Web.LAST_ZONE] + 1
-            web[Web.LAST_ZONE] = zone
+            zone = web[LivenessField.LAST_ZONE] + 1
+            web[LivenessField.LAST_ZONE] = zone
             zones[part] = zone
             code.call("lassos.look", places, web, begins[part], bounds[part], zone)
-            missing = web[Web.TAKEN].inverted()
-            is_lost = (web[Web.MARKS] & wanted).differs(wanted) | (
-                missing & weak & web[Web.ALWAYS]
+            missing = web[LivenessField.TAKEN].inverted()
+            is_lost = (web[LivenessField.MARKS] & wanted).differs(wanted) | (
+                missing & weak & web[LivenessField.ALWAYS]
             ).differs(0)
-            is_open = (missing & strong & web[Web.EVER]).differs(0)
-            verdict = code.either(is_open, OPEN, FOUND)
-            verdicts[part] = code.either(is_lost, LOST, verdict)
-            asking[part] = missing & strong & web[Web.EVER]
-            with code.when(places.acquire(Place.HALT).differs(0)):
+            is_open = (missing & strong & web[LivenessField.EVER]).differs(0)
+            verdict = code.either(is_open, SCC_UNDECIDED, SCC_ACCEPTING)
+            verdicts[part] = code.either(is_lost, SCC_REJECTED, verdict)
+            asking[part] = missing & strong & web[LivenessField.EVER]
+            with code.when(places.acquire(SearchField.HALT).differs(0)):
                 code.give(1)
         code.give(0)
 
     define(module, "weigh", (64, 64, 0, 0), write, is_public=True)
 
 
-def _define_look(module: Native, words: int, indexes: Indexes) -> None:
+def _define_summarise_scc(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     """Add `lassos.look(places, web, from, until, zone)`: see what the part of these members has."""
 
     def write(
-        code: Code, places: Array, web: Array, start: Number, until: Number, zone: Number
+        code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64, zone: U64
     ) -> None:
-        on, members = Ways(code, places, web, indexes), web.array(Web.MEMBERS, NODE)
-        state_of, owing = web.array(Web.STATE, NODE), web.array(Web.OWING, OWED)
-        zone_of, numbers = web.array(Web.ZONE, NODE), web.array(Web.NUMBERS, NODE)
-        bears, store = web.array(Web.BEARS), places.array(Place.STORE)
-        states, sets = web[Web.STATES], web[Web.SETS]
+        on, members = (
+            ProductEdges(code, places, web, indexes),
+            web.array(LivenessField.MEMBERS, NODE),
+        )
+        state_of, owing = (
+            web.array(LivenessField.STATE, NODE),
+            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        zone_of, numbers = (
+            web.array(LivenessField.ZONE, NODE),
+            web.array(LivenessField.NUMBERS, NODE),
+        )
+        bears, store = web.array(LivenessField.BEARS), places.array(SearchField.STORE)
+        states, sets = web[LivenessField.STATES], web[LivenessField.SETS]
         with code.span(start, until) as at:
             zone_of[members[at]] = zone
         marks, taken = code.variable(0), code.variable(0)
@@ -215,14 +258,14 @@ def _define_look(module: Native, words: int, indexes: Indexes) -> None:
                             taken.set(taken.get() | given.get())
             always.set(always.get() & possible.get())
             ever.set(ever.get() | possible.get())
-        web[Web.MARKS], web[Web.TAKEN] = marks.get(), taken.get()
-        web[Web.ALWAYS], web[Web.EVER] = always.get(), ever.get()
+        web[LivenessField.MARKS], web[LivenessField.TAKEN] = marks.get(), taken.get()
+        web[LivenessField.ALWAYS], web[LivenessField.EVER] = always.get(), ever.get()
         code.give(0)
 
     define(module, "lassos.look", (64, 64, 0, 0, 0), write)
 
 
-def define_strike(module: Native) -> None:
+def define_remove_enabled_nodes(module: LLVMObject) -> None:
     """Add `strike(places, web, from, until, sets)`: leave out members in which these are possible.
 
     Those that stay have no order any more, so that their zone can be split again.  It gives how
@@ -230,10 +273,13 @@ def define_strike(module: Native) -> None:
     """
 
     def write(
-        code: Code, places: Array, web: Array, start: Number, until: Number, sets: Number
+        code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64, sets: U64
     ) -> None:
-        members, state_of = web.array(Web.MEMBERS, NODE), web.array(Web.STATE, NODE)
-        zone_of, order = web.array(Web.ZONE, NODE), web.array(Web.ORDER, NODE)
+        members, state_of = (
+            web.array(LivenessField.MEMBERS, NODE),
+            web.array(LivenessField.STATE, NODE),
+        )
+        zone_of, order = web.array(LivenessField.ZONE, NODE), web.array(LivenessField.ORDER, NODE)
         struck = code.variable(0)
         with code.span(start, until) as at:
             node = members[at]

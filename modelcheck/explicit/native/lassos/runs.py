@@ -10,21 +10,26 @@ from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.judged import Judged
-from modelcheck.explicit.native.again import effort_of
+from modelcheck.explicit.judged import LivenessResult
+from modelcheck.explicit.native.again import search_config
 from modelcheck.explicit.native.breadth_first import search
-from modelcheck.explicit.native.code import code_of
-from modelcheck.explicit.native.crew import crew_of
-from modelcheck.explicit.native.fallback import Reference
-from modelcheck.explicit.native.kernel.fields import Place
-from modelcheck.explicit.native.lassos.finder import CompiledFinder
-from modelcheck.explicit.native.memory import most_bytes
-from modelcheck.explicit.native.searched import Found
-from modelcheck.explicit.native.symmetry.permutations import NO_GROUP
-from modelcheck.explicit.native.unsupported import Unforeseen, Unsupported
-from modelcheck.explicit.reference.liveness import GOES_ON, asked_of_runs, judged_runs, unchecked
-from modelcheck.explicit.reference.reached import Explored
-from modelcheck.explicit.reference.watch import ENDS, reason_of
+from modelcheck.explicit.native.code import compile_spec
+from modelcheck.explicit.native.crew import thread_pool
+from modelcheck.explicit.native.fallback import ReferenceFallback
+from modelcheck.explicit.native.kernel.fields import SearchField
+from modelcheck.explicit.native.lassos.finder import NativeLassoFinder
+from modelcheck.explicit.native.memory import max_budget_bytes
+from modelcheck.explicit.native.searched import SearchResult
+from modelcheck.explicit.native.symmetry.permutations import TRIVIAL_GROUP
+from modelcheck.explicit.native.unsupported import NeedsReferenceEngine, Unsupported
+from modelcheck.explicit.reference.liveness import (
+    PARTIAL_GRAPH_REASONS,
+    check_liveness,
+    liveness_claims,
+    unchecked,
+)
+from modelcheck.explicit.reference.reached import ReferenceStateGraph
+from modelcheck.explicit.reference.watch import STOP_EXCEPTIONS, reason_of
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.verdict import Reason
@@ -32,16 +37,16 @@ from modelcheck.semantics.verdict import Reason
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from modelcheck.explicit.native.code import Code
-    from modelcheck.explicit.native.lassos.code import RunsCode
-    from modelcheck.explicit.native.means import Native
+    from modelcheck.explicit.native.code import CompiledSpec
+    from modelcheck.explicit.native.lassos.code import LivenessCode
+    from modelcheck.explicit.native.means import NativeOptions
     from modelcheck.explicit.options import Options
-    from modelcheck.explicit.reference.running import Packed
-    from modelcheck.explicit.reference.steps import Machine
-    from modelcheck.explicit.reference.watch import Watch
+    from modelcheck.explicit.reference.running import InternedState
+    from modelcheck.explicit.reference.steps import TransitionSystem
+    from modelcheck.explicit.reference.watch import LimitMonitor
 
 
-_SOON_LOOKED_AT: Final = 1000
+_NATIVE_THRESHOLD: Final = 1000
 """Among so many states the class looks for runs as soon as compiled code would."""
 
 _BY_CLASS: Final = "the class looks for the runs that break a claim, which takes long"
@@ -52,34 +57,34 @@ _SOON_DONE: Final = 1 << 17
 
 
 @dataclass(frozen=True)
-class Visited:
+class CompleteSearch:
     """A search that stored every reachable state, and what knows its states."""
 
-    found: Found
-    reference: Reference
+    found: SearchResult
+    reference: ReferenceFallback
 
 
 @dataclass(frozen=True)
-class Orbits:
+class ReducedSearch:
     """The code of a search that stored one state per orbit, and how many steps all states have.
 
     That is at the most.
     """
 
-    code: Code
+    code: CompiledSpec
     steps: int
 
 
-def runs_judged(
-    machine: Machine,
+def check_liveness_natively(
+    machine: TransitionSystem,
     options: Options,
-    native: Native,
-    watch: Watch,
+    native: NativeOptions,
+    watch: LimitMonitor,
     stopped: Reason | None,
     initial: Sequence[bytes],
-    seen: Visited | Orbits,
-    code: RunsCode,
-) -> Judged:
+    seen: CompleteSearch | ReducedSearch,
+    code: LivenessCode,
+) -> LivenessResult:
     """Give the verdicts on the claims about whole runs, after a search that `stopped` for a reason.
 
     That has `seen` every state, or one per orbit; `initial` are the first.  They are looked for by
@@ -87,67 +92,75 @@ def runs_judged(
     Requires: the machine's run is the current one.
     """
     module, names = machine.program.module, options.properties
-    if stopped is not None and stopped not in GOES_ON:
+    if stopped is not None and stopped not in PARTIAL_GRAPH_REASONS:
         return unchecked(module, names, stopped)
 
-    def search_all(orbits: Orbits) -> Visited:
-        return _searched(machine, options, native, watch, initial, orbits)
+    def search_all(orbits: ReducedSearch) -> CompleteSearch:
+        return _search_all_states(machine, options, native, watch, initial, orbits)
 
     try:
-        known = seen if isinstance(seen, Visited) else watch.bounded(lambda: search_all(seen))
-    except ENDS as end:
+        known = (
+            seen if isinstance(seen, CompleteSearch) else watch.bounded(lambda: search_all(seen))
+        )
+    except STOP_EXCEPTIONS as end:
         return unchecked(module, names, reason_of(end))
     judged = _judged(machine, options, watch, known, code)
     return judged if seen is known else replace(judged, states=known.found.distinct)
 
 
 def _judged(
-    machine: Machine, options: Options, watch: Watch, seen: Visited, code: RunsCode
-) -> Judged:
+    machine: TransitionSystem,
+    options: Options,
+    watch: LimitMonitor,
+    seen: CompleteSearch,
+    code: LivenessCode,
+) -> LivenessResult:
     """Give the verdicts after a search for this."""
     module, names, found = machine.program.module, options.properties, seen.found
-    if found.stopped is not None and found.stopped not in GOES_ON:
+    if found.stopped is not None and found.stopped not in PARTIAL_GRAPH_REASONS:
         return unchecked(module, names, found.stopped)
-    reached = _Stored(seen, machine)
+    reached = _StoredGraph(seen, machine)
     cut_starts = cache(reached.cut_starts)
-    with crew_of(1) as crew:
+    with thread_pool(1) as crew:
 
         def halt() -> None:
-            found.arrays.numbers[Place.HALT] = 1
+            found.arrays.numbers[SearchField.HALT] = 1
 
         def call(function: Callable[[], int]) -> int:
-            found.arrays.numbers[Place.HALT] = 0
+            found.arrays.numbers[SearchField.HALT] = 0
             return crew.call(halt, function)[0]
 
-        def judge(finder: CompiledFinder | None) -> Judged:
-            return judged_runs(machine, reached, cut_starts, options, found.stopped, watch, finder)
+        def judge(finder: NativeLassoFinder | None) -> LivenessResult:
+            return check_liveness(
+                machine, reached, cut_starts, options, found.stopped, watch, finder
+            )
 
-        def finder() -> CompiledFinder:
+        def finder() -> NativeLassoFinder:
             functions = code.functions(found)
-            return CompiledFinder(module, code.judges, functions, found, reached.starts, call)
+            return NativeLassoFinder(module, code.judges, functions, found, reached.starts, call)
 
-        if not asked_of_runs(module, names):
+        if not liveness_claims(module, names):
             return judge(None)
         try:
             return judge(watch.bounded(finder))
-        except (Unsupported, Unforeseen) as left:
+        except (Unsupported, NeedsReferenceEngine) as left:
             judged = judge(None)
-            if len(reached) < _SOON_LOOKED_AT:
+            if len(reached) < _NATIVE_THRESHOLD:
                 return judged
             why = left.advised if isinstance(left, Unsupported) else _RAISES
             return replace(judged, note=f"{module.name}: {_BY_CLASS}: {why}")
-        except ENDS as end:
+        except STOP_EXCEPTIONS as end:
             return unchecked(module, names, reason_of(end))
 
 
-def _searched(
-    machine: Machine,
+def _search_all_states(
+    machine: TransitionSystem,
     options: Options,
-    native: Native,
-    watch: Watch,
+    native: NativeOptions,
+    watch: LimitMonitor,
     initial: Sequence[bytes],
-    orbits: Orbits,
-) -> Visited:
+    orbits: ReducedSearch,
+) -> CompleteSearch:
     """Visit every state, whatever is claimed of it.
 
     Where there are many, code without the claims is worth its time.
@@ -156,39 +169,39 @@ def _searched(
     if orbits.steps > _SOON_DONE:
         bounds = module.of_kind(ClaimKind.CONSTRAINT)
         module = Typed(replace(module, claims=bounds, temporal=(), fair=(), refinements=()))
-        most = most_bytes(options.limits.memory_bytes)
-        code = code_of(module, NO_GROUP, native.cache, most, native.care)
+        most = max_budget_bytes(options.limits.memory_bytes)
+        code = compile_spec(module, TRIVIAL_GROUP, native.cache, most, native.care)
     nothing = frozenset[str]()
-    reference = Reference(machine, code.layout, code.bits, nothing)
+    reference = ReferenceFallback(machine, code.layout, code.bits, nothing)
     every = replace(options, keep_going=True, properties=nothing)
-    effort = replace(effort_of(module, every, native, code, 0), every_state=True)
+    effort = replace(search_config(module, every, native, code, 0), every_state=True)
     meaning = code.bits.meaning(nothing)
-    return Visited(
+    return CompleteSearch(
         search(code.kernel, meaning, initial, reference, effort, watch, code.better), reference
     )
 
 
-class _Stored:
+class _StoredGraph:
     """The states of a search by their numbers: see `Reached`."""
 
-    def __init__(self, seen: Visited, machine: Machine) -> None:
+    def __init__(self, seen: CompleteSearch, machine: TransitionSystem) -> None:
         self._seen, self._machine = seen, machine
         expanded = seen.found.expanded
         self.starts = [at for at in seen.found.arrays.starts() if at < expanded]
-        self._known: dict[int, Packed] = {}
-        self._explored: Explored | None = None
+        self._known: dict[int, InternedState] = {}
+        self._explored: ReferenceStateGraph | None = None
 
     def __len__(self) -> int:
         return self._seen.found.arrays.stored
 
-    def state(self, number: int, /) -> Packed:
+    def state(self, number: int, /) -> InternedState:
         known = self._known.get(number)
         if known is None:
             known = self._seen.reference.known(self._seen.found.state(number))
             self._known[number] = known
         return known
 
-    def cut_starts(self) -> list[Packed]:
+    def cut_starts(self) -> list[InternedState]:
         """Return the initial states that were not expanded."""
         expanded = set(self.starts)
         return [self.state(at) for at in self._seen.found.arrays.initial() if at not in expanded]
@@ -203,5 +216,7 @@ class _Stored:
             states = [self.state(each) for each in range(self._seen.found.expanded)]
             numbers = {state: at for at, state in enumerate(states) if not arrays.is_outside(at)}
             ways, cuts = self._machine.ways, self._seen.reference.judge_of.cuts
-            self._explored = Explored(states, numbers, self.starts, self.path, ways, cuts)
+            self._explored = ReferenceStateGraph(
+                states, numbers, self.starts, self.path, ways, cuts
+            )
         return self._explored.ways(number)

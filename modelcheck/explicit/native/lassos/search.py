@@ -13,29 +13,29 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final, TypeAlias
 
-from modelcheck.explicit.lassos.around import run_in
+from modelcheck.explicit.lassos.around import lasso_in_scc
 from modelcheck.explicit.lassos.fair_parts import sample
-from modelcheck.explicit.lassos.graph import Run
-from modelcheck.explicit.lassos.heeded import Heeded
-from modelcheck.explicit.lassos.way_in import WayIn, levels
-from modelcheck.explicit.native.arrays import Numbers
-from modelcheck.explicit.native.binding import Native
-from modelcheck.explicit.native.kernel.fields import ACTION, RAISED, Place
-from modelcheck.explicit.native.kernel.table import NOWHERE
+from modelcheck.explicit.lassos.graph import StateLasso
+from modelcheck.explicit.lassos.heeded import FairnessMasks
+from modelcheck.explicit.lassos.way_in import StemDag, bfs_level_starts
+from modelcheck.explicit.native.arrays import U64Array
+from modelcheck.explicit.native.binding import LLVMObject
+from modelcheck.explicit.native.kernel.fields import ACTION, RAISED, SearchField
+from modelcheck.explicit.native.kernel.table import NOT_FOUND
 from modelcheck.explicit.native.lassos.fields import (
-    FOUND,
+    BUCHI_STATE_BITS,
+    CONTEXT_WORDS,
     LETTER,
     NO_NODE,
     NODE,
-    OPEN,
-    OWED,
-    WEB,
-    Web,
+    SCC_ACCEPTING,
+    SCC_UNDECIDED,
+    LivenessField,
 )
-from modelcheck.explicit.native.lassos.tables import Tables
+from modelcheck.explicit.native.lassos.tables import BuchiTables
 from modelcheck.explicit.native.memory import Region
-from modelcheck.explicit.native.searched import Found
-from modelcheck.explicit.native.unsupported import Unforeseen
+from modelcheck.explicit.native.searched import SearchResult
+from modelcheck.explicit.native.unsupported import NeedsReferenceEngine
 
 _ROOM: Final = 1 << 14
 """The most steps that a state may have here."""
@@ -60,7 +60,7 @@ Call: TypeAlias = Callable[[Callable[[], int]], int]
 class Functions:
     """The functions of `build`, over addresses and numbers."""
 
-    engine: Native  # of llvmlite, which has no types: it owns the code
+    engine: LLVMObject  # of llvmlite, which has no types: it owns the code
     link: Callable[[int, int, int, int], int]
     label: Callable[[int, int, int, int], int]
     survey: Callable[[int, int, int, int], int]
@@ -77,7 +77,7 @@ class Functions:
     taken: Callable[[int, int, int], int]
 
 
-def _soon(nodes: int, call: Call) -> Call:
+def _call_strategy(nodes: int, call: Call) -> Call:
     """Give what makes a call that looks at so many nodes; few need no other thread."""
     return call if nodes > _SHORT else _called
 
@@ -87,7 +87,7 @@ def _called(function: Callable[[], int]) -> int:
     return function()
 
 
-class Column:
+class MappedArray:
     """Numbers of some width in memory of their own, which is used as far as it is written."""
 
     def __init__(self, width: int, count: int) -> None:
@@ -107,35 +107,35 @@ class Column:
         self.numbers[: len(values)] = values
 
 
-class Links:
+class StateGraph:
     """The ways between the states of a search."""
 
-    def __init__(self, found: Found) -> None:
+    def __init__(self, found: SearchResult) -> None:
         """Take the memory for them: there are at most as many as steps were generated."""
         arrays, generated = found.arrays, found.generated
         self.arrays, self._expanded = arrays, found.expanded
-        self.web = Numbers(WEB)
+        self.web = U64Array(CONTEXT_WORDS)
         states, width = arrays.stored, arrays.indexes.bits
-        self.heads = Column(64, states + 1)
-        self.ways = Column(width, generated)
-        self._out = Column(64, _ROOM * arrays.words)
-        self._actions = Column(ACTION, _ROOM)
-        self.moved = Column(LETTER, generated)
-        self.still = Column(LETTER, states)
+        self.heads = MappedArray(64, states + 1)
+        self.ways = MappedArray(width, generated)
+        self._out = MappedArray(64, _ROOM * arrays.words)
+        self._actions = MappedArray(ACTION, _ROOM)
+        self.moved = MappedArray(LETTER, generated)
+        self.still = MappedArray(LETTER, states)
         for place, column in (
-            (Web.HEADS, self.heads),
-            (Web.WAYS, self.ways),
-            (Web.OUT, self._out),
-            (Web.ACTIONS, self._actions),
-            (Web.MOVED, self.moved),
-            (Web.STILL, self.still),
+            (LivenessField.HEADS, self.heads),
+            (LivenessField.WAYS, self.ways),
+            (LivenessField.OUT, self._out),
+            (LivenessField.ACTIONS, self._actions),
+            (LivenessField.MOVED, self.moved),
+            (LivenessField.STILL, self.still),
         ):
             self.web[place] = column.address
-        self.web[Web.ROOM], self.web[Web.STATES] = _ROOM, states
-        self.web[Web.EXPANDED] = found.expanded
-        self._table = self._asked = Column(64, 0)
+        self.web[LivenessField.ROOM], self.web[LivenessField.STATES] = _ROOM, states
+        self.web[LivenessField.EXPANDED] = found.expanded
+        self._table = self._asked = MappedArray(64, 0)
         self._generated = generated
-        self._fault_edges: Column | None = None
+        self._fault_edges: MappedArray | None = None
 
     def is_within(self, state: int) -> bool:
         """Tell whether a run may go through a state: see `Ways.is_within`."""
@@ -143,7 +143,7 @@ class Links:
 
     def is_excluded(self, before: int, after: int) -> bool:
         """Return whether only faults take this step, and faults are in no fairness set."""
-        if self._fault_edges is None or not self.web[Web.FAULT_EDGES]:
+        if self._fault_edges is None or not self.web[LivenessField.FAULT_EDGES]:
             return False
         edges = range(self.heads[before], self.heads[before + 1])
         return all(self._fault_edges[each] for each in edges if self.ways[each] == after)
@@ -152,39 +152,41 @@ class Links:
         self, entries: Sequence[Sequence[int]], names: int, *, excludes_faults: bool = False
     ) -> None:
         """Let fair sets be known by their numbers, as `taken` reads them; see `NAMES`."""
-        self._table = self._listed(entries, Web.TABLE, Web.COUNT)
-        self.web[Web.NAMES] = names
+        self._table = self._listed(entries, LivenessField.TABLE, LivenessField.COUNT)
+        self.web[LivenessField.NAMES] = names
         faults = self._fault_edges if excludes_faults else None
-        self.web[Web.FAULT_EDGES] = 0 if faults is None else faults.address
+        self.web[LivenessField.FAULT_EDGES] = 0 if faults is None else faults.address
 
     def check(self) -> None:
-        """Check that all steps were known to be fair or not.  Raises: `Unforeseen`."""
-        if self.web[Web.RAISED]:
-            raise Unforeseen
+        """Check that all steps were known to be fair or not.  Raises: `NeedsReferenceEngine`."""
+        if self.web[LivenessField.RAISED]:
+            raise NeedsReferenceEngine
 
     def ask(self, entries: Sequence[Sequence[int]]) -> None:
         """Let conditions be known by their numbers, as `still` and `moved` read them."""
-        self._asked = self._listed(entries, Web.ASKED, Web.CONDITIONS)
+        self._asked = self._listed(entries, LivenessField.ASKED, LivenessField.CONDITIONS)
 
-    def _listed(self, entries: Sequence[Sequence[int]], place: Web, count: Web) -> Column:
+    def _listed(
+        self, entries: Sequence[Sequence[int]], place: LivenessField, count: LivenessField
+    ) -> MappedArray:
         """Write a list for the functions of `steps.compile_moments`, and give its memory."""
         numbers = [*chain.from_iterable(entries)]
-        table = Column(64, len(numbers))
+        table = MappedArray(64, len(numbers))
         table.fill(numbers)
         self.web[place], self.web[count] = table.address, len(entries)
         return table
 
     def write(self, functions: Functions, call: Call, is_fault: Sequence[bool] = ()) -> None:
-        """Write the ways.  Raises: `Unforeseen` where a state is left to the class.
+        """Write the ways.  Raises: `NeedsReferenceEngine` where a state is left to the class.
 
         `is_fault` has a flag for each action, if `heed` will have to exclude faults.
         """
-        flags = Column(8, len(is_fault))
+        flags = MappedArray(8, len(is_fault))
         if any(is_fault):
             flags.fill(is_fault)
-            self._fault_edges = Column(8, self._generated)
-            self.web[Web.IS_FAULT] = flags.address
-            self.web[Web.FAULT_EDGES] = self._fault_edges.address
+            self._fault_edges = MappedArray(8, self._generated)
+            self.web[LivenessField.IS_FAULT] = flags.address
+            self.web[LivenessField.FAULT_EDGES] = self._fault_edges.address
         self._in_pieces(functions.link, call)
 
     def label(self, functions: Functions, call: Call) -> None:
@@ -193,40 +195,42 @@ class Links:
 
     def seen(self, functions: Functions, call: Call) -> int:
         """Give a bit for each condition that is true at some moment that was labelled."""
-        self.web[Web.SEEN] = self.web[Web.EVER] = self.web[Web.SETS] = 0
+        self.web[LivenessField.SEEN] = self.web[LivenessField.EVER] = self.web[
+            LivenessField.SETS
+        ] = 0
         self._in_pieces(functions.survey, call)
-        return self.web[Web.SEEN]
+        return self.web[LivenessField.SEEN]
 
     def stepping(self, sets: int, functions: Functions, call: Call) -> int:
         """Give a bit for each of so many fair sets that some step is in."""
-        self.web[Web.SEEN] = self.web[Web.EVER] = 0
-        self.web[Web.SETS] = (1 << sets) - 1
+        self.web[LivenessField.SEEN] = self.web[LivenessField.EVER] = 0
+        self.web[LivenessField.SETS] = (1 << sets) - 1
         self._in_pieces(functions.survey, call)
-        return self.web[Web.EVER]
+        return self.web[LivenessField.EVER]
 
     def _in_pieces(self, function: Callable[[int, int, int, int], int], call: Call) -> None:
         places, web, states = self.arrays.numbers.address, self.web.address, self.arrays.stored
         for begin in range(0, states, _PIECE):
             end = min(begin + _PIECE, states)
             if call(partial(function, places, web, begin, end)) != end:
-                raise Unforeseen
+                raise NeedsReferenceEngine
 
 
-class CompiledSteps:
+class NativeFairnessLabels:
     """The fair sets that steps are in: see `FairSteps`.  Requires: the web has those heeded."""
 
-    def __init__(self, links: Links, functions: Functions) -> None:
+    def __init__(self, links: StateGraph, functions: Functions) -> None:
         """Ask these functions of the states that are linked."""
         self._functions, self._links = functions, links
         self._places, self._web = links.arrays.numbers.address, links.web.address
-        self._store, self._size = links.arrays.numbers[Place.STORE], links.arrays.words * 8
+        self._store, self._size = links.arrays.numbers[SearchField.STORE], links.arrays.words * 8
 
     def taken(self, before: int, after: int) -> int:
-        """Give a bit for each fair set that this step is in.  Raises: `Unforeseen`."""
+        """Give a bit for each fair set that this step is in.  Raises: `NeedsReferenceEngine`."""
         first, then = (self._store + each * self._size for each in (before, after))
         taken = self._functions.taken(self._web, first, then)
         if taken >> RAISED:
-            raise Unforeseen
+            raise NeedsReferenceEngine
         return 0 if self._links.is_excluded(before, after) else taken
 
     def possible(self, state: int) -> int:
@@ -234,48 +238,53 @@ class CompiledSteps:
         return self._functions.possible(self._places, self._web, state)
 
 
-class Nodes:
+class NativeProduct:
     """The nodes of a formula: see `fields`."""
 
-    def __init__(self, links: Links, tables: Tables, sets: int) -> None:
+    def __init__(self, links: StateGraph, tables: BuchiTables, sets: int) -> None:
         """Take the memory for them; `sets` says how many fair sets there are."""
         self._links, self._tables = links, tables
         self._places, self.web = links.arrays.numbers.address, links.web
         most = min(tables.owed * links.arrays.stored, NO_NODE - 1)
         self._columns = {
-            place: Column(width, count)
+            place: MappedArray(width, count)
             for place, width, count in (
-                (Web.FIRST, NODE, len(tables.first)),
-                (Web.OWES, OWED, len(tables.owes)),
-                (Web.BEARS, 64, len(tables.bears)),
-                (Web.RESTS, 8, len(tables.rests)),
-                (Web.HOPES, 8, len(tables.hopes)),
-                (Web.NUMBERS, NODE, tables.owed * links.arrays.stored),
+                (LivenessField.FIRST, NODE, len(tables.first)),
+                (LivenessField.OWES, BUCHI_STATE_BITS, len(tables.owes)),
+                (LivenessField.BEARS, 64, len(tables.bears)),
+                (LivenessField.RESTS, 8, len(tables.rests)),
+                (LivenessField.HOPES, 8, len(tables.hopes)),
+                (LivenessField.NUMBERS, NODE, tables.owed * links.arrays.stored),
                 *((each, NODE, most) for each in _EACH_NODE),
-                (Web.OWING, OWED, most),
-                (Web.AT_WAY, 64, most),
+                (LivenessField.OWING, BUCHI_STATE_BITS, most),
+                (LivenessField.AT_WAY, 64, most),
                 # Parts of parts are listed after them, once for each set that takes nodes away.
-                (Web.MEMBERS, NODE, most * (2 + sets)),
+                (LivenessField.MEMBERS, NODE, most * (2 + sets)),
                 *((each, NODE, most) for each in _EACH_PART),
-                (Web.ASKING, 64, most),
-                (Web.VERDICTS, 8, most),
+                (LivenessField.ASKING, 64, most),
+                (LivenessField.VERDICTS, 8, most),
             )
         }
         for place, column in self._columns.items():
             self.web[place] = column.address
         for place, values in (
-            (Web.FIRST, tables.first),
-            (Web.OWES, tables.owes),
-            (Web.BEARS, tables.bears),
-            (Web.RESTS, tables.rests),
-            (Web.HOPES, tables.hopes),
+            (LivenessField.FIRST, tables.first),
+            (LivenessField.OWES, tables.owes),
+            (LivenessField.BEARS, tables.bears),
+            (LivenessField.RESTS, tables.rests),
+            (LivenessField.HOPES, tables.hopes),
         ):
             self._columns[place].fill(values)
-        for place in (Web.NODES, Web.NEXT, Web.SETS, Web.WEAK):
+        for place in (
+            LivenessField.NODES,
+            LivenessField.NEXT,
+            LivenessField.SETS,
+            LivenessField.WEAK,
+        ):
             self.web[place] = 0
-        self.web[Web.WANTED] = tables.marks
+        self.web[LivenessField.WANTED] = tables.marks
 
-    def _at(self, place: Web, number: int) -> int:
+    def _at(self, place: LivenessField, number: int) -> int:
         return self._columns[place][number]
 
     def explore(self, starts: Iterable[int], functions: Functions, call: Call) -> None:
@@ -285,33 +294,33 @@ class Nodes:
             row = self._links.still[start]
             for transition in range(first[row], first[row + 1]):
                 functions.enter(web.address, start, self._tables.owes[transition], NO_NODE)
-        while web[Web.NEXT] < web[Web.NODES]:
-            web[Web.PAUSE_AT] = web[Web.NEXT] + _PIECE
+        while web[LivenessField.NEXT] < web[LivenessField.NODES]:
+            web[LivenessField.PAUSE_AT] = web[LivenessField.NEXT] + _PIECE
             call(partial(functions.roam, self._places, web.address))
 
-    def find(self, fair: Heeded, functions: Functions, call: Call) -> Run | None:
+    def find(self, fair: FairnessMasks, functions: Functions, call: Call) -> StateLasso | None:
         """Give a run that is accepted, and fair to these sets; see `find_lasso`."""
-        self.web[Web.SETS], self.web[Web.WEAK] = fair.sets, fair.weak
+        self.web[LivenessField.SETS], self.web[LivenessField.WEAK] = fair.sets, fair.weak
         end = self._end(0, functions, call)
-        if end != NOWHERE:
+        if end != NOT_FOUND:
             states, after = [self.state(each) for each in self.stem(end)], self._levels(end)[-1]
             ends = list[int]()
             while end < after:
                 ends.append(end)
                 end = self._end(end + 1, functions, _called)
-            return Run(tuple(states), len(states) - 1, tuple(ends))
+            return StateLasso(tuple(states), len(states) - 1, tuple(ends))
         found = self._nearest_part(fair, functions, call)
         if found is None:
             return None
-        return run_in(_Around(self), fair, *found)
+        return lasso_in_scc(_CycleView(self), fair, *found)
 
     def fair_states(
-        self, fair: Heeded, size: int, functions: Functions, call: Call
+        self, fair: FairnessMasks, size: int, functions: Functions, call: Call
     ) -> list[int] | None:
         """Return up to `size` states in which a run of `find` may stay, without building it."""
-        self.web[Web.SETS], self.web[Web.WEAK] = fair.sets, fair.weak
+        self.web[LivenessField.SETS], self.web[LivenessField.WEAK] = fair.sets, fair.weak
         end = self._end(0, functions, call)
-        if end != NOWHERE:
+        if end != NOT_FOUND:
             return [self.state(end)]
         found = self._nearest_part(fair, functions, call)
         return None if found is None else [*map(self.state, sample(found[1], size))]
@@ -328,46 +337,53 @@ class Nodes:
             if universal in tables.owes[tables.first[row] : tables.first[row + 1]]:
                 return [start]
         search = partial(functions.predecessor, self._places, self.web.address, universal)
-        node = call(search) % (NOWHERE + 1)
-        return None if node == NOWHERE else [self.state(each) for each in self.stem(node)]
+        node = call(search) % (NOT_FOUND + 1)
+        return None if node == NOT_FOUND else [self.state(each) for each in self.stem(node)]
 
     def _end(self, first: int, functions: Functions, call: Call) -> int:
-        """Give the next node in which a run may end, from the `first` on, or `NOWHERE`."""
+        """Give the next node in which a run may end, from the `first` on, or `NOT_FOUND`."""
         end = partial(functions.end, self._places, self.web.address, first)
-        return call(end) % (NOWHERE + 1)
+        return call(end) % (NOT_FOUND + 1)
 
     def _levels(self, last: int) -> list[int]:
         """Give the first node of each level up to that of `last`, and of the one after it."""
-        parents = self._columns[Web.PARENT]
-        return levels(
+        parents = self._columns[LivenessField.PARENT]
+        return bfs_level_starts(
             lambda node: -1 if parents[node] == NO_NODE else parents[node],
-            self.web[Web.NODES],
+            self.web[LivenessField.NODES],
             last,
         )
 
-    def way_in(self, run: Run, is_fault: Sequence[bool], functions: Functions, call: Call) -> WayIn:
+    def way_in(
+        self, run: StateLasso, is_fault: Sequence[bool], functions: Functions, call: Call
+    ) -> StemDag:
         """Give the ways into the loop of a run, or to its end; some actions are faults."""
         web, begins = self.web, self._levels(run.ends[0])
-        faults, actions = Column(NODE, begins[-1]), Column(8, len(is_fault))
+        faults, actions = MappedArray(NODE, begins[-1]), MappedArray(8, len(is_fault))
         actions.fill(is_fault)
-        web[Web.FAULTS], web[Web.IS_FAULT] = faults.address, actions.address
+        web[LivenessField.FAULTS], web[LivenessField.IS_FAULT] = faults.address, actions.address
         for end in run.ends:
             faults.numbers[end] = 1
         for level in reversed(range(len(begins) - 2)):
-            begin, web[Web.BEGIN], web[Web.END] = begins[level : level + 3]
-            approach = partial(functions.approach, self._places, web.address, begin, web[Web.BEGIN])
-            _soon(web[Web.BEGIN] - begin, call)(approach)
-        return WayIn(_Around(self), begins, faults.__getitem__)
+            begin, web[LivenessField.BEGIN], web[LivenessField.END] = begins[level : level + 3]
+            approach = partial(
+                functions.approach, self._places, web.address, begin, web[LivenessField.BEGIN]
+            )
+            _call_strategy(web[LivenessField.BEGIN] - begin, call)(approach)
+        return StemDag(_CycleView(self), begins, faults.__getitem__)
 
     def state(self, node: int) -> int:
         """Give the state of a node."""
-        return self._at(Web.STATE, node)
+        return self._at(LivenessField.STATE, node)
 
     def ways(self, node: int) -> Iterator[tuple[int, int]]:
         """Give the nodes that a step leads to, and the marks on each way."""
-        state, owed = self.state(node), self._at(Web.OWING, node)
+        state, owed = self.state(node), self._at(LivenessField.OWING, node)
         links, tables = self._links, self._tables
-        looks_back, conditions = self.web[Web.LOOKS_BACK], self.web[Web.CONDITIONS]
+        looks_back, conditions = (
+            self.web[LivenessField.LOOKS_BACK],
+            self.web[LivenessField.CONDITIONS],
+        )
         for way in range(links.heads[state], links.heads[state + 1]):
             after = links.ways[way]
             if not links.is_within(after):
@@ -376,64 +392,82 @@ class Nodes:
             row = owed << conditions | letter
             for transition in range(tables.first[row], tables.first[row + 1]):
                 place = tables.owes[transition] * links.arrays.stored + after
-                yield self._at(Web.NUMBERS, place) - 1, tables.bears[transition]
+                yield self._at(LivenessField.NUMBERS, place) - 1, tables.bears[transition]
 
     def stem(self, node: int) -> list[int]:
         """Give the nodes on a shortest way from a start to this one."""
         nodes = [node]
-        while (parent := self._at(Web.PARENT, nodes[-1])) != NO_NODE:
+        while (parent := self._at(LivenessField.PARENT, nodes[-1])) != NO_NODE:
             nodes.append(parent)
         return nodes[::-1]
 
     def _nearest_part(
-        self, fair: Heeded, functions: Functions, call: Call
+        self, fair: FairnessMasks, functions: Functions, call: Call
     ) -> tuple[int, frozenset[int]] | None:
         """Give the nearest node on an accepted fair loop, and a part that one may go all around."""
         web, address = self.web, self.web.address
-        for place in (Web.PARTS, Web.LISTED, Web.LAST_ZONE):
+        for place in (LivenessField.PARTS, LivenessField.LISTED, LivenessField.LAST_ZONE):
             web[place] = 0
         functions.begin(address)
         best: tuple[int, frozenset[int]] | None = None
 
         def look_in(zone: int, begin: int, end: int) -> None:
             nonlocal best
-            soon = _soon(end - begin, call)
-            parts, listed = web[Web.PARTS], web[Web.LISTED]
+            soon = _call_strategy(end - begin, call)
+            parts, listed = web[LivenessField.PARTS], web[LivenessField.LISTED]
             soon(partial(functions.split, self._places, address, zone, begin, end))
-            until = web[Web.PARTS]
+            until = web[LivenessField.PARTS]
             soon(partial(functions.weigh, self._places, address, parts, until))
-            verdicts = bytes(self._columns[Web.VERDICTS].numbers[parts:until])
+            verdicts = bytes(self._columns[LivenessField.VERDICTS].numbers[parts:until])
             for part, verdict in enumerate(verdicts, parts):
-                nearest = self._at(Web.NEAREST, part)
-                if verdict not in {FOUND, OPEN} or (best is not None and best[0] <= nearest):
+                nearest = self._at(LivenessField.NEAREST, part)
+                if verdict not in {SCC_ACCEPTING, SCC_UNDECIDED} or (
+                    best is not None and best[0] <= nearest
+                ):
                     continue
-                first, last = self._at(Web.BEGINS, part), self._at(Web.BOUNDS, part)
-                if verdict == FOUND:
-                    members = self._columns[Web.MEMBERS].numbers[first:last]
+                first, last = (
+                    self._at(LivenessField.BEGINS, part),
+                    self._at(LivenessField.BOUNDS, part),
+                )
+                if verdict == SCC_ACCEPTING:
+                    members = self._columns[LivenessField.MEMBERS].numbers[first:last]
                     best = nearest, frozenset(members)
                     continue
-                asking = self._at(Web.ASKING, part)
+                asking = self._at(LivenessField.ASKING, part)
                 strike = partial(functions.strike, self._places, address, first, last, asking)
-                _soon(last - first, call)(strike)
-                look_in(self._at(Web.ZONES, part), first, last)
-            web[Web.PARTS], web[Web.LISTED] = parts, listed
+                _call_strategy(last - first, call)(strike)
+                look_in(self._at(LivenessField.ZONES, part), first, last)
+            web[LivenessField.PARTS], web[LivenessField.LISTED] = parts, listed
 
-        look_in(0, 0, web[Web.NODES])
+        look_in(0, 0, web[LivenessField.NODES])
         return best
 
 
 _EACH_NODE: Final = (
-    *(Web.STATE, Web.PARENT, Web.ZONE, Web.ORDER, Web.LOW, Web.WAITING, Web.PATH),
-    Web.AT_TRANSITION,
+    *(
+        LivenessField.STATE,
+        LivenessField.PARENT,
+        LivenessField.ZONE,
+        LivenessField.ORDER,
+        LivenessField.LOW,
+        LivenessField.WAITING,
+        LivenessField.PATH,
+    ),
+    LivenessField.AT_TRANSITION,
 )
-_EACH_PART: Final = (Web.BEGINS, Web.BOUNDS, Web.NEAREST, Web.ZONES)
+_EACH_PART: Final = (
+    LivenessField.BEGINS,
+    LivenessField.BOUNDS,
+    LivenessField.NEAREST,
+    LivenessField.ZONES,
+)
 
 
-class _Around:
-    """The nodes as `run_in` asks for them."""
+class _CycleView:
+    """The nodes as `lasso_in_scc` asks for them."""
 
-    def __init__(self, nodes: Nodes) -> None:
-        self.marks = nodes.web[Web.WANTED]
+    def __init__(self, nodes: NativeProduct) -> None:
+        self.marks = nodes.web[LivenessField.WANTED]
         self._nodes = nodes
         self._known: dict[int, list[tuple[int, int]]] = {}
 

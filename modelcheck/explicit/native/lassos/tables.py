@@ -6,17 +6,17 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Final
 
-from modelcheck.explicit.lassos.automaton import Automaton, Transition
-from modelcheck.explicit.lassos.connected import connected_parts
-from modelcheck.explicit.native.lassos.fields import OWED
+from modelcheck.explicit.lassos.automaton import BuchiAutomaton, Transition
+from modelcheck.explicit.lassos.connected import nontrivial_sccs
+from modelcheck.explicit.native.lassos.fields import BUCHI_STATE_BITS
 from modelcheck.explicit.native.unsupported import Unsupported
 
-_MOST_ROWS: Final = 1 << 16
+_MAX_ROWS: Final = 1 << 16
 """How many rows a table may have: one for each letter, for whatever is owed."""
 
 
 @dataclass(frozen=True)
-class Tables:
+class BuchiTables:
     """The transitions of an automaton; the row of a letter is `owed << conditions | letter`."""
 
     owed: int
@@ -35,7 +35,7 @@ class Tables:
     """The state that accepts every continuation, if there is one."""
 
 
-def tables_of(automaton: Automaton, conditions: int) -> Tables:
+def tabulate(automaton: BuchiAutomaton, conditions: int) -> BuchiTables:
     """Give the tables of an automaton that reads so many conditions.
 
     Raises: `Unsupported` when they would be too large.
@@ -43,7 +43,7 @@ def tables_of(automaton: Automaton, conditions: int) -> Tables:
     letters, rows = range(1 << conditions), list[tuple[Transition, ...]]()
     owed, known = 0, 1
     while owed < known:
-        if (owed + 1) << conditions > _MOST_ROWS or known > 1 << OWED:
+        if (owed + 1) << conditions > _MAX_ROWS or known > 1 << BUCHI_STATE_BITS:
             message = "a claim about whole runs has too many conditions"
             raise Unsupported(message)
         rows += [automaton.transitions(owed, letter) for letter in letters]
@@ -52,19 +52,19 @@ def tables_of(automaton: Automaton, conditions: int) -> Tables:
     rests = tuple(
         automaton.accepts_rest(each, letter) for each in range(owed) for letter in letters
     )
-    return Tables(
+    return BuchiTables(
         owed,
         (0, *accumulate(map(len, rows))),
         tuple(each.target for row in rows for each in row),
         tuple(each.marks for row in rows for each in row),
         rests,
-        _hopes(rows, owed, conditions, automaton.marks),
+        _in_accepting_scc(rows, owed, conditions, automaton.marks),
         automaton.marks,
         next(filter(automaton.is_universal, range(owed)), None),
     )
 
 
-def _hopes(
+def _in_accepting_scc(
     rows: list[tuple[Transition, ...]], owed: int, conditions: int, marks: int
 ) -> tuple[bool, ...]:
     """Say of each state whether the ways around it bear all marks together."""
@@ -74,7 +74,7 @@ def _hopes(
     ]
     parts = [
         frozenset(each)
-        for each in connected_parts(range(owed), lambda at: [w.target for w in ways[at]])
+        for each in nontrivial_sccs(range(owed), lambda at: [w.target for w in ways[at]])
     ]
     found = [False] * owed
     for part in (*parts, *(frozenset((state,)) for state in range(owed))):

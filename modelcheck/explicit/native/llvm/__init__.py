@@ -1,20 +1,20 @@
 """LLVM's language: functions are written with these few names, and read as text."""
 
-from modelcheck.explicit.native.llvm.builder import Builder
-from modelcheck.explicit.native.llvm.functions import Block, Function, Module, Signature
-from modelcheck.explicit.native.llvm.kinds import VOID, Kind, array, integer, vector
+from modelcheck.explicit.native.llvm.builder import IRBuilder
+from modelcheck.explicit.native.llvm.functions import BasicBlock, Function, FunctionType, Module
+from modelcheck.explicit.native.llvm.kinds import VOID, Type, array, integer, vector
 from modelcheck.explicit.native.llvm.values import Constant, Operand, Value
 
 __all__ = [
     "VOID",
-    "Block",
-    "Builder",
+    "BasicBlock",
     "Constant",
     "Function",
-    "Kind",
+    "FunctionType",
+    "IRBuilder",
     "Module",
     "Operand",
-    "Signature",
+    "Type",
     "Value",
     "array",
     "integer",

@@ -9,17 +9,17 @@ from __future__ import annotations
 import operator
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.native.llvm.functions import Signature
-from modelcheck.explicit.native.llvm.kinds import VOID, Kind, integer
+from modelcheck.explicit.native.llvm.functions import FunctionType
+from modelcheck.explicit.native.llvm.kinds import VOID, Type, integer
 from modelcheck.explicit.native.llvm.values import Constant, Operand, Value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from modelcheck.explicit.native.llvm.functions import Block, Function
+    from modelcheck.explicit.native.llvm.functions import BasicBlock, Function
 
 _BIT: Final = integer(1)
-_RELATIONS: Final[Mapping[str, tuple[str, Callable[[int, int], bool]]]] = {
+_ICMP_PREDICATES: Final[Mapping[str, tuple[str, Callable[[int, int], bool]]]] = {
     "<": ("lt", operator.lt),
     "<=": ("le", operator.le),
     ">": ("gt", operator.gt),
@@ -29,12 +29,12 @@ _RELATIONS: Final[Mapping[str, tuple[str, Callable[[int, int], bool]]]] = {
 }
 
 
-class Builder:
+class IRBuilder:
     """Adds instructions to the end of a block; of a sort that gives a value, it gives that."""
 
     __slots__ = ("block", "function")
 
-    def __init__(self, block: Block) -> None:
+    def __init__(self, block: BasicBlock) -> None:
         """Write to the end of `block`."""
         self.block = block
         self.function = block.function
@@ -42,7 +42,7 @@ class Builder:
     def _add(self, instruction: str) -> None:
         self.block.instructions.append(instruction)
 
-    def _give(self, type_: Kind, instruction: str) -> Value:
+    def _give(self, type_: Type, instruction: str) -> Value:
         """Add an instruction that gives a value of this type."""
         function = self.function
         function.values += 1
@@ -51,12 +51,12 @@ class Builder:
         return Value(type_, text)
 
     def _binary(self, name: str, left: Operand, right: Operand) -> Value:
-        kind = _same(left, right)
+        kind = _common_type(left, right)
         return self._give(kind, f"{name} {kind.text} {left.text}, {right.text}")
 
     # Blocks
 
-    def go_to(self, block: Block) -> None:
+    def go_to(self, block: BasicBlock) -> None:
         """Go on at the end of another block."""
         self.block = block
 
@@ -64,11 +64,11 @@ class Builder:
         self._add(instruction)
         self.block.is_terminated = True
 
-    def branch(self, target: Block) -> None:
+    def branch(self, target: BasicBlock) -> None:
         """Jump to a block."""
         self._end(f"br label {target.text}")
 
-    def cbranch(self, condition: Operand, then: Block, otherwise: Block) -> None:
+    def cbranch(self, condition: Operand, then: BasicBlock, otherwise: BasicBlock) -> None:
         """Jump to one of two blocks."""
         self._end(f"br i1 {condition.text}, label {then.text}, label {otherwise.text}")
 
@@ -92,7 +92,7 @@ class Builder:
             if not right.constant:
                 return left
             if isinstance(left, Constant):
-                return Constant(_same(left, right), left.constant + right.constant)
+                return Constant(_common_type(left, right), left.constant + right.constant)
         elif isinstance(left, Constant) and not left.constant:
             return right
         return self._binary("add", left, right)
@@ -103,14 +103,14 @@ class Builder:
             if not right.constant:
                 return left
             if isinstance(left, Constant):
-                return Constant(_same(left, right), left.constant - right.constant)
+                return Constant(_common_type(left, right), left.constant - right.constant)
         return self._binary("sub", left, right)
 
     def mul(self, left: Operand, right: Operand) -> Operand:
         """Give a product, which wraps around."""
         if isinstance(right, Constant):
             if isinstance(left, Constant):
-                return Constant(_same(left, right), left.constant * right.constant)
+                return Constant(_common_type(left, right), left.constant * right.constant)
             if right.constant == 1:
                 return left
         return self._binary("mul", left, right)
@@ -133,12 +133,12 @@ class Builder:
 
     def overflowing(self, name: str, left: Operand, right: Operand) -> Value:
         """Give the pair of what `sadd`, `ssub` or `smul` gives, and whether that wrapped around."""
-        kind = _same(left, right)
-        pair = Kind(f"{{ {kind.text}, i1 }}")
+        kind = _common_type(left, right)
+        pair = Type(f"{{ {kind.text}, i1 }}")
         named = f"llvm.{name}.with.overflow.{kind.text}"
         return self.call(self._intrinsic(named, pair, kind, kind), [left, right])
 
-    def part(self, pair: Value, at: int, type_: Kind) -> Value:
+    def part(self, pair: Value, at: int, type_: Type) -> Value:
         """Give a part of a pair; it has this type."""
         return self._give(type_, f"extractvalue {pair.type.text} {pair.text}, {at}")
 
@@ -150,7 +150,7 @@ class Builder:
             left, right = right, left
         if isinstance(right, Constant):
             if isinstance(left, Constant):
-                return Constant(_same(left, right), left.constant & right.constant)
+                return Constant(_common_type(left, right), left.constant & right.constant)
             if not right.constant:
                 return right
             if right.constant == (1 << right.type.width) - 1:
@@ -163,7 +163,7 @@ class Builder:
             left, right = right, left
         if isinstance(right, Constant):
             if isinstance(left, Constant):
-                return Constant(_same(left, right), left.constant | right.constant)
+                return Constant(_common_type(left, right), left.constant | right.constant)
             if not right.constant:
                 return left
             if right.constant == (1 << right.type.width) - 1:
@@ -174,7 +174,7 @@ class Builder:
         """Give the bits that are set in one of both."""
         if isinstance(right, Constant):
             if isinstance(left, Constant):
-                return Constant(_same(left, right), left.constant ^ right.constant)
+                return Constant(_common_type(left, right), left.constant ^ right.constant)
             if not right.constant:
                 return left
         return self._binary("xor", left, right)
@@ -189,7 +189,7 @@ class Builder:
             if not amount.constant:
                 return value
             if isinstance(value, Constant) and amount.constant < value.type.width:
-                return Constant(_same(value, amount), value.constant << amount.constant)
+                return Constant(_common_type(value, amount), value.constant << amount.constant)
         return self._binary("shl", value, amount)
 
     def lshr(self, value: Operand, amount: Operand) -> Operand:
@@ -198,10 +198,10 @@ class Builder:
             if not amount.constant:
                 return value
             if isinstance(value, Constant) and amount.constant < value.type.width:
-                return Constant(_same(value, amount), value.constant >> amount.constant)
+                return Constant(_common_type(value, amount), value.constant >> amount.constant)
         return self._binary("lshr", value, amount)
 
-    def trunc(self, value: Operand, type_: Kind) -> Operand:
+    def trunc(self, value: Operand, type_: Type) -> Operand:
         """Give the lowest bits, as many as the type has."""
         if value.type.width == type_.width:
             return value
@@ -209,7 +209,7 @@ class Builder:
             return Constant(type_, value.constant)
         return self._give(type_, f"trunc {value.type.text} {value.text} to {type_.text}")
 
-    def zext(self, value: Operand, type_: Kind) -> Operand:
+    def zext(self, value: Operand, type_: Type) -> Operand:
         """Give the number as one of a wider type."""
         if value.type.width == type_.width:
             return value
@@ -232,8 +232,8 @@ class Builder:
 
     def icmp_unsigned(self, relation: str, left: Operand, right: Operand) -> Operand:
         """Tell how numbers without a sign compare, or the lanes of vectors."""
-        name, holds = _RELATIONS[relation]
-        kind = _same(left, right)
+        name, holds = _ICMP_PREDICATES[relation]
+        kind = _common_type(left, right)
         if isinstance(left, Constant) and isinstance(right, Constant):
             return Constant(_BIT, holds(left.constant, right.constant))
         prefix = "" if relation in {"==", "!="} else "u"
@@ -241,8 +241,8 @@ class Builder:
 
     def icmp_signed(self, relation: str, left: Operand, right: Operand) -> Operand:
         """Tell how numbers with a sign compare."""
-        name, holds = _RELATIONS[relation]
-        kind = _same(left, right)
+        name, holds = _ICMP_PREDICATES[relation]
+        kind = _common_type(left, right)
         if isinstance(left, Constant) and isinstance(right, Constant):
             return Constant(_BIT, holds(left.signed, right.signed))
         prefix = "" if relation in {"==", "!="} else "s"
@@ -250,7 +250,7 @@ class Builder:
 
     def select(self, condition: Operand, then: Operand, otherwise: Operand) -> Operand:
         """Give one of two values."""
-        kind = _same(then, otherwise)
+        kind = _common_type(then, otherwise)
         if isinstance(condition, Constant):
             return then if condition.constant else otherwise
         if then is otherwise:
@@ -260,7 +260,7 @@ class Builder:
 
     # Memory
 
-    def alloca(self, type_: Kind, count: int = 1, name: str = "") -> Value:
+    def alloca(self, type_: Type, count: int = 1, name: str = "") -> Value:
         """Give the address of room for so many values, which lasts as long as the call does."""
         function = self.function
         text = function.named(name)
@@ -311,7 +311,7 @@ class Builder:
         change = f"ptr {address.text}, {kind.text} {value.text} {order}"
         return self._give(kind, f"atomicrmw {name} {change}")
 
-    def inttoptr(self, value: Operand, type_: Kind) -> Value:
+    def inttoptr(self, value: Operand, type_: Type) -> Value:
         """Give a number as an address."""
         return self._give(type_, f"inttoptr {value.type.text} {value.text} to ptr")
 
@@ -331,10 +331,10 @@ class Builder:
             return Value(VOID, "")
         return self._give(signature.result, text)
 
-    def _intrinsic(self, name: str, result: Kind, *arguments: Kind) -> Function:
-        return self.function.module.declared(name, Signature(result, arguments))
+    def _intrinsic(self, name: str, result: Type, *arguments: Type) -> Function:
+        return self.function.module.declared(name, FunctionType(result, arguments))
 
-    def splat(self, value: Operand, lanes: Kind, count: int) -> Value:
+    def splat(self, value: Operand, lanes: Type, count: int) -> Value:
         """Give a vector with the value in every lane."""
         one = f"{lanes.text} undef, {value.type.text} {value.text}, i32 0"
         first = self._give(lanes, f"insertelement {one}")
@@ -342,15 +342,15 @@ class Builder:
         shuffled = f"{lanes.text} {first.text}, {lanes.text} undef, {nowhere}"
         return self._give(lanes, f"shufflevector {shuffled}")
 
-    def mask(self, left: Value, right: Value, type_: Kind) -> Value:
+    def mask(self, left: Value, right: Value, type_: Type) -> Value:
         """Give a bit for each lane in which two vectors are equal, as a number of this type."""
         lanes = f"<{type_.width} x i1>"
-        kind = _same(left, right)
+        kind = _common_type(left, right)
         equal = self._give(kind, f"icmp eq {kind.text} {left.text}, {right.text}")
         return self._give(type_, f"bitcast {lanes} {equal.text} to {type_.text}")
 
 
-def _same(left: Operand, right: Operand) -> Kind:
+def _common_type(left: Operand, right: Operand) -> Type:
     """Give the type that both have."""
     if left.type.text != right.type.text:
         message = f"{left.type.text} and {right.type.text} do not go together"

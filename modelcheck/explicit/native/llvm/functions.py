@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from modelcheck.explicit.native.llvm.kinds import Kind
-from modelcheck.explicit.native.llvm.values import Value, constants
+from modelcheck.explicit.native.llvm.kinds import Type
+from modelcheck.explicit.native.llvm.values import Value, constant_array
 
 
 @dataclass(frozen=True, slots=True)
-class Signature:
+class FunctionType:
     """What a function gives, and is given."""
 
-    result: Kind
-    arguments: tuple[Kind, ...]
+    result: Type
+    arguments: tuple[Type, ...]
 
 
 class Module:
@@ -30,16 +30,16 @@ class Module:
 
     # NOTE(tables): LLVM 22 takes the lowest bit of what is read from the constant array [0, 1] for
     # 1 where it chooses between two neighbouring numbers by it.  No array is called constant.
-    def share(self, name: str, kind: Kind, numbers: Sequence[int], *, own: bool = False) -> Value:
+    def share(self, name: str, kind: Type, numbers: Sequence[int], *, own: bool = False) -> Value:
         """Give the address of an array that the module has; other modules do not see its `own`."""
         how = "internal global" if own else "global"
         address = Value(kind.as_pointer(), f"@{_quoted(name)}")
         self.shared[name] = address
-        value = constants(kind, numbers).text
+        value = constant_array(kind, numbers).text
         self._definitions.append(f"{address.text} = {how} {kind.text} {value}")
         return address
 
-    def declared(self, name: str, signature: Signature) -> Function:
+    def declared(self, name: str, signature: FunctionType) -> Function:
         """Give the function of this name, which is defined elsewhere if it is not here yet."""
         return self.functions.get(name) or Function(self, signature, name)
 
@@ -55,7 +55,7 @@ class Function:
     def __init__(
         self,
         module: Module,
-        signature: Signature,
+        signature: FunctionType,
         name: str,
         *attributes: str,
         names: tuple[str, ...] = (),
@@ -73,7 +73,7 @@ class Function:
         self.text = f"@{_quoted(name)}"
         self.attributes = [*attributes]
         self.is_internal = is_internal
-        self.blocks: list[Block] = []
+        self.blocks: list[BasicBlock] = []
         self.variables: list[str] = []
         """What makes room for them: it comes before all else."""
         self.values = 0
@@ -94,9 +94,9 @@ class Function:
         count = self._known[name] = self._known.get(name, -1) + 1
         return f"%{_quoted(f'{name}.{count}' if count else name)}"
 
-    def block(self, name: str) -> Block:
+    def block(self, name: str) -> BasicBlock:
         """Add a block."""
-        made = Block(self, self.named(name))
+        made = BasicBlock(self, self.named(name))
         self.blocks.append(made)
         return made
 
@@ -126,7 +126,7 @@ class Function:
         return f"{argument.type.text}{how} {argument.text}"
 
 
-class Block:
+class BasicBlock:
     """Instructions that run one after the other; the last one says where control goes next."""
 
     __slots__ = ("function", "instructions", "is_terminated", "text")
@@ -147,5 +147,5 @@ def _quoted(name: str) -> str:
     return f'"{escaped}"'
 
 
-def _shown(block: Block, instructions: list[str]) -> str:
+def _shown(block: BasicBlock, instructions: list[str]) -> str:
     return "\n  ".join([f"{block.text[1:]}:", *instructions])

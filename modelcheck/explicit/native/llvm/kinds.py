@@ -8,7 +8,7 @@ from typing import Final
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class Type:
     """A type, as LLVM's text names it.
 
     Integers have a `width` in bits.  Arrays and vectors have elements of one type, and so does what
@@ -17,14 +17,14 @@ class Kind:
 
     text: str
     width: int = 0
-    element: Kind | None = None
+    element: Type | None = None
 
-    def as_pointer(self) -> Kind:
+    def as_pointer(self) -> Type:
         """Give the type of the addresses of such values."""
-        return Kind("ptr", element=self)
+        return Type("ptr", element=self)
 
     @property
-    def inner(self) -> Kind:
+    def inner(self) -> Type:
         """The type of the elements; `TypeError` is raised where there are none."""
         if self.element is None:
             message = f"nothing is inside of {self.text}"
@@ -32,20 +32,20 @@ class Kind:
         return self.element
 
 
-VOID: Final = Kind("void")
+VOID: Final = Type("void")
 
 
 @cache
-def integer(width: int) -> Kind:
+def integer(width: int) -> Type:
     """Give the type of numbers of `width` bits."""
-    return Kind(f"i{width}", width)
+    return Type(f"i{width}", width)
 
 
-def array(element: Kind, count: int) -> Kind:
+def array(element: Type, count: int) -> Type:
     """Give the type of so many values, one after another in memory."""
-    return Kind(f"[{count} x {element.text}]", element=element)
+    return Type(f"[{count} x {element.text}]", element=element)
 
 
-def vector(element: Kind, count: int) -> Kind:
+def vector(element: Type, count: int) -> Type:
     """Give the type of so many values that are worked on together."""
-    return Kind(f"<{count} x {element.text}>", element=element)
+    return Type(f"<{count} x {element.text}>", element=element)

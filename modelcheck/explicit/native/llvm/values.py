@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.native.llvm.kinds import Kind
+    from modelcheck.explicit.native.llvm.kinds import Type
 
 # A spec has thousands of these: a dataclass takes twice as long to make each.
 
@@ -17,7 +17,7 @@ class Value:
 
     __slots__ = ("text", "type")
 
-    def __init__(self, type_: Kind, text: str) -> None:
+    def __init__(self, type_: Type, text: str) -> None:
         """Make a value of a type."""
         self.type = type_
         self.text = text
@@ -28,7 +28,7 @@ class Constant:
 
     __slots__ = ("constant", "text", "type")
 
-    def __init__(self, type_: Kind, number: int) -> None:
+    def __init__(self, type_: Type, number: int) -> None:
         """Make a number of a type; bits that the type has no room for are cut off."""
         self.type = type_
         self.constant = number & (1 << type_.width) - 1
@@ -44,7 +44,7 @@ class Constant:
 Operand: TypeAlias = Value | Constant
 
 
-def constants(type_: Kind, numbers: Sequence[int]) -> Value:
+def constant_array(type_: Type, numbers: Sequence[int]) -> Value:
     """Give the array that has these elements."""
     inside = ", ".join(f"{type_.inner.text} {number}" for number in numbers)
     return Value(type_, f"[{inside}]")

@@ -18,60 +18,64 @@ from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import I64, Emitter, Native
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, LLVMObject
 from modelcheck.explicit.native.layout import Layout
-from modelcheck.explicit.native.states import is_marked, mark_if
-from modelcheck.explicit.native.symmetry.columns import Run, columns_of
-from modelcheck.explicit.native.symmetry.permutations import Classes, Group
-from modelcheck.explicit.native.symmetry.search import write_search
-from modelcheck.explicit.native.symmetry.sorting import Sorting
+from modelcheck.explicit.native.states import is_excluded, set_excluded_if
+from modelcheck.explicit.native.symmetry.columns import StridedBits, columns_of
+from modelcheck.explicit.native.symmetry.permutations import SortPartition, SymmetryGroup
+from modelcheck.explicit.native.symmetry.search import emit_canonical_labelling
+from modelcheck.explicit.native.symmetry.sorting import ColumnSortEmitter
 
 _LARGEST_TABLE: Final = 4096
 """How many parts of columns are written out at most."""
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class CanonicalisationPlan:
     """How the sorts of a group are treated: those with columns, with these; the others."""
 
-    columns: tuple[tuple[Classes, tuple[Run, ...]], ...]
-    entangled: Group
+    columns: tuple[tuple[SortPartition, tuple[StridedBits, ...]], ...]
+    entangled: SymmetryGroup
 
 
-def plan(group: Group, layout: Layout) -> Plan:
+def plan_canonicalisation(group: SymmetryGroup, layout: Layout) -> CanonicalisationPlan:
     """Tell how the canonical states of a spec are found."""
-    columns: list[tuple[Classes, tuple[Run, ...]]] = []
-    others: list[Classes] = []
+    columns: list[tuple[SortPartition, tuple[StridedBits, ...]]] = []
+    others: list[SortPartition] = []
     for classes in group.sorts:
         runs = columns_of(classes.sort, group, layout)
         if runs is None or len(runs) * classes.sort.size > _LARGEST_TABLE:
             others.append(classes)
         elif runs:
             columns.append((classes, runs))
-    return Plan(tuple(columns), Group(tuple(others)))
+    return CanonicalisationPlan(tuple(columns), SymmetryGroup(tuple(others)))
 
 
-def write_canonical(module: Native, layout: Layout, group: Group) -> None:
+def emit_canonical(module: LLVMObject, layout: Layout, group: SymmetryGroup) -> None:
     """Add `@canonical` to a module of LLVM IR: it does nothing where the group is trivial.
 
     Raises: `Unsupported` when a field has no bits.
     """
-    planned = plan(group, layout)
-    search = write_search(module, layout, planned.entangled) if planned.entangled.sorts else None
-    signature = llvm.Signature(llvm.VOID, (I64.as_pointer(),))
+    planned = plan_canonicalisation(group, layout)
+    search = (
+        emit_canonical_labelling(module, layout, planned.entangled)
+        if planned.entangled.sorts
+        else None
+    )
+    signature = llvm.FunctionType(llvm.VOID, (I64.as_pointer(),))
     function = llvm.Function(module, signature, "canonical")
     (state,) = function.arguments
     entry = function.block("entry")
     start = function.block("start")
-    builder = llvm.Builder(start)
-    emitter = Emitter(builder, entry, start, start)
-    sorting = Sorting(emitter)
-    mark = is_marked(emitter, layout, state) if layout.is_marked else None
+    builder = llvm.IRBuilder(start)
+    emitter = FunctionEmitter(builder, entry, start, start)
+    sorting = ColumnSortEmitter(emitter)
+    mark = is_excluded(emitter, layout, state) if layout.is_marked else None
     for classes, runs in planned.columns:
         sorting.sort_columns(state, runs, classes.classes)
     if search is not None:
         builder.call(search, [state])
         if mark is not None:  # what is permuted are the fields
-            mark_if(emitter, layout, mark, state)
+            set_excluded_if(emitter, layout, mark, state)
     builder.ret_void()
-    llvm.Builder(entry).branch(start)
+    llvm.IRBuilder(entry).branch(start)

@@ -13,12 +13,16 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from modelcheck.explicit.native.emitter import I64, Emitter, Value
-from modelcheck.explicit.native.encoding import code_at
-from modelcheck.explicit.native.symmetry.fields import Fields, Spot, record_spots
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import bits_of_rank
+from modelcheck.explicit.native.symmetry.fields import (
+    BitAddress,
+    PackedAccess,
+    record_field_addresses,
+)
 from modelcheck.explicit.native.symmetry.group import sorts_in
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.ir.size import bits, cardinality
+from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -35,11 +39,11 @@ _SEED: Final = 0x632BE59BD9B4E019
 _HALF: Final = 32
 
 
-class Colouring(Fields):
+class ColourRefinementEmitter(PackedAccess):
     """Adds to packed values what they say of elements."""
 
     def __init__(
-        self, emitter: Emitter, bases: Mapping[str, int], colours: Value, marks: Value
+        self, emitter: FunctionEmitter, bases: Mapping[str, int], colours: Value, marks: Value
     ) -> None:
         """Write with `emitter`; `bases` has where the colours of every moved sort begin."""
         super().__init__(emitter)
@@ -58,18 +62,18 @@ class Colouring(Fields):
 
     # What a value is, up to names
 
-    def look(self, type_: Type, spot: Spot) -> Value:
+    def look(self, type_: Type, spot: BitAddress) -> Value:
         """Give a number that a value and its permuted forms have in common."""
         if self._is_free(type_):
-            return self.mix(*(self.read(*each) for each in self.chunks(spot, bits(type_))))
+            return self.mix(*(self.read(*each) for each in self.chunks(spot, bit_width(type_))))
         match type_:
             case SortType():
-                return self._colour(self.read(spot, bits(type_)), type_)
+                return self._colour(self.read(spot, bit_width(type_)), type_)
             case RecordType():
-                parts = list(record_spots(spot, type_))
+                parts = list(record_field_addresses(spot, type_))
                 looks = [self.look(part, here) for here, part in parts]
                 elements = [
-                    (self.read(here, bits(part)), part)
+                    (self.read(here, bit_width(part)), part)
                     for here, part in parts
                     if isinstance(part, SortType)
                 ]
@@ -77,7 +81,7 @@ class Colouring(Fields):
             case UnionType():
                 result = self.emitter.variable(I64)
 
-                def option(place: int, here: Spot, option: Type) -> None:
+                def option(place: int, here: BitAddress, option: Type) -> None:
                     look = self.mix(self.emitter.number(place), self.look(option, here))
                     self.builder.store(look, result)
 
@@ -104,7 +108,7 @@ class Colouring(Fields):
             case ListType(element=element):
                 total = self._total()
 
-                def position(at: Value, here: Spot) -> None:
+                def position(at: Value, here: BitAddress) -> None:
                     self._count(total, self.mix(at, self.look(element, here)))
 
                 self._each_position(spot, type_, position)
@@ -143,7 +147,7 @@ class Colouring(Fields):
                 self.where_option(number, type_, option)
                 return self.builder.load(result)
             case _:
-                return self.look(type_, self.boxed(code_at(self.emitter, number, type_)))
+                return self.look(type_, self.boxed(bits_of_rank(self.emitter, number, type_)))
 
     def _equalities(self, elements: list[tuple[Value, SortType]]) -> list[Value]:
         """Give which elements of a record are the same."""
@@ -156,20 +160,20 @@ class Colouring(Fields):
 
     # What a value says of elements
 
-    def mark(self, type_: Type, spot: Spot, around: Value) -> None:
+    def mark(self, type_: Type, spot: BitAddress, around: Value) -> None:
         """Write what a value says of every element; `around` is what is around it."""
         if self._is_free(type_):
             return
         match type_:
             case SortType():
-                self._mark_element(self.read(spot, bits(type_)), type_, around)
+                self._mark_element(self.read(spot, bit_width(type_)), type_, around)
             case RecordType():
-                for place, (here, part) in enumerate(record_spots(spot, type_)):
+                for place, (here, part) in enumerate(record_field_addresses(spot, type_)):
                     if not self._is_free(part):
                         self.mark(part, here, self.mix(around, self.emitter.number(place)))
             case UnionType():
 
-                def option(place: int, here: Spot, option: Type) -> None:
+                def option(place: int, here: BitAddress, option: Type) -> None:
                     self.mark(option, here, self.mix(around, self.emitter.number(place)))
 
                 self.where_tagged(spot, type_, option)
@@ -184,7 +188,7 @@ class Colouring(Fields):
                 self._mark_map(type_, spot, around)
             case ListType(element=element):
 
-                def position(at: Value, here: Spot) -> None:
+                def position(at: Value, here: BitAddress) -> None:
                     self.mark(element, here, self.mix(around, at, self.look(element, here)))
 
                 self._each_position(spot, type_, position)
@@ -198,7 +202,7 @@ class Colouring(Fields):
             case _:
                 raise Unsupported(type_)
 
-    def _mark_map(self, type_: MapType, spot: Spot, around: Value) -> None:
+    def _mark_map(self, type_: MapType, spot: BitAddress, around: Value) -> None:
         key, value = type_.key, type_.value
 
         def item(number: Value) -> None:
@@ -228,7 +232,7 @@ class Colouring(Fields):
 
                 self.where_option(number, type_, option)
             case _:
-                self.mark(type_, self.boxed(code_at(self.emitter, number, type_)), around)
+                self.mark(type_, self.boxed(bits_of_rank(self.emitter, number, type_)), around)
 
     def _mark_element(self, number: Value, sort: SortType, around: Value) -> None:
         at = self.builder.add(number, self.emitter.number(self._bases[sort.name]))
@@ -237,20 +241,20 @@ class Colouring(Fields):
 
     # Parts
 
-    def _item(self, spot: Spot, type_: MapType, key: Value) -> Spot:
-        return self.moved(spot.after(cardinality(type_.key)), key, bits(type_.value))
+    def _item(self, spot: BitAddress, type_: MapType, key: Value) -> BitAddress:
+        return self.moved(spot.after(cardinality(type_.key)), key, bit_width(type_.value))
 
     def _each_position(
-        self, spot: Spot, type_: ListType, body: Callable[[Value, Spot], None]
+        self, spot: BitAddress, type_: ListType, body: Callable[[Value, BitAddress], None]
     ) -> None:
-        start, width = (type_.max_length or 0).bit_length(), bits(type_.element)
+        start, width = (type_.max_length or 0).bit_length(), bit_width(type_.element)
         self.emitter.count_up(
             self.read(spot, start),
             lambda at: body(at, self.moved(spot.after(start), at, width)),
         )
 
     def _each_counted(
-        self, spot: Spot, type_: BagType, body: Callable[[Value, Value], None]
+        self, spot: BitAddress, type_: BagType, body: Callable[[Value, Value], None]
     ) -> None:
         width = (type_.max_count or 0).bit_length()
 

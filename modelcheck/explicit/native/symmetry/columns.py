@@ -13,11 +13,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from modelcheck.explicit.native.indexing import options_in_order, strides
-from modelcheck.explicit.native.layout import WORD, Layout
+from modelcheck.explicit.native.indexing import strides, union_members_in_order
+from modelcheck.explicit.native.layout import WORD_BITS, Layout
 from modelcheck.explicit.native.symmetry.group import sorts_in
-from modelcheck.explicit.native.symmetry.permutations import Group
-from modelcheck.ir.size import bits, cardinality
+from modelcheck.explicit.native.symmetry.permutations import SymmetryGroup
+from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -31,7 +31,7 @@ from modelcheck.ir.types import (
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class StridedBits:
     """Bits of every element's column: `width` of them, from `start + element * stride`."""
 
     start: int
@@ -39,31 +39,33 @@ class Run:
     width: int
 
 
-class _Entangled(Exception):  # a fact about a type, no error of it
+class _NotSeparable(Exception):  # a fact about a type, no error of it
     """Some bits speak of two elements at once, or an element is itself a value."""
 
 
-def columns_of(sort: SortType, group: Group, layout: Layout) -> tuple[Run, ...] | None:
+def columns_of(
+    sort: SortType, group: SymmetryGroup, layout: Layout
+) -> tuple[StridedBits, ...] | None:
     """Give the runs of bits that speak of each element, in the order of the fields.
 
     Give `None` where the sort has no columns: where some bits speak of two of its elements, or
     of one and an element of another sort of the group, or where an element stands as a value.
     """
-    finder = _Finder(sort.name, frozenset(group.names))
+    finder = _ColumnFinder(sort.name, frozenset(group.names))
     try:
         return tuple(
             run for slot in layout.slots for run in finder.runs(slot.field.type, slot.offset)
         )
-    except _Entangled:
+    except _NotSeparable:
         return None
 
 
 @dataclass(frozen=True, slots=True)
-class _Finder:
+class _ColumnFinder:
     sort: str
     moved: frozenset[str]
 
-    def runs(self, type_: Type, offset: int) -> Iterator[Run]:
+    def runs(self, type_: Type, offset: int) -> Iterator[StridedBits]:
         """Give the runs of a value of a type whose bits begin at `offset`."""
         if not self._speaks_of_it(type_):
             return
@@ -71,36 +73,36 @@ class _Finder:
             case RecordType(fields=fields):
                 for _, part in fields:
                     yield from self.runs(part, offset)
-                    offset += bits(part)
+                    offset += bit_width(part)
             case SetType(element=element):
                 for first, stride in self._numbers(element):
-                    yield Run(offset + first, stride, 1)
+                    yield StridedBits(offset + first, stride, 1)
             case BagType(element=element):
-                width = bits(type_) // cardinality(element)
+                width = bit_width(type_) // cardinality(element)
                 for first, stride in self._numbers(element):
-                    yield from _chunks(Run(offset + first * width, stride * width, width))
+                    yield from _chunks(StridedBits(offset + first * width, stride * width, width))
             case MapType(key=key, value=value):
                 yield from self._map_runs(key, value, offset)
             case ListType(element=element, max_length=int() as most):
                 start = offset + most.bit_length()
                 for position in range(most):
-                    yield from self.runs(element, start + position * bits(element))
+                    yield from self.runs(element, start + position * bit_width(element))
             case _:
-                raise _Entangled
+                raise _NotSeparable
 
-    def _map_runs(self, key: Type, value: Type, offset: int) -> Iterator[Run]:
-        values, width = offset + cardinality(key), bits(value)
+    def _map_runs(self, key: Type, value: Type, offset: int) -> Iterator[StridedBits]:
+        values, width = offset + cardinality(key), bit_width(value)
         if not self._speaks_of_it(key):
             if not self._is_free(key):
-                raise _Entangled
+                raise _NotSeparable
             for number in range(cardinality(key)):
                 yield from self.runs(value, values + number * width)
             return
         if not self._is_free(value):
-            raise _Entangled
+            raise _NotSeparable
         for first, stride in self._numbers(key):
-            yield Run(offset + first, stride, 1)
-            yield from _chunks(Run(values + first * width, stride * width, width))
+            yield StridedBits(offset + first, stride, 1)
+            yield from _chunks(StridedBits(values + first * width, stride * width, width))
 
     def _numbers(self, type_: Type) -> list[tuple[int, int]]:
         """Give the numbers of the type's values that speak of element e: `first + e * stride`."""
@@ -112,25 +114,25 @@ class _Finder:
             case UnionType():
                 found: list[tuple[int, int]] = []
                 before = 0
-                for option in options_in_order(type_):
+                for option in union_members_in_order(type_):
                     if self._speaks_of_it(option):
                         found += [(before + a, stride) for a, stride in self._numbers(option)]
                     before += cardinality(option)
                 return found
             case _:
-                raise _Entangled
+                raise _NotSeparable
 
     def _record_numbers(self, fields: tuple[tuple[str, Type], ...]) -> list[tuple[int, int]]:
         found = [(0, 0)]
         for (_, part), stride in zip(fields, strides(fields), strict=True):
             if self._speaks_of_it(part):
                 if any(step for _, step in found):
-                    raise _Entangled
+                    raise _NotSeparable
                 here = self._numbers(part)
             elif self._is_free(part):
                 here = [(number, 0) for number in range(cardinality(part))]
             else:
-                raise _Entangled
+                raise _NotSeparable
             found = [
                 (first + number * stride, step or inner * stride)
                 for first, step in found
@@ -145,7 +147,7 @@ class _Finder:
         return all(sort.name not in self.moved for sort in sorts_in(type_))
 
 
-def _chunks(run: Run) -> Iterator[Run]:
+def _chunks(run: StridedBits) -> Iterator[StridedBits]:
     """Give a run in parts of at most a word."""
-    for start in range(0, run.width, WORD):
-        yield Run(run.start + start, run.stride, min(WORD, run.width - start))
+    for start in range(0, run.width, WORD_BITS):
+        yield StridedBits(run.start + start, run.stride, min(WORD_BITS, run.width - start))

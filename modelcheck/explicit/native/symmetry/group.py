@@ -12,19 +12,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from modelcheck.explicit.native.symmetry.permutations import Classes, Group
-from modelcheck.explicit.native.symmetry.renaming import renamed
+from modelcheck.explicit.native.symmetry.permutations import SortPartition, SymmetryGroup
+from modelcheck.explicit.native.symmetry.renaming import permute_value
 from modelcheck.ir.expr import Call, Constant, Literal
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import (
     BagType,
+    IterableType,
     ListType,
     MapType,
     RecordType,
     SetType,
     SortType,
-    StreamType,
     TupleType,
     Type,
     UnionType,
@@ -33,24 +33,24 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.ir.walk import walk
 
 
-def symmetry_group(module: Module, *, of_runs: bool = False) -> Group:
+def symmetry_group(module: Module, *, of_runs: bool = False) -> SymmetryGroup:
     """Give the symmetries of a spec under its parameters.
 
     Those `of_runs` also leave what is claimed of whole runs as it is, and what is fair.
     Cost: a look at every constant for every two elements of a sort.
     """
-    read = [*_constants(module), *(_in_bodies(_of_runs(module)) if of_runs else ())]
-    constants = [value for value in read if any(_atoms(value))]
-    found: list[Classes] = []
+    read = [*_constants(module), *(_in_bodies(_temporal_bodies(module)) if of_runs else ())]
+    constants = [value for value in read if any(_mentioned_sorts(value))]
+    found: list[SortPartition] = []
     for sort in _symmetric_sorts(module):
-        touching = [each for each in constants if sort.name in _atoms(each)]
-        classes = _classes(sort, touching)
+        touching = [each for each in constants if sort.name in _mentioned_sorts(each)]
+        classes = _equivalence_classes(sort, touching)
         if len(classes) < sort.size:
-            found.append(Classes(sort, classes))
-    return Group(tuple(found))
+            found.append(SortPartition(sort, classes))
+    return SymmetryGroup(tuple(found))
 
 
-def _classes(sort: SortType, constants: list[Value]) -> tuple[tuple[int, ...], ...]:
+def _equivalence_classes(sort: SortType, constants: list[Value]) -> tuple[tuple[int, ...], ...]:
     classes: list[list[int]] = []
     for element in range(sort.size):
         for members in classes:
@@ -66,7 +66,7 @@ def _interchangeable(sort: SortType, a: int, b: int, constants: list[Value]) -> 
     images = list(range(sort.size))
     images[a], images[b] = b, a
     swap = {sort.name: tuple(images)}
-    return all(renamed(each, swap) == each for each in constants)
+    return all(permute_value(each, swap) == each for each in constants)
 
 
 def _symmetric_sorts(module: Module) -> tuple[SortType, ...]:
@@ -94,7 +94,7 @@ def sorts_in(type_: Type) -> Iterator[SortType]:
             SetType(element=element)
             | ListType(element=element)
             | BagType(element=element)
-            | StreamType(element=element)
+            | IterableType(element=element)
         ):
             yield from sorts_in(element)
         case _:
@@ -115,7 +115,7 @@ def _constants(module: Module) -> Iterator[Value]:
     yield from _in_bodies(bodies)
 
 
-def _of_runs(module: Module) -> list[Function]:
+def _temporal_bodies(module: Module) -> list[Function]:
     bodies = [body for claim in module.temporal for body in claim.bodies]
     return bodies + [each.function for each in module.fair]
 
@@ -128,14 +128,14 @@ def _in_bodies(bodies: list[Function]) -> Iterator[Value]:
         if id(function) in seen:
             continue
         seen.add(id(function))
-        for value, called in _written(function):
+        for value, called in _literals_and_calls(function):
             if called is not None:
                 bodies.append(called)
             else:
                 yield value
 
 
-def _written(function: Function) -> Iterator[tuple[Value, Function | None]]:
+def _literals_and_calls(function: Function) -> Iterator[tuple[Value, Function | None]]:
     domains = (each.domain for each in function.parameters if each.domain is not None)
     for root in (*function.body, *domains):
         for node in walk(root):
@@ -148,7 +148,7 @@ def _written(function: Function) -> Iterator[tuple[Value, Function | None]]:
                     pass
 
 
-def _atoms(value: Value) -> set[str]:
+def _mentioned_sorts(value: Value) -> set[str]:
     """Give the names of the sorts and enums that a value speaks of."""
     match value:
         case Atom(type_name=name):
@@ -166,4 +166,4 @@ def _atoms(value: Value) -> set[str]:
 
 
 def _all_atoms(values: Iterable[Value]) -> set[str]:
-    return {name for value in values for name in _atoms(value)}
+    return {name for value in values for name in _mentioned_sorts(value)}

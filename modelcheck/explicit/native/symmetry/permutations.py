@@ -12,7 +12,7 @@ from modelcheck.ir.values import Atom, Value
 
 
 @dataclass(frozen=True, slots=True)
-class Classes:
+class SortPartition:
     """A sort and its elements, by index, in classes of interchangeable ones.
 
     Classes come in the order of their first elements, elements in the order of the sort.
@@ -23,10 +23,10 @@ class Classes:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class SymmetryGroup:
     """The symmetries of a spec: the sorts of which some elements are interchangeable."""
 
-    sorts: tuple[Classes, ...]
+    sorts: tuple[SortPartition, ...]
 
     @property
     def order(self) -> int:
@@ -39,7 +39,7 @@ class Group:
         return tuple(each.sort.name for each in self.sorts)
 
 
-def is_first(values: Sequence[Value], group: Group) -> bool:
+def is_orbit_minimum(values: Sequence[Value], group: SymmetryGroup) -> bool:
     """Tell whether no permutation leads from these values to some that come before them.
 
     So it is where the elements of each class are named in their order.
@@ -58,5 +58,5 @@ def is_first(values: Sequence[Value], group: Group) -> bool:
     return True
 
 
-NO_GROUP: Final = Group(())
+TRIVIAL_GROUP: Final = SymmetryGroup(())
 """The group that leaves every element where it is: every state is visited."""

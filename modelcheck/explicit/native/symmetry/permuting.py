@@ -9,12 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from modelcheck.explicit.native.emitter import I64, Emitter, Value
-from modelcheck.explicit.native.encoding import code_at, number_of_code
-from modelcheck.explicit.native.symmetry.fields import Fields, Spot, record_spots
+from modelcheck.explicit.native.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.native.encoding import bits_of_rank, rank_of_bits
+from modelcheck.explicit.native.symmetry.fields import (
+    BitAddress,
+    PackedAccess,
+    record_field_addresses,
+)
 from modelcheck.explicit.native.symmetry.group import sorts_in
 from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.ir.size import bits, cardinality
+from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -27,29 +31,35 @@ from modelcheck.ir.types import (
 )
 
 
-class Permuting(Fields):
+class PermutationEmitter(PackedAccess):
     """Adds to packed values how a permutation changes them."""
 
-    def __init__(self, emitter: Emitter, bases: Mapping[str, int], images: Value) -> None:
+    def __init__(self, emitter: FunctionEmitter, bases: Mapping[str, int], images: Value) -> None:
         """Write with `emitter`; `bases` has where the images of every moved sort begin."""
         super().__init__(emitter)
         self._bases = bases
         self._images = images
 
-    def permute(self, type_: Type, source: Spot, target: Spot) -> None:
+    def permute(self, type_: Type, source: BitAddress, target: BitAddress) -> None:
         """Write the permuted value to `target`, where all bits are 0 before."""
         if self._is_fixed(type_):
             for (here, width), (there, _) in zip(
-                self.chunks(source, bits(type_)), self.chunks(target, bits(type_)), strict=True
+                self.chunks(source, bit_width(type_)),
+                self.chunks(target, bit_width(type_)),
+                strict=True,
             ):
                 self.fill(there, self.read(here, width), width)
             return
         match type_:
             case SortType():
-                number = self.read(source, bits(type_))
-                self.fill(target, self._image(number, type_), bits(type_))
+                number = self.read(source, bit_width(type_))
+                self.fill(target, self._image(number, type_), bit_width(type_))
             case RecordType():
-                pairs = zip(record_spots(source, type_), record_spots(target, type_), strict=True)
+                pairs = zip(
+                    record_field_addresses(source, type_),
+                    record_field_addresses(target, type_),
+                    strict=True,
+                )
                 for (here, part), (there, _) in pairs:
                     self.permute(part, here, there)
             case UnionType(options=options):
@@ -75,11 +85,11 @@ class Permuting(Fields):
             case _:
                 raise Unsupported(type_)
 
-    def _mark(self, target: Spot, number: Value) -> None:
+    def _mark(self, target: BitAddress, number: Value) -> None:
         self.fill(self.moved(target, number, 1), self.emitter.number(1), 1)
 
-    def _permute_map(self, type_: MapType, source: Spot, target: Spot) -> None:
-        count, width = cardinality(type_.key), bits(type_.value)
+    def _permute_map(self, type_: MapType, source: BitAddress, target: BitAddress) -> None:
+        count, width = cardinality(type_.key), bit_width(type_.value)
 
         def move(key: Value) -> None:
             after = self.permuted_number(key, type_.key)
@@ -89,8 +99,8 @@ class Permuting(Fields):
 
         self.each_one(source, count, move)
 
-    def _permute_list(self, type_: ListType, source: Spot, target: Spot) -> None:
-        start, width = (type_.max_length or 0).bit_length(), bits(type_.element)
+    def _permute_list(self, type_: ListType, source: BitAddress, target: BitAddress) -> None:
+        start, width = (type_.max_length or 0).bit_length(), bit_width(type_.element)
         length = self.read(source, start)
         self.fill(target, length, start)
         self.emitter.count_up(
@@ -102,7 +112,7 @@ class Permuting(Fields):
             ),
         )
 
-    def _permute_bag(self, type_: BagType, source: Spot, target: Spot) -> None:
+    def _permute_bag(self, type_: BagType, source: BitAddress, target: BitAddress) -> None:
         width = (type_.max_count or 0).bit_length()
 
         def move(number: Value) -> None:
@@ -142,8 +152,8 @@ class Permuting(Fields):
                 return self.builder.load(result)
             case _:
                 target = self.boxed(self.emitter.number(0))
-                self.permute(type_, self.boxed(code_at(self.emitter, number, type_)), target)
-                return number_of_code(self.emitter, self.read(target, bits(type_)), type_)
+                self.permute(type_, self.boxed(bits_of_rank(self.emitter, number, type_)), target)
+                return rank_of_bits(self.emitter, self.read(target, bit_width(type_)), type_)
 
     def _image(self, number: Value, sort: SortType) -> Value:
         base = self.emitter.number(self._bases[sort.name])

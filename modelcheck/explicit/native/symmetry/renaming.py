@@ -8,11 +8,11 @@ from typing import TypeAlias, assert_never
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.trace import State
 
-Renaming: TypeAlias = Mapping[str, tuple[int, ...]]
+Permutation: TypeAlias = Mapping[str, tuple[int, ...]]
 """For some sorts, by name, a permutation: the new index of every element, by the old one."""
 
 
-def renamed(value: Value, renaming: Renaming) -> Value:
+def permute_value(value: Value, renaming: Permutation) -> Value:
     """Give the value with every element of a sort replaced by the one that it becomes."""
     match value:
         case None | bool() | int():
@@ -23,21 +23,21 @@ def renamed(value: Value, renaming: Renaming) -> Value:
             after = renaming[name][index]
             return Atom(name, f"{name}{after + 1}", after)
         case Record(type_name=name, names=names, values=values):
-            return Record(name, names, tuple(renamed(each, renaming) for each in values))
+            return Record(name, names, tuple(permute_value(each, renaming) for each in values))
         case frozenset():
-            return frozenset(renamed(each, renaming) for each in value)
+            return frozenset(permute_value(each, renaming) for each in value)
         case tuple():
-            return tuple(renamed(each, renaming) for each in value)
+            return tuple(permute_value(each, renaming) for each in value)
         case MapValue(items=items):
             return MapValue(
-                (renamed(key, renaming), renamed(item, renaming)) for key, item in items
+                (permute_value(key, renaming), permute_value(item, renaming)) for key, item in items
             )
         case BagValue(counts=counts):
-            return BagValue((renamed(element, renaming), count) for element, count in counts)
+            return BagValue((permute_value(element, renaming), count) for element, count in counts)
         case _:
             assert_never(value)
 
 
-def renamed_state(state: State, renaming: Renaming) -> State:
+def permute_state(state: State, renaming: Permutation) -> State:
     """Give the state with every element of a sort replaced by the one that it becomes."""
-    return tuple(renamed(value, renaming) for value in state)
+    return tuple(permute_value(value, renaming) for value in state)

@@ -29,28 +29,30 @@ from collections.abc import Callable
 from typing import Final
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import I1, I64, Block, Emitter, Native, Value
+from modelcheck.explicit.native.emitter import I1, I64, Block, FunctionEmitter, LLVMObject, Value
 from modelcheck.explicit.native.layout import Layout
-from modelcheck.explicit.native.symmetry.colouring import Colouring
-from modelcheck.explicit.native.symmetry.fields import Fields, Spot
-from modelcheck.explicit.native.symmetry.permutations import Group
-from modelcheck.explicit.native.symmetry.permuting import Permuting
+from modelcheck.explicit.native.symmetry.colouring import ColourRefinementEmitter
+from modelcheck.explicit.native.symmetry.fields import BitAddress, PackedAccess
+from modelcheck.explicit.native.symmetry.permutations import SymmetryGroup
+from modelcheck.explicit.native.symmetry.permuting import PermutationEmitter
 
 _WORDS: Final = I64.as_pointer()
 _VOID: Final = llvm.VOID
 _TWO: Final = 2
 
 
-def write_search(module: Native, layout: Layout, group: Group) -> Native:
+def emit_canonical_labelling(
+    module: LLVMObject, layout: Layout, group: SymmetryGroup
+) -> LLVMObject:
     """Add the search to a module of LLVM IR, and give `@least`.
 
     Requires: some sort in the group.  Raises: `Unsupported` when a field has no bits.
     """
-    return _Search(module, layout, group).write()
+    return _LabellingEmitter(module, layout, group).write()
 
 
-class _Search:
-    def __init__(self, module: Native, layout: Layout, group: Group) -> None:
+class _LabellingEmitter:
+    def __init__(self, module: LLVMObject, layout: Layout, group: SymmetryGroup) -> None:
         self.module = module
         self.layout = layout
         self.words = layout.words
@@ -71,7 +73,7 @@ class _Search:
                 self.home += [base + member for member in members]
         self.size = len(self.index)
 
-    def write(self) -> Native:
+    def write(self) -> LLVMObject:
         self.permuted = self._permuted()
         if self.group.order == _TWO:
             return self._lesser()
@@ -81,39 +83,39 @@ class _Search:
         return self._least()
 
     def _function(
-        self, name: str, result: llvm.Kind, arguments: list[llvm.Kind], *, apart: bool = False
+        self, name: str, result: llvm.Type, arguments: list[llvm.Type], *, apart: bool = False
     ) -> llvm.Function:
-        signature = llvm.Signature(result, tuple(arguments))
+        signature = llvm.FunctionType(result, tuple(arguments))
         # A copy in each caller would take twice as long to compile, and run no faster.
         how = "noinline"
         return llvm.Function(self.module, signature, name, how, is_internal=True, apart=apart)
 
-    def _begin(self, function: Native) -> tuple[Emitter, Block]:
+    def _begin(self, function: LLVMObject) -> tuple[FunctionEmitter, Block]:
         entry = function.block("entry")
         start = function.block("start")
-        return Emitter(llvm.Builder(start), entry, start, start), start
+        return FunctionEmitter(llvm.IRBuilder(start), entry, start, start), start
 
     # Permuting
 
-    def _permuted(self) -> Native:
+    def _permuted(self) -> LLVMObject:
         function = self._function("permuted", _VOID, [_WORDS, _WORDS, _WORDS], apart=True)
         state, out, images = function.arguments
         emitter, start = self._begin(function)
-        permuting = Permuting(emitter, self.bases, images)
+        permuting = PermutationEmitter(emitter, self.bases, images)
         permuting.clear(out, self.words)
         for slot in self.layout.slots:
-            source, target = Spot(state, slot.offset), Spot(out, slot.offset)
+            source, target = BitAddress(state, slot.offset), BitAddress(out, slot.offset)
             permuting.permute(slot.field.type, source, target)
         emitter.builder.ret_void()
-        _finish(emitter, start)
+        _finalise_function(emitter, start)
         return function
 
-    def _lesser(self) -> Native:
+    def _lesser(self) -> LLVMObject:
         """Write `@least` for a group that has, beside what changes nothing, one swap."""
         function = self._function("least", _VOID, [_WORDS])
         (state,) = function.arguments
         emitter, start = self._begin(function)
-        fields = Fields(emitter)
+        fields = PackedAccess(emitter)
         held, other, images = (
             fields.buffer(self.words),
             fields.buffer(self.words),
@@ -130,22 +132,22 @@ class _Search:
         with emitter.where(self._is_less(fields, other, held)):
             self._copy(fields, other, state, self.words)
         emitter.builder.ret_void()
-        _finish(emitter, start)
+        _finalise_function(emitter, start)
         return function
 
     # Memory
 
-    def _copy(self, fields: Fields, source: Value, target: Value, count: int) -> None:
+    def _copy(self, fields: PackedAccess, source: Value, target: Value, count: int) -> None:
         fields.emitter.count_up(
             fields.emitter.number(count),
             lambda at: fields.put_word(target, at, fields.word(source, at)),
         )
 
-    def _put_identity(self, fields: Fields, images: Value) -> None:
+    def _put_identity(self, fields: PackedAccess, images: Value) -> None:
         for element, index in enumerate(self.index):
             fields.put_word(images, element, fields.emitter.number(index))
 
-    def _is_less(self, fields: Fields, a: Value, b: Value) -> Value:
+    def _is_less(self, fields: PackedAccess, a: Value, b: Value) -> Value:
         """Tell whether the words of `a` come before those of `b`."""
         emitter, builder = fields.emitter, fields.builder
         less = emitter.variable(I1)
@@ -164,22 +166,22 @@ class _Search:
 
     # Telling elements apart
 
-    def _refine(self) -> Native:
+    def _refine(self) -> LLVMObject:
         function = self._function("refine", I64, [_WORDS, _WORDS, _WORDS])
         state, order, colours = function.arguments
         emitter, start = self._begin(function)
-        marks = Fields(emitter).buffer(self.size)
-        colouring = Colouring(emitter, self.bases, colours, marks)
+        marks = PackedAccess(emitter).buffer(self.size)
+        colouring = ColourRefinementEmitter(emitter, self.bases, colours, marks)
         colouring.clear(marks, self.size)
         for number, slot in enumerate(self.layout.slots):
-            spot = Spot(state, slot.offset)
+            spot = BitAddress(state, slot.offset)
             colouring.mark(slot.field.type, spot, emitter.number(number + 1))
         self._sort(colouring, order, colours, marks)
         emitter.builder.ret(self._split(colouring, order, colours, marks))
-        _finish(emitter, start)
+        _finalise_function(emitter, start)
         return function
 
-    def _sort(self, fields: Fields, order: Value, colours: Value, marks: Value) -> None:
+    def _sort(self, fields: PackedAccess, order: Value, colours: Value, marks: Value) -> None:
         """Write code that sorts each group by the marks of its elements."""
         emitter, builder = fields.emitter, fields.builder
         one = emitter.number(1)
@@ -194,10 +196,10 @@ class _Search:
             def step(stop: Block) -> None:
                 now = builder.load(free)
                 # The first of a group stands at the place that is the colour.
-                _go_to(emitter, stop, builder.icmp_unsigned("<=", now, colour))
+                _branch_if(emitter, stop, builder.icmp_unsigned("<=", now, colour))
                 before = fields.word(order, builder.sub(now, one))
                 lower = fields.word(marks, before)
-                _go_to(emitter, stop, builder.icmp_unsigned("<=", lower, mark))
+                _branch_if(emitter, stop, builder.icmp_unsigned("<=", lower, mark))
                 fields.put_word(order, now, before)
                 builder.store(builder.sub(now, one), free)
 
@@ -206,7 +208,7 @@ class _Search:
 
         emitter.count_up(emitter.number(self.size - 1), insert)
 
-    def _split(self, fields: Fields, order: Value, colours: Value, marks: Value) -> Value:
+    def _split(self, fields: PackedAccess, order: Value, colours: Value, marks: Value) -> Value:
         """Write code that gives elements their new colours, and give the number of groups."""
         emitter, builder = fields.emitter, fields.builder
         groups, first, colour, mark = (emitter.variable(I64) for _ in range(4))
@@ -232,11 +234,11 @@ class _Search:
         emitter.count_up(emitter.number(self.size), look)
         return builder.load(groups)
 
-    def _swaps(self) -> Native:
+    def _swaps(self) -> LLVMObject:
         function = self._function("swaps", I1, [_WORDS, I64, I64])
         state, a, b = function.arguments
         emitter, start = self._begin(function)
-        builder, fields = emitter.builder, Fields(emitter)
+        builder, fields = emitter.builder, PackedAccess(emitter)
         images, other = fields.buffer(self.size), fields.buffer(self.words)
         self._put_identity(fields, images)
         of_a, of_b = fields.word(images, a), fields.word(images, b)
@@ -252,16 +254,16 @@ class _Search:
 
         emitter.count_up(emitter.number(self.words), look)
         builder.ret(emitter.true())
-        _finish(emitter, start)
+        _finalise_function(emitter, start)
         return function
 
     # The search
 
-    def _search(self) -> Native:
+    def _search(self) -> LLVMObject:
         function = self._function("search", _VOID, [_WORDS, _WORDS, _WORDS, I64, _WORDS])
         state, order, colours, known, best = function.arguments
         emitter, start = self._begin(function)
-        builder, fields = emitter.builder, Fields(emitter)
+        builder, fields = emitter.builder, PackedAccess(emitter)
         found = emitter.block("found")
         groups = emitter.variable(I64)
         builder.store(known, groups)
@@ -269,8 +271,8 @@ class _Search:
         def refine(stop: Block) -> None:
             now = builder.call(self.refine, [state, order, colours])
             size = emitter.number(self.size)
-            _go_to(emitter, found, builder.icmp_unsigned("==", now, size))
-            _go_to(emitter, stop, builder.icmp_unsigned("==", now, builder.load(groups)))
+            _branch_if(emitter, found, builder.icmp_unsigned("==", now, size))
+            _branch_if(emitter, stop, builder.icmp_unsigned("==", now, builder.load(groups)))
             builder.store(now, groups)
 
         _loop(emitter, refine)
@@ -278,10 +280,10 @@ class _Search:
         emitter.go_on_in(found)
         self._arrive(fields, state, order, best)
         builder.ret_void()
-        _finish(emitter, start)
+        _finalise_function(emitter, start)
         return function
 
-    def _look_at_groups(self, fields: Fields, function: Native, groups: Value) -> None:
+    def _look_at_groups(self, fields: PackedAccess, function: LLVMObject, groups: Value) -> None:
         """Write code that goes on from the first group that has to be split, and returns."""
         emitter, builder = fields.emitter, fields.builder
         state, order, colours, _, _ = function.arguments
@@ -291,17 +293,17 @@ class _Search:
 
         def group(stop: Block) -> None:
             start = builder.load(first)
-            _go_to(emitter, stop, builder.icmp_unsigned(">=", start, size))
+            _branch_if(emitter, stop, builder.icmp_unsigned(">=", start, size))
             last = emitter.variable(I64)
             builder.store(start, last)
 
             def member(end: Block) -> None:
                 now = builder.load(last)
                 following = builder.add(now, one)
-                _go_to(emitter, end, builder.icmp_unsigned(">=", following, size))
+                _branch_if(emitter, end, builder.icmp_unsigned(">=", following, size))
                 other = fields.word(order, following)
                 is_in = builder.icmp_unsigned("==", fields.word(colours, other), start)
-                _go_to(emitter, end, builder.not_(is_in))
+                _branch_if(emitter, end, builder.not_(is_in))
                 same = builder.call(self.swaps, [state, fields.word(order, now), other])
                 with emitter.where(builder.not_(same)):
                     self._branch(fields, function, start, groups)
@@ -312,7 +314,9 @@ class _Search:
 
         _loop(emitter, group)
 
-    def _branch(self, fields: Fields, function: Native, start: Value, groups: Value) -> None:
+    def _branch(
+        self, fields: PackedAccess, function: LLVMObject, start: Value, groups: Value
+    ) -> None:
         """Write code that puts each element of the group first in turn, and then returns."""
         emitter, builder = fields.emitter, fields.builder
         state, order, colours, _, best = function.arguments
@@ -324,10 +328,10 @@ class _Search:
 
         def choose(stop: Block) -> None:
             place = builder.load(at)
-            _go_to(emitter, stop, builder.icmp_unsigned(">=", place, size))
+            _branch_if(emitter, stop, builder.icmp_unsigned(">=", place, size))
             chosen = fields.word(order, place)
             is_in = builder.icmp_unsigned("==", fields.word(colours, chosen), start)
-            _go_to(emitter, stop, builder.not_(is_in))
+            _branch_if(emitter, stop, builder.not_(is_in))
             builder.store(builder.add(place, one), at)
             with emitter.where(self._is_first_of_its_kind(fields, state, order, start, place)):
                 self._put_first(
@@ -341,7 +345,7 @@ class _Search:
         builder.go_to(builder.function.block("unreached"))
 
     def _is_first_of_its_kind(
-        self, fields: Fields, state: Value, order: Value, start: Value, place: Value
+        self, fields: PackedAccess, state: Value, order: Value, start: Value, place: Value
     ) -> Value:
         """Tell whether the element at a place swaps with none before it in its group."""
         emitter, builder = fields.emitter, fields.builder
@@ -351,11 +355,11 @@ class _Search:
 
         def look(stop: Block) -> None:
             now = builder.load(at)
-            _go_to(emitter, stop, builder.icmp_unsigned(">=", now, place))
+            _branch_if(emitter, stop, builder.icmp_unsigned(">=", now, place))
             pair = [fields.word(order, now), fields.word(order, place)]
             same = builder.call(self.swaps, [state, *pair])
             builder.store(builder.not_(same), result)
-            _go_to(emitter, stop, same)
+            _branch_if(emitter, stop, same)
             builder.store(builder.add(now, emitter.number(1)), at)
 
         _loop(emitter, look)
@@ -363,7 +367,7 @@ class _Search:
 
     def _put_first(
         self,
-        fields: Fields,
+        fields: PackedAccess,
         outer: tuple[Value, Value],
         inner: tuple[Value, Value],
         start: Value,
@@ -391,7 +395,7 @@ class _Search:
 
         emitter.count_up(emitter.number(self.size), copy)
 
-    def _arrive(self, fields: Fields, state: Value, order: Value, best: Value) -> None:
+    def _arrive(self, fields: PackedAccess, state: Value, order: Value, best: Value) -> None:
         """Write code that renames elements by their places, and keeps the lesser state.
 
         The word after the state tells whether `best` holds one.
@@ -408,11 +412,11 @@ class _Search:
             self._copy(fields, other, best, self.words)
             fields.put_word(best, self.words, emitter.number(1))
 
-    def _least(self) -> Native:
+    def _least(self) -> LLVMObject:
         function = self._function("least", _VOID, [_WORDS])
         (state,) = function.arguments
         emitter, start = self._begin(function)
-        fields = Fields(emitter)
+        fields = PackedAccess(emitter)
         held, best = fields.buffer(self.words), fields.buffer(self.words)
         order, colours = fields.buffer(self.size), fields.buffer(self.size)
         self._copy(fields, state, held, self.words)
@@ -425,11 +429,11 @@ class _Search:
         emitter.builder.call(self.search, [held, order, colours, groups, best])
         self._copy(fields, best, state, self.words)
         emitter.builder.ret_void()
-        _finish(emitter, start)
+        _finalise_function(emitter, start)
         return function
 
 
-def _loop(emitter: Emitter, body: Callable[[Block], None]) -> None:
+def _loop(emitter: FunctionEmitter, body: Callable[[Block], None]) -> None:
     """Write a loop without end, but for jumps to the block that `body` is given."""
     head, after = emitter.block("again"), emitter.block("enough")
     emitter.go_on_in(head)
@@ -438,16 +442,16 @@ def _loop(emitter: Emitter, body: Callable[[Block], None]) -> None:
     emitter.builder.go_to(after)
 
 
-def _go_to(emitter: Emitter, block: Block, condition: Value) -> None:
+def _branch_if(emitter: FunctionEmitter, block: Block, condition: Value) -> None:
     """Write a jump to `block` where the condition is true."""
     go_on = emitter.block("go_on")
     emitter.builder.cbranch(condition, block, go_on)
     emitter.builder.go_to(go_on)
 
 
-def _finish(emitter: Emitter, start: Block) -> None:
+def _finalise_function(emitter: FunctionEmitter, start: Block) -> None:
     """Join the entry, which has the variables, to the body, and end unreached blocks."""
-    llvm.Builder(emitter.entry).branch(start)
+    llvm.IRBuilder(emitter.entry).branch(start)
     for block in emitter.builder.function.blocks:
         if not block.is_terminated:
-            llvm.Builder(block).unreachable()
+            llvm.IRBuilder(block).unreachable()

@@ -6,31 +6,33 @@ from collections.abc import Iterator
 from typing import Final
 
 from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.emitter import I64, Value, wide
-from modelcheck.explicit.native.layout import WORD
-from modelcheck.explicit.native.symmetry.columns import Run
-from modelcheck.explicit.native.symmetry.fields import Fields, Spot
+from modelcheck.explicit.native.emitter import I64, Value, storage_int_type
+from modelcheck.explicit.native.layout import WORD_BITS
+from modelcheck.explicit.native.symmetry.columns import StridedBits
+from modelcheck.explicit.native.symmetry.fields import BitAddress, PackedAccess
 
-_LARGEST_NETWORK: Final = 24
+_MAX_NETWORK_SIZE: Final = 24
 """How many columns are sorted without a loop."""
 
 
-class Sorting(Fields):
+class ColumnSortEmitter(PackedAccess):
     """Adds to packed values the sorting of columns."""
 
     def sort_columns(
-        self, state: Value, runs: tuple[Run, ...], classes: tuple[tuple[int, ...], ...]
+        self, state: Value, runs: tuple[StridedBits, ...], classes: tuple[tuple[int, ...], ...]
     ) -> None:
         """Write code that sorts the columns of each class of elements, the least first."""
         for members in classes:
             if len(members) > 1:
                 self._sort_class(state, runs, members)
 
-    def _sort_class(self, state: Value, runs: tuple[Run, ...], members: tuple[int, ...]) -> None:
+    def _sort_class(
+        self, state: Value, runs: tuple[StridedBits, ...], members: tuple[int, ...]
+    ) -> None:
         width = sum(run.width for run in runs)
         columns = [self._column(state, runs, member, width) for member in members]
-        if len(members) <= _LARGEST_NETWORK:
-            for low, high in network(len(members)):
+        if len(members) <= _MAX_NETWORK_SIZE:
+            for low, high in batcher_network(len(members)):
                 self._exchange(columns, low, high)
         else:
             columns = self._inserted(columns)
@@ -38,30 +40,34 @@ class Sorting(Fields):
         for member, column in zip(members, columns, strict=True):
             self._put_column(state, runs, member, column)
 
-    def _column(self, state: Value, runs: tuple[Run, ...], member: int, width: int) -> Value:
+    def _column(
+        self, state: Value, runs: tuple[StridedBits, ...], member: int, width: int
+    ) -> Value:
         column = self.emitter.number(0, width)
         for run in runs:
-            here = self.read(Spot(state, run.start + member * run.stride), run.width)
+            here = self.read(BitAddress(state, run.start + member * run.stride), run.width)
             moved = self.builder.shl(column, llvm.Constant(column.type, run.width % max(width, 1)))
             column = self.builder.or_(moved, self.emitter.resized(here, width))
         return column
 
-    def _put_column(self, state: Value, runs: tuple[Run, ...], member: int, column: Value) -> None:
+    def _put_column(
+        self, state: Value, runs: tuple[StridedBits, ...], member: int, column: Value
+    ) -> None:
         offset = 0
         for run in reversed(runs):
             shifted = self.builder.lshr(column, llvm.Constant(column.type, offset))
             mask = self.emitter.number((1 << run.width) - 1)
-            here = self.builder.and_(self.emitter.resized(shifted, WORD), mask)
-            self.fill(Spot(state, run.start + member * run.stride), here, run.width)
+            here = self.builder.and_(self.emitter.resized(shifted, WORD_BITS), mask)
+            self.fill(BitAddress(state, run.start + member * run.stride), here, run.width)
             offset += run.width
 
-    def _clear(self, state: Value, runs: tuple[Run, ...], members: tuple[int, ...]) -> None:
+    def _clear(self, state: Value, runs: tuple[StridedBits, ...], members: tuple[int, ...]) -> None:
         used = 0
         for member in members:
             for run in runs:
                 used |= ((1 << run.width) - 1) << (run.start + member * run.stride)
-        for word in range(-(-used.bit_length() // WORD)):
-            mask = used >> word * WORD & ((1 << WORD) - 1)
+        for word in range(-(-used.bit_length() // WORD_BITS)):
+            mask = used >> word * WORD_BITS & ((1 << WORD_BITS) - 1)
             if mask:
                 kept = self.builder.and_(self.word(state, word), llvm.Constant(I64, ~mask))
                 self.put_word(state, word, kept)
@@ -75,7 +81,7 @@ class Sorting(Fields):
     def _inserted(self, columns: list[Value]) -> list[Value]:
         """Give the columns in order; they mostly are, but for a few that the step changed."""
         builder, number = self.builder, self.emitter.number
-        kind = wide(columns[0].type.width)
+        kind = storage_int_type(columns[0].type.width)
         array = self.emitter.variable(llvm.array(kind, len(columns)))
         first = builder.gep(array, [llvm.Constant(llvm.integer(32), 0)] * 2)
 
@@ -110,7 +116,7 @@ class Sorting(Fields):
         return [builder.load(at(number(place))) for place in range(len(columns))]
 
 
-def network(size: int) -> Iterator[tuple[int, int]]:
+def batcher_network(size: int) -> Iterator[tuple[int, int]]:
     """Give the pairs of places to put in order, one after the other, to sort `size` values.
 
     Source: K. Batcher, "Sorting networks and their applications", AFIPS 1968: odd-even merging.

@@ -6,9 +6,14 @@ import ast
 from typing import Final
 
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import arguments
+from modelcheck.frontend.lowering.arguments import match_arguments
 from modelcheck.frontend.lowering.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.primitives.collections import Method, Methods, cleared, copied
+from modelcheck.frontend.lowering.primitives.collections import (
+    MethodLowering,
+    MethodTable,
+    clear_method,
+    lower_copy,
+)
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import (
     BagBinary,
@@ -18,14 +23,14 @@ from modelcheck.ir.expr import (
     Expr,
     Generator,
     Items,
-    ListDisplay,
+    ListLiteral,
     Local,
-    MapOf,
+    MapComprehension,
     MapValues,
     Total,
 )
 from modelcheck.ir.type_relations.parts import element_type
-from modelcheck.ir.types import INT, BagType, ListType, MapType, StreamType, TupleType
+from modelcheck.ir.types import INT, BagType, IterableType, ListType, MapType, TupleType
 from modelcheck.source.span import Span
 
 _ELEMENT: Final = "the element"
@@ -34,7 +39,7 @@ _ELEMENT: Final = "the element"
 
 def _total(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
     del type_
-    arguments(node, scope, "bag.total()", least=0)
+    match_arguments(node, scope, "bag.total()", least=0)
     return Total(operand, span=scope.span(node))
 
 
@@ -44,46 +49,49 @@ def _counts(operand: Expr, type_: BagType, span: Span) -> tuple[Expr, MapType]:
     count = CountOf(operand, element, span=span)
     each = Generator((_ELEMENT,), False, operand, (), span=span)  # `unpack`
     counts = MapType(type_.element, INT)
-    return MapOf(element, count, (each,), counts, span=span), counts
+    return MapComprehension(element, count, (each,), counts, span=span), counts
 
 
 def _items(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-    arguments(node, scope, "bag.items()", least=0)
+    match_arguments(node, scope, "bag.items()", least=0)
     counts, known = _counts(operand, type_, scope.span(node))
     pair = TupleType((known.key, known.value))
-    return Items(counts, StreamType(pair, ordered=False), span=scope.span(node))
+    return Items(counts, IterableType(pair, ordered=False), span=scope.span(node))
 
 
 def _values(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-    arguments(node, scope, "bag.values()", least=0)
+    match_arguments(node, scope, "bag.values()", least=0)
     counts, known = _counts(operand, type_, scope.span(node))
-    return MapValues(counts, StreamType(known.value, ordered=False), span=scope.span(node))
+    return MapValues(counts, IterableType(known.value, ordered=False), span=scope.span(node))
 
 
-def _bag(op: BagOp) -> Method[BagType]:
+def _bag(op: BagOp) -> MethodLowering[BagType]:
     def change(now: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-        (given,), _ = arguments(node, scope, "bag.update(xs)", least=1)
+        (given,), _ = match_arguments(node, scope, "bag.update(xs)", least=1)
         items = dispatch.lower_expr(given, scope)
         if not isinstance(items.type, BagType):
             items = lower_iterable(given, scope)
             items = Convert(items, BagType(element_type(items.type)), span=items.span)
-        dispatch.checked(items, BagType(type_.element))
+        dispatch.check_type(items, BagType(type_.element))
         return BagBinary(op, now, items, type_, span=scope.span(node))
 
     return change
 
 
 def _no_bag(type_: BagType, span: Span) -> Expr:
-    return Convert(ListDisplay((), ListType(type_.element), span=span), type_, span=span)
+    return Convert(ListLiteral((), ListType(type_.element), span=span), type_, span=span)
 
 
-READING: Final[Methods[BagType]] = {
+PURE_METHODS: Final[MethodTable[BagType]] = {
     "total": _total,
     "items": _items,
     "values": _values,
-    "copy": copied,
+    "copy": lower_copy,
 }
 """The methods that give a value."""
 
-CHANGING: Final[Methods[BagType]] = {"update": _bag(BagOp.UPDATE), "clear": cleared(_no_bag)}
+MUTATING_METHODS: Final[MethodTable[BagType]] = {
+    "update": _bag(BagOp.UPDATE),
+    "clear": clear_method(_no_bag),
+}
 """The methods that change a value in place: statements, not expressions."""

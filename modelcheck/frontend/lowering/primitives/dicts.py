@@ -6,10 +6,14 @@ import ast
 from typing import Final
 
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import arguments
-from modelcheck.frontend.lowering.primitives.collections import Methods, cleared, copied
+from modelcheck.frontend.lowering.arguments import match_arguments
+from modelcheck.frontend.lowering.primitives.collections import (
+    MethodTable,
+    clear_method,
+    lower_copy,
+)
 from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.tuples import no_tuple
+from modelcheck.frontend.lowering.tuples import reject_tuple_constant
 from modelcheck.ir.expr import (
     Conditional,
     Expr,
@@ -17,46 +21,46 @@ from modelcheck.ir.expr import (
     Items,
     Keys,
     Literal,
-    MapDisplay,
+    MapLiteral,
     MapValues,
     Membership,
     Merge,
     Removed,
-    Updated,
+    Store,
 )
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.types import NONE, MapType, StreamType, TupleType
+from modelcheck.ir.types import NONE, IterableType, MapType, TupleType
 
 
 def _get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    given, _ = arguments(node, scope, "d.get(key, default)", least=1, most=2)
+    given, _ = match_arguments(node, scope, "d.get(key, default)", least=1, most=2)
     span = scope.span(node)
     key = dispatch.lower_as(given[0], scope, type_.key)
     if len(given) > 1:
-        default = no_tuple(dispatch.lower_expr(given[1], scope, type_.value))
+        default = reject_tuple_constant(dispatch.lower_expr(given[1], scope, type_.value))
     else:
         default = Literal(None, NONE, span=span)
     return GetOr(operand, key, default, assignable_join(type_.value, default.type), span=span)
 
 
 def _keys(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    arguments(node, scope, "d.keys()", least=0)
-    return Keys(operand, StreamType(type_.key, ordered=False), span=scope.span(node))
+    match_arguments(node, scope, "d.keys()", least=0)
+    return Keys(operand, IterableType(type_.key, ordered=False), span=scope.span(node))
 
 
 def _values(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    arguments(node, scope, "d.values()", least=0)
-    return MapValues(operand, StreamType(type_.value, ordered=False), span=scope.span(node))
+    match_arguments(node, scope, "d.values()", least=0)
+    return MapValues(operand, IterableType(type_.value, ordered=False), span=scope.span(node))
 
 
 def _items(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    arguments(node, scope, "d.items()", least=0)
+    match_arguments(node, scope, "d.items()", least=0)
     pair = TupleType((type_.key, type_.value))
-    return Items(operand, StreamType(pair, ordered=False), span=scope.span(node))
+    return Items(operand, IterableType(pair, ordered=False), span=scope.span(node))
 
 
 def _pop(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    given, _ = arguments(node, scope, "d.pop(key, default)", least=1, most=2)
+    given, _ = match_arguments(node, scope, "d.pop(key, default)", least=1, most=2)
     key = dispatch.lower_as(given[0], scope, type_.key)
     span = scope.span(node)
     removed = Removed(now, key, type_, span=span)
@@ -66,34 +70,34 @@ def _pop(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
 
 
 def _update(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "d.update(other)", least=1)
+    (given,), _ = match_arguments(node, scope, "d.update(other)", least=1)
     other = dispatch.lower_expr(given, scope, type_)
     frozen = isinstance(other.type, MapType) and other.type.frozen
-    dispatch.checked(other, MapType(type_.key, type_.value, frozen=frozen))
+    dispatch.check_type(other, MapType(type_.key, type_.value, frozen=frozen))
     return Merge(now, other, type_, span=scope.span(node))
 
 
 def _setdefault(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    (given, default), _ = arguments(node, scope, "d.setdefault(key, value)", least=2)
+    (given, default), _ = match_arguments(node, scope, "d.setdefault(key, value)", least=2)
     key = dispatch.lower_as(given, scope, type_.key)
     value = dispatch.lower_as(default, scope, type_.value)
     span = scope.span(node)
     kept = GetOr(now, key, value, type_.value, span=span)
-    return Updated(now, key, kept, type_, span=span)
+    return Store(now, key, kept, type_, span=span)
 
 
-READING: Final[Methods[MapType]] = {
+PURE_METHODS: Final[MethodTable[MapType]] = {
     "get": _get,
     "keys": _keys,
     "values": _values,
     "items": _items,
-    "copy": copied,
+    "copy": lower_copy,
 }
 """The methods that give a value."""
 
-CHANGING: Final[Methods[MapType]] = {
+MUTATING_METHODS: Final[MethodTable[MapType]] = {
     "pop": _pop,
-    "clear": cleared(lambda type_, span: MapDisplay((), type_, span=span)),
+    "clear": clear_method(lambda type_, span: MapLiteral((), type_, span=span)),
     "update": _update,
     "setdefault": _setdefault,
 }

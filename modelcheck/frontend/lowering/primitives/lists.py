@@ -6,10 +6,14 @@ import ast
 from typing import Final
 
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import arguments
+from modelcheck.frontend.lowering.arguments import match_arguments
 from modelcheck.frontend.lowering.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.operators import ordered
-from modelcheck.frontend.lowering.primitives.collections import Methods, cleared, copied
+from modelcheck.frontend.lowering.operators import check_orderable
+from modelcheck.frontend.lowering.primitives.collections import (
+    MethodTable,
+    clear_method,
+    lower_copy,
+)
 from modelcheck.frontend.lowering.primitives.sorting import is_descending, lower_sorted_by
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import (
@@ -17,9 +21,9 @@ from modelcheck.ir.expr import (
     Convert,
     CountOf,
     Expr,
-    ListDisplay,
+    IndexOf,
+    ListLiteral,
     Literal,
-    PositionOf,
     Removed,
     Slice,
     Sorted,
@@ -29,30 +33,30 @@ from modelcheck.ir.types import IntType, ListType
 
 
 def _count(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "items.count(x)", least=1)
+    (given,), _ = match_arguments(node, scope, "items.count(x)", least=1)
     element = dispatch.lower_as(given, scope, type_.element)
     return CountOf(operand, element, span=scope.span(node))
 
 
 def _index(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "items.index(x)", least=1)
+    (given,), _ = match_arguments(node, scope, "items.index(x)", least=1)
     element = dispatch.lower_as(given, scope, type_.element)
-    return PositionOf(operand, element, span=scope.span(node))
+    return IndexOf(operand, element, span=scope.span(node))
 
 
 def _append(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "items.append(x)", least=1)
+    (given,), _ = match_arguments(node, scope, "items.append(x)", least=1)
     element = dispatch.lower_as(given, scope, type_.element)
-    single = ListDisplay((element,), ListType(type_.element), span=element.span)
+    single = ListLiteral((element,), ListType(type_.element), span=element.span)
     return Concat(now, single, type_, span=scope.span(node))
 
 
 def _pop(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    arguments(node, scope, "items.pop(index)", least=0, most=1)
-    return Removed(now, last(node, scope), type_, span=scope.span(node))
+    match_arguments(node, scope, "items.pop(index)", least=0, most=1)
+    return Removed(now, pop_index(node, scope), type_, span=scope.span(node))
 
 
-def last(node: ast.Call, scope: Scope) -> Expr:
+def pop_index(node: ast.Call, scope: Scope) -> Expr:
     """Give the index in `items.pop(index)`, or that of the last element."""
     if node.args:
         return dispatch.lower_int(node.args[0], scope)
@@ -60,51 +64,51 @@ def last(node: ast.Call, scope: Scope) -> Expr:
 
 
 def _remove(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "items.remove(x)", least=1)
+    (given,), _ = match_arguments(node, scope, "items.remove(x)", least=1)
     element = dispatch.lower_as(given, scope, type_.element)
     span = scope.span(node)
-    return Removed(now, PositionOf(now, element, span=span), type_, span=span)
+    return Removed(now, IndexOf(now, element, span=span), type_, span=span)
 
 
 def _insert(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (place, given), _ = arguments(node, scope, "items.insert(index, x)", least=2)
+    (place, given), _ = match_arguments(node, scope, "items.insert(index, x)", least=2)
     index = dispatch.lower_int(place, scope)
     element = dispatch.lower_as(given, scope, type_.element)
     span = scope.span(node)
-    single = ListDisplay((element,), type_, span=element.span)
+    single = ListLiteral((element,), type_, span=element.span)
     head = Slice(now, None, index, type_, span=span)
     tail = Slice(now, index, None, type_, span=span)
     return Concat(Concat(head, single, type_, span=span), tail, type_, span=span)
 
 
 def _extend(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "items.extend(xs)", least=1)
+    (given,), _ = match_arguments(node, scope, "items.extend(xs)", least=1)
     items = lower_iterable(given, scope)
     added = Convert(items, ListType(element_type(items.type)), span=items.span)
-    dispatch.checked(added, ListType(type_.element))
+    dispatch.check_type(added, ListType(type_.element))
     return Concat(now, added, type_, span=scope.span(node))
 
 
 def _sort(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
     takes = "items.sort(key=lambda x: ..., reverse=True)"
-    _, named = arguments(node, scope, takes, least=0, most=0, named=("key", "reverse"))
+    _, named = match_arguments(node, scope, takes, least=0, most=0, named=("key", "reverse"))
     descending = is_descending(named, node, scope, takes)
     if "key" in named:
         return lower_sorted_by(now, named["key"], node, scope, descending=descending)
-    ordered(type_.element, now)
+    check_orderable(type_.element, now)
     return Sorted(now, descending, type_, span=scope.span(node))
 
 
-READING: Final[Methods[ListType]] = {"count": _count, "index": _index, "copy": copied}
+PURE_METHODS: Final[MethodTable[ListType]] = {"count": _count, "index": _index, "copy": lower_copy}
 """The methods that give a value."""
 
-CHANGING: Final[Methods[ListType]] = {
+MUTATING_METHODS: Final[MethodTable[ListType]] = {
     "append": _append,
     "pop": _pop,
     "insert": _insert,
     "extend": _extend,
     "remove": _remove,
-    "clear": cleared(lambda type_, span: ListDisplay((), type_, span=span)),
+    "clear": clear_method(lambda type_, span: ListLiteral((), type_, span=span)),
     "sort": _sort,
 }
 """The methods that change a value in place: statements, not expressions."""

@@ -7,10 +7,15 @@ from dataclasses import replace
 from typing import Final
 
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import arguments
+from modelcheck.frontend.lowering.arguments import match_arguments
 from modelcheck.frontend.lowering.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.displays import hashable
-from modelcheck.frontend.lowering.primitives.collections import Method, Methods, cleared, copied
+from modelcheck.frontend.lowering.displays import check_hashable
+from modelcheck.frontend.lowering.primitives.collections import (
+    MethodLowering,
+    MethodTable,
+    clear_method,
+    lower_copy,
+)
 from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import (
     Compare,
@@ -19,11 +24,11 @@ from modelcheck.ir.expr import (
     Relation,
     Removed,
     SetBinary,
-    SetDisplay,
+    SetLiteral,
     SetOp,
 )
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.parts import element_of
+from modelcheck.ir.type_relations.parts import try_element_type
 from modelcheck.ir.types import NEVER, SetType, Type
 
 
@@ -36,8 +41,8 @@ def _as_set(node: ast.expr, scope: Scope, element: Type) -> tuple[Expr, SetType]
     if isinstance(other.type, SetType):
         return other, other.type
     items = lower_iterable(node, scope)
-    type_ = SetType(element_of(items.type) or NEVER)
-    hashable(type_.element, "a member of a set", items)
+    type_ = SetType(try_element_type(items.type) or NEVER)
+    check_hashable(type_.element, "a member of a set", items)
     return Convert(items, type_, span=items.span), type_
 
 
@@ -45,9 +50,9 @@ def _name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else ast.unparse(node.func)
 
 
-def _set_operation(op: SetOp) -> Method[SetType]:
+def _set_operation(op: SetOp) -> MethodLowering[SetType]:
     def read(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        others, _ = arguments(node, scope, f"s.{_name(node)}(other, ...)", least=1, most=9)
+        others, _ = match_arguments(node, scope, f"s.{_name(node)}(other, ...)", least=1, most=9)
         result = operand
         for other in others:
             right, other_type = _as_set(other, scope, type_.element)
@@ -59,9 +64,9 @@ def _set_operation(op: SetOp) -> Method[SetType]:
     return read
 
 
-def _inclusion(relation: Relation) -> Method[SetType]:
+def _inclusion(relation: Relation) -> MethodLowering[SetType]:
     def read(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        (other,), _ = arguments(node, scope, f"s.{_name(node)}(other)", least=1)
+        (other,), _ = match_arguments(node, scope, f"s.{_name(node)}(other)", least=1)
         right, _ = _as_set(other, scope, type_.element)
         return Compare(relation, operand, right, span=scope.span(node))
 
@@ -69,30 +74,30 @@ def _inclusion(relation: Relation) -> Method[SetType]:
 
 
 def _isdisjoint(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-    (other,), _ = arguments(node, scope, "s.isdisjoint(other)", least=1)
+    (other,), _ = match_arguments(node, scope, "s.isdisjoint(other)", least=1)
     span = scope.span(node)
     right, _ = _as_set(other, scope, type_.element)
     common = SetBinary(SetOp.INTERSECTION, operand, right, type_, span=span)
-    return Compare(Relation.EQ, common, SetDisplay((), type_, span=span), span=span)
+    return Compare(Relation.EQ, common, SetLiteral((), type_, span=span), span=span)
 
 
-def _with_one(op: SetOp) -> Method[SetType]:
+def _element_update(op: SetOp) -> MethodLowering[SetType]:
     def change(now: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        (given,), _ = arguments(node, scope, f"s.{_name(node)}(x)", least=1)
+        (given,), _ = match_arguments(node, scope, f"s.{_name(node)}(x)", least=1)
         element = dispatch.lower_as(given, scope, type_.element)
-        single = SetDisplay((element,), type_, span=element.span)
+        single = SetLiteral((element,), type_, span=element.span)
         return SetBinary(op, now, single, type_, span=scope.span(node))
 
     return change
 
 
-def _with_all(op: SetOp) -> Method[SetType]:
+def _bulk_update(op: SetOp) -> MethodLowering[SetType]:
     def change(now: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        others, _ = arguments(node, scope, f"s.{_name(node)}(xs, ...)", least=1, most=9)
+        others, _ = match_arguments(node, scope, f"s.{_name(node)}(xs, ...)", least=1, most=9)
         result = now
         for other in others:
             right, other_type = _as_set(other, scope, type_.element)
-            dispatch.checked(right, replace(other_type, element=type_.element))
+            dispatch.check_type(right, replace(other_type, element=type_.element))
             result = SetBinary(op, result, right, type_, span=scope.span(node))
         return result
 
@@ -100,12 +105,12 @@ def _with_all(op: SetOp) -> Method[SetType]:
 
 
 def _remove(now: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = arguments(node, scope, "s.remove(x)", least=1)
+    (given,), _ = match_arguments(node, scope, "s.remove(x)", least=1)
     element = dispatch.lower_as(given, scope, type_.element)
     return Removed(now, element, type_, span=scope.span(node))
 
 
-READING: Final[Methods[SetType]] = {
+PURE_METHODS: Final[MethodTable[SetType]] = {
     "union": _set_operation(SetOp.UNION),
     "intersection": _set_operation(SetOp.INTERSECTION),
     "difference": _set_operation(SetOp.DIFFERENCE),
@@ -113,18 +118,18 @@ READING: Final[Methods[SetType]] = {
     "issubset": _inclusion(Relation.LE),
     "issuperset": _inclusion(Relation.GE),
     "isdisjoint": _isdisjoint,
-    "copy": copied,
+    "copy": lower_copy,
 }
 """The methods that give a value."""
 
-CHANGING: Final[Methods[SetType]] = {
-    "add": _with_one(SetOp.UNION),
-    "discard": _with_one(SetOp.DIFFERENCE),
+MUTATING_METHODS: Final[MethodTable[SetType]] = {
+    "add": _element_update(SetOp.UNION),
+    "discard": _element_update(SetOp.DIFFERENCE),
     "remove": _remove,
-    "clear": cleared(lambda type_, span: SetDisplay((), type_, span=span)),
-    "update": _with_all(SetOp.UNION),
-    "difference_update": _with_all(SetOp.DIFFERENCE),
-    "intersection_update": _with_all(SetOp.INTERSECTION),
-    "symmetric_difference_update": _with_all(SetOp.SYMMETRIC),
+    "clear": clear_method(lambda type_, span: SetLiteral((), type_, span=span)),
+    "update": _bulk_update(SetOp.UNION),
+    "difference_update": _bulk_update(SetOp.DIFFERENCE),
+    "intersection_update": _bulk_update(SetOp.INTERSECTION),
+    "symmetric_difference_update": _bulk_update(SetOp.SYMMETRIC),
 }
 """The methods that change a value in place: statements, not expressions."""

@@ -11,39 +11,43 @@ import ast
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.frontend.errors.checks import OrderOfUnordered
+from modelcheck.frontend.errors.checks import OrderDependentList
 from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import chosen_before, has_one_parameter, wrong
-from modelcheck.frontend.lowering.branches import has_each_once
-from modelcheck.frontend.lowering.context import Found
-from modelcheck.frontend.lowering.displays import hashable
-from modelcheck.frontend.lowering.operators import ordered
-from modelcheck.frontend.lowering.telling import told_with_article
+from modelcheck.frontend.lowering.arguments import (
+    has_one_parameter,
+    require_deterministic,
+    signature_error,
+)
+from modelcheck.frontend.lowering.branches import has_distinct_elements
+from modelcheck.frontend.lowering.context import LoweringError
+from modelcheck.frontend.lowering.displays import check_hashable
+from modelcheck.frontend.lowering.operators import check_orderable
+from modelcheck.frontend.lowering.telling import format_type_with_article
 from modelcheck.ir.expr import (
     Attribute,
     Compare,
-    Construct,
     Expr,
     Generator,
     Items,
-    ListOf,
+    ListComprehension,
     Literal,
     Local,
+    MakeRecord,
     Narrow,
     Negate,
     Not,
     Relation,
-    SetOf,
+    SetComprehension,
     Sorted,
-    The,
+    UniqueElement,
 )
-from modelcheck.ir.ordered import is_ordered
+from modelcheck.ir.ordered import has_defined_order
 from modelcheck.ir.type_relations.parts import element_type
 from modelcheck.ir.types import (
+    IterableType,
     ListType,
     RecordType,
     SetType,
-    StreamType,
     TupleType,
     is_mutable,
     tuple_type,
@@ -64,12 +68,12 @@ def is_descending(named: Mapping[str, ast.expr], node: ast.Call, scope: Scope, t
         return False
     reverse = dispatch.lower_condition(named["reverse"], scope)
     if not (isinstance(reverse, Literal) and isinstance(reverse.value, bool)):
-        raise wrong(node, scope, takes)
+        raise signature_error(node, scope, takes)
     return reverse.value
 
 
 @dataclass(frozen=True)
-class Keyed:
+class KeyedItems:
     """Items, and the key of each: `name` stands for the item in it."""
 
     items: Expr
@@ -81,50 +85,56 @@ class Keyed:
         """The item of a round."""
         return Local(self.name, element_type(self.items.type), span=self.items.span)
 
-    def rounds(self, *conditions: Expr) -> Generator:
+    def generators(self, *conditions: Expr) -> Generator:
         """Go over the items of which these are true."""
         return Generator((self.name,), False, self.items, conditions, span=self.items.span)
 
     def having(self, key: Local) -> Generator:
         """Go over the items that have a key."""
-        return self.rounds(Compare(Relation.EQ, self.key, key, span=self.key.span))
+        return self.generators(Compare(Relation.EQ, self.key, key, span=self.key.span))
 
 
-def keyed(items: Expr, key: ast.expr, node: ast.Call, scope: Scope) -> Keyed:
+def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope) -> KeyedItems:
     """Give the items with what `key`, a lambda, gives for each.
 
-    Raises: `Found` where that has no order, or leaves open which of two items comes first.
+    Raises: `LoweringError` where that has no order, or leaves open which of two items comes first.
     """
     if not (isinstance(key, ast.Lambda) and has_one_parameter(key.args)):
-        raise wrong(node, scope, f"{ast.unparse(node.func)}(..., key=lambda x: ...)")
-    given = chosen_before(items, node, scope)
+        raise signature_error(node, scope, f"{ast.unparse(node.func)}(..., key=lambda x: ...)")
+    given = require_deterministic(items, node, scope)
     items = _as_values(given)
     element, name = element_type(items.type), key.args.args[0].arg
     with scope.bound({name: element}):
-        value = chosen_before(dispatch.lower_expr(key.body, scope), node, scope)
-    ordered(value.type, value)
-    if not is_ordered(items) and not (has_each_once(given) and _tells_apart(value, name, given)):
+        value = require_deterministic(dispatch.lower_expr(key.body, scope), node, scope)
+    check_orderable(value.type, value)
+    if not has_defined_order(items) and not (
+        has_distinct_elements(given) and _is_injective(value, name, given)
+    ):
         instead = f"let the key end with the element: `key=lambda {name}: (..., {name})`"
-        raise Found(OrderOfUnordered(told_with_article(items.type), instead, span=scope.span(node)))
-    return Keyed(items, name, value)
+        raise LoweringError(
+            OrderDependentList(format_type_with_article(items.type), instead, span=scope.span(node))
+        )
+    return KeyedItems(items, name, value)
 
 
 def lower_sorted_by(
     items: Expr, key: ast.expr, node: ast.Call, scope: Scope, *, descending: bool
 ) -> Expr:
     """Give the list of `items` in the order of what `key` gives for each: see `keyed`."""
-    span, of = scope.span(node), keyed(items, key, node, scope)
+    span, of = scope.span(node), lower_key_function(items, key, node, scope)
     type_ = of.key.type
-    hashable(type_, "a key of `sorted`", of.key)
-    every = SetOf(of.key, (of.rounds(),), SetType(type_), span=span)
+    check_hashable(type_, "a key of `sorted`", of.key)
+    every = SetComprehension(of.key, (of.generators(),), SetType(type_), span=span)
     keys = Sorted(every, descending, ListType(type_), span=span)
     rounds = Generator((_KEY,), False, keys, (), span=span)
     fitting = of.having(Local(_KEY, type_, span=span))
     item, many = of.item, ListType(of.item.type)
-    if is_ordered(of.items):
-        return ListOf(item, (rounds, fitting), many, span=span)
-    alone = ListOf(item, (fitting,), StreamType(item.type, ordered=False), span=span)
-    return ListOf(The(alone, None, item.type, span=span), (rounds,), many, span=span)
+    if has_defined_order(of.items):
+        return ListComprehension(item, (rounds, fitting), many, span=span)
+    alone = ListComprehension(item, (fitting,), IterableType(item.type, ordered=False), span=span)
+    return ListComprehension(
+        UniqueElement(alone, None, item.type, span=span), (rounds,), many, span=span
+    )
 
 
 def _as_values(items: Expr) -> Expr:
@@ -138,16 +148,16 @@ def _as_values(items: Expr) -> Expr:
     )
     together = tuple_type(element.items)
     rounds = Generator(names, True, items, (), span=span)  # `unpack`
-    stream = StreamType(together, ordered=is_ordered(items))
-    return ListOf(Construct(parts, together, span=span), (rounds,), stream, span=span)
+    stream = IterableType(together, ordered=has_defined_order(items))
+    return ListComprehension(MakeRecord(parts, together, span=span), (rounds,), stream, span=span)
 
 
-def _tells_apart(key: Expr, name: str, items: Expr) -> bool:
+def _is_injective(key: Expr, name: str, items: Expr) -> bool:
     """Tell whether no two of some items, which come in no order, have the same key.
 
     Elements are different; of the items of a dict the first parts are.
     """
-    known, element = _parts_told(key, name), element_type(items.type)
+    known, element = _fields_determined_by_key(key, name), element_type(items.type)
     if "" in known or ("0" in known and isinstance(items, Items)):
         return True
     return isinstance(element, RecordType) and known.issuperset(
@@ -155,16 +165,18 @@ def _tells_apart(key: Expr, name: str, items: Expr) -> bool:
     )
 
 
-def _parts_told(key: Expr, name: str) -> frozenset[str]:
+def _fields_determined_by_key(key: Expr, name: str) -> frozenset[str]:
     """Give the fields of an element that can be told from its key, and "" for the element."""
     match key:
         case Local(known) if known == name:
             return frozenset({""})
         case Attribute(operand=Local(known), name=field) if known == name:
             return frozenset({field})
-        case Construct(values):
-            return frozenset[str]().union(*(_parts_told(each, name) for each in values))
+        case MakeRecord(values):
+            return frozenset[str]().union(
+                *(_fields_determined_by_key(each, name) for each in values)
+            )
         case Narrow(operand) | Negate(operand) | Not(operand):
-            return _parts_told(operand, name)
+            return _fields_determined_by_key(operand, name)
         case _:
             return frozenset()
