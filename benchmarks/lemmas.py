@@ -15,14 +15,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from modelcheck.commands.opening import Target, load_target, prepare_spec
-from modelcheck.commands.proofs.strengthening import prove_with_inferred_lemmas
+from modelcheck.commands.common.loader import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.lemma_inference import prove_with_inferred_lemmas
 from modelcheck.ir.module import Typed
-from modelcheck.manifests.search import find_specs
-from modelcheck.semantics.verdict import NO_LIMITS
-from modelcheck.symbolic.induction import EVALUATION, Proved
-from modelcheck.symbolic.pace import CancelledError
-from modelcheck.symbolic.solving import Deadline
+from modelcheck.manifests.discovery import find_specs
+from modelcheck.semantics.results.verdict import NO_LIMITS
+from modelcheck.symbolic.induction.k_induction import EVALUATION, Proved
+from modelcheck.symbolic.smt.cancellation import CancelledError
+from modelcheck.symbolic.smt.solver import Deadline
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
 

@@ -17,19 +17,19 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from modelcheck.commands.opening import Target
-from modelcheck.commands.proofs.declared import reprove_claims
+from modelcheck.commands.common.loader import Target
+from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.module import Module
+from modelcheck.manifests.discovery import find_specs
 from modelcheck.manifests.manifest import Expectation
-from modelcheck.manifests.reading import DEFAULT_MODEL, get_model, manifest_path, read_manifest
-from modelcheck.manifests.search import find_specs
-from modelcheck.report.outcome import Outcome
-from modelcheck.report.sentences import first_paragraph
-from modelcheck.semantics.verdict import Holds
+from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, manifest_path, read_manifest
+from modelcheck.report.descriptions import first_paragraph
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds
 
 ROOT: Final = Path(__file__).parents[1]
 README: Final = ROOT / "README.md"

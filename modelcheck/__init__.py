@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 __version__ = "0.1.0"
 
-FOR_PROGRAMS = {"check": "checking", "CheckError": "errors", "CheckResult": "result"}
+FOR_PROGRAMS = {"check": "check", "CheckError": "errors", "CheckResult": "result"}
 """What programs ask for, beside the words of the language, and the module of `api` that has it."""
 
 if TYPE_CHECKING:
-    from modelcheck.api.checking import check as check
+    from modelcheck.api.check import check as check
     from modelcheck.api.errors import CheckError as CheckError
     from modelcheck.api.result import CheckResult as CheckResult
     from modelcheck.lang import *  # noqa: F403  # what specs are written in

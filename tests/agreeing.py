@@ -18,17 +18,21 @@ from asking_tlc import Answer, UnansweredError, ask_tlc
 from engines import natively
 from library import opened
 
-from modelcheck.commands.opening import PreparedSpec, applicable_parameters, prepare_single_spec
-from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    applicable_parameters,
+    prepare_single_spec,
+)
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.claims import check_assumptions
 from modelcheck.export.tla.module import TlaModule, export
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call, OneOf, Or, Quantified
 from modelcheck.ir.module import Guard
-from modelcheck.ir.walk import walk
-from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.verdict import Holds, PropertyResult, Result, Violated
+from modelcheck.ir.traversal import walk
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.results.verdict import Holds, PropertyResult, Result, Violated
 
 SMALLER: Final[Mapping[str, Mapping[str, str]]] = {
     "causal_broadcast": {"K": "1,1,0"},

@@ -15,21 +15,25 @@ from typing import Any, TypeAlias
 
 from reached import Reachable, Reached, different, of_actions, otherwise
 
-from modelcheck.explicit.reference.domains import all_bindings
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import InternedState, use_context
+from modelcheck.explicit.cpython.domains import all_bindings
+from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.cpython.program import Program
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, NormalModule, Typed
 from modelcheck.ir.values import format_value
-from modelcheck.passes.normalise import normalise
-from modelcheck.passes.sooner import hoist_guards
-from modelcheck.semantics.env import ActionDisabled, EvaluationError
-from modelcheck.semantics.interpret import claim_holds, initial_states, successors
-from modelcheck.semantics.membership import enumerate_type
-from modelcheck.semantics.normal import (
+from modelcheck.passes.guard_hoisting import hoist_guards
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.interpreter.environment import ActionDisabled, EvaluationError
+from modelcheck.semantics.interpreter.guarded_commands import (
     normal_claim_holds,
     normal_initial_states,
     normal_successors,
+)
+from modelcheck.semantics.interpreter.transition_system import (
+    claim_holds,
+    initial_states,
+    successors,
 )
 from modelcheck.semantics.trace import Binding, State, Step
 

@@ -12,14 +12,14 @@ from unittest.mock import patch
 from engines import means, natively, program_of
 from made_up.specs import MadeUp
 
-from modelcheck.explicit.native.explore import explore_with_sparse_sets
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.native.starts import BAD_START, JIT_THRESHOLD
-from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.watch import LimitMonitor
-from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Result, Violated
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.native import explore_with_sparse_sets
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.limits import LimitMonitor
+from modelcheck.explicit.search.initial_states import BAD_START, JIT_THRESHOLD
+from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
 STATES_EACH: Final = 40
@@ -59,7 +59,7 @@ def compare(
     care = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.QUICK  # which takes half the time
     few = JIT_THRESHOLD if number % 4 else 0  # without a few, `@init` is compiled
     try:
-        with patch("modelcheck.explicit.native.starts.JIT_THRESHOLD", few):
+        with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", few):
             found = natively(program, options, workers=1 + number % 5 % 2, cares=(care,))
     except Unsupported as unsupported:
         return Counter(["without a start" if unsupported.why == BAD_START else "left"])
@@ -74,7 +74,7 @@ def compare_sparse(made: MadeUp, folder: Path, number: int) -> Counter[str]:
     Of every other spec, only of those that may have some members.
     """
     most = (0, 2, 1, 4)[number % 4]
-    sparse = "modelcheck.explicit.native.sparse.LARGEST"
+    sparse = "modelcheck.explicit.codegen.sparse_set.LARGEST"
     with patch(f"{__name__}.natively", _sparsely), patch(sparse, most):
         return compare(made, folder, number)
 

@@ -30,22 +30,22 @@ from made_up.pen import Pen, roll_of
 from tabulate import tabulate
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import prepare_single_spec
-from modelcheck.commands.proofs.declared import reprove_claims
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.size import bit_width
-from modelcheck.manifests.given import RawParameters
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Limits, Result, Violated
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds, Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.symbolic.induction import EVALUATION
-from modelcheck.symbolic.unsized import proving
+from modelcheck.symbolic.first_order import induction
+from modelcheck.symbolic.induction.k_induction import EVALUATION
 
 REPORTS: Final = Path(__file__).parents[1] / "reports"
 STATES: Final = 500
@@ -349,12 +349,12 @@ def compare_all(
 @contextmanager
 def _short_searches() -> Generator[None]:
     """Let a proof for every size that takes long be given up, after the same work everywhere."""
-    before = proving._SHORT, proving._RESTART_SCHEDULE  # noqa: SLF001  # nobody else sets them
-    proving._SHORT, proving._RESTART_SCHEDULE = (30,), (30, 30)  # noqa: SLF001
+    before = induction._SHORT, induction._RESTART_SCHEDULE  # noqa: SLF001  # nobody else sets them
+    induction._SHORT, induction._RESTART_SCHEDULE = (30,), (30, 30)  # noqa: SLF001
     try:
         yield
     finally:
-        proving._SHORT, proving._RESTART_SCHEDULE = before  # noqa: SLF001
+        induction._SHORT, induction._RESTART_SCHEDULE = before  # noqa: SLF001
 
 
 def _known(kept: Path | None) -> dict[int, Counter[str]]:

@@ -31,9 +31,9 @@ from library import names as library_names
 from made_up.pen import Pen, roll_of
 from made_up.runs import Question, question
 
-from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.explore import explore
 
 PAGE: Final = Path(__file__).parents[1] / "reports" / "tlc.md"
 

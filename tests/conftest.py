@@ -23,7 +23,7 @@ from hypothesis import settings
 from reviewed import Golden
 from schema import faults
 
-from modelcheck.report import findings_json
+from modelcheck.report import json_diagnostics
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # As of a shell's job in the background, which hands it on: Ctrl-C is tested all the same.
@@ -131,7 +131,7 @@ def _described() -> Generator[None]:
         return text
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(findings_json, "json", SimpleNamespace(dumps=dumps))
+        patch.setattr(json_diagnostics, "json", SimpleNamespace(dumps=dumps))
         yield
 
 

@@ -10,16 +10,16 @@ from typing import Final
 from depth import IS_FULL
 from library import spec_of
 
-from modelcheck.commands import opening
-from modelcheck.explicit.native.cache import default_cache
-from modelcheck.explicit.native.explore import NativeOptions, explore
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.commands.common import loader
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.native import NativeOptions, explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.jit.cache import default_cache
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.digest import digest_of
-from modelcheck.semantics.verdict import NO_SYMMETRY, Result
+from modelcheck.semantics.results.verdict import NO_SYMMETRY, Result
 
 _PROJECT: Final = Path(__file__).parents[1]
 
@@ -27,8 +27,8 @@ _PROJECT: Final = Path(__file__).parents[1]
 def program_of(path: Path, name: str, **parameters: str) -> Program:
     """Give what the class of a spec runs; files of the project are opened once."""
     if path.is_relative_to(_PROJECT):
-        return opening.program_of(spec_of(path, name, *parameters.items()))
-    return opening.program_of(lower(load_spec_file(path, parameters), name))
+        return loader.program_of(spec_of(path, name, *parameters.items()))
+    return loader.program_of(lower(load_spec_file(path, parameters), name))
 
 
 def means(

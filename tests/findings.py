@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TypeAlias
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
-from modelcheck.frontend.unknowns import analyse_symbolic_parameters
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.parametric.symbolic_parameters import analyse_symbolic_parameters
+from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 
 Places: TypeAlias = list[tuple[int, str]]

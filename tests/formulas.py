@@ -14,16 +14,20 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value, format_value
-from modelcheck.semantics.env import ActionDisabled, EvaluationError
-from modelcheck.semantics.interpret import claim_holds, initial_states, successors
-from modelcheck.semantics.membership import enumerate_type
+from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.interpreter.environment import ActionDisabled, EvaluationError
+from modelcheck.semantics.interpreter.transition_system import (
+    claim_holds,
+    initial_states,
+    successors,
+)
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
-from modelcheck.symbolic.leaves import BoolLeaf, Leaf, decode, flatten, leaves
-from modelcheck.symbolic.numbers import SymbolicInt
-from modelcheck.symbolic.system import ClaimTerms, Transition, TransitionSystem
-from modelcheck.symbolic.terms import Formula, Substitution, Term, as_term, z3
-from modelcheck.symbolic.unrolling import Unrolling
-from modelcheck.symbolic.values import lift
+from modelcheck.symbolic.encoding.transition_system import ClaimTerms, Transition, TransitionSystem
+from modelcheck.symbolic.encoding.unrolling import Unrolling
+from modelcheck.symbolic.smt.integers import SymbolicInt
+from modelcheck.symbolic.smt.terms import Formula, Substitution, Term, as_term, z3
+from modelcheck.symbolic.values.flattening import BoolLeaf, Leaf, decode, flatten, leaves
+from modelcheck.symbolic.values.types import lift
 
 MOST_AFTER: Final = 4
 """Of how many steps out of a state claims are asked."""

@@ -8,7 +8,7 @@ from typing import Final
 
 from made_up.runs import CONDITIONS, Question
 
-from modelcheck.semantics.formula import (
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,

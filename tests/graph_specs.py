@@ -7,7 +7,7 @@ from typing import Final
 
 from made_up.runs import Question
 
-from modelcheck.semantics.formula import (
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,

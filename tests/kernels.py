@@ -8,14 +8,14 @@ from dataclasses import dataclass, field
 from functools import cache
 from itertools import pairwise
 
-from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.jit import Kernel, OptLevel, compile_module, load_kernel
-from modelcheck.explicit.native.kernel.build import add_kernel
-from modelcheck.explicit.native.kernel.code import U64, Array, FunctionBuilder, define
-from modelcheck.explicit.native.kernel.fields import DEADLOCK, RAISED
-from modelcheck.explicit.native.kernel.indexes import IDS_32, StateIdFormat
-from modelcheck.explicit.native.searched import ClaimMasks, SearchConfig, SearchResult, Successors
-from modelcheck.semantics.verdict import Reason
+from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
+from modelcheck.explicit.abi.state_ids import IDS_32, StateIdFormat
+from modelcheck.explicit.codegen import llvm
+from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define
+from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
+from modelcheck.explicit.kernel.entry_points import add_kernel
+from modelcheck.explicit.search.interface import ClaimMasks, SearchConfig, SearchResult, Successors
+from modelcheck.semantics.results.verdict import Reason
 
 # The claims of graphs, as bits.
 OUTSIDE, FINAL, CLAIM, COVER = 1, 2, 4, 8

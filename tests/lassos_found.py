@@ -18,9 +18,9 @@ from itertools import combinations, pairwise
 
 from made_up.runs import MadeGraph, Question
 
-from modelcheck.explicit.lassos.graph import StateLasso, positions_of
-from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.semantics.formula import (
+from modelcheck.explicit.liveness.automata.emptiness import find_lasso
+from modelcheck.explicit.liveness.automata.graph import StateLasso, positions_of
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,
@@ -29,7 +29,7 @@ from modelcheck.semantics.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.lasso import (
+from modelcheck.semantics.ltl.lasso import (
     Lasso,
     Position,
     is_fair,

@@ -9,9 +9,9 @@ from typing import Final
 import pytest
 from reached import Reachable
 
-from modelcheck.frontend.loading import LoadedFile, load_spec_file
-from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.manifests.search import find_specs
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.manifests.discovery import find_specs
 
 SPECS: Final = find_specs(Path(__file__).parents[1] / "specs")
 

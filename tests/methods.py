@@ -16,19 +16,26 @@ from made_up.specs import MadeUp
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.check import check
-from modelcheck.commands.examining import SpecResult
-from modelcheck.commands.means import Engine, EngineOptions
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.runner import SpecResult
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.size import bit_width
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Inconclusive, Limits, Reason, Result, Violated
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import (
+    Holds,
+    Inconclusive,
+    Limits,
+    Reason,
+    Result,
+    Violated,
+)
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.symbolic.terms import z3
+from modelcheck.symbolic.smt.terms import z3
 
 DEPTH: Final = 3
 """How long the runs are that are looked at."""

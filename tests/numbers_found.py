@@ -14,17 +14,17 @@ from depth import IS_FULL
 from library import SPECS, main, opened
 
 from modelcheck.commands.check import check
-from modelcheck.commands.engines import explore
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
-from modelcheck.commands.request import CheckRequest
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
+from modelcheck.commands.common.request import CheckRequest
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.manifests.manifest import Expectation, TimeClass
-from modelcheck.manifests.reading import read_manifest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Violated
+from modelcheck.manifests.parser import read_manifest
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds, Violated
 
 ROOT = Path(__file__).parents[1]
 

@@ -16,7 +16,7 @@ SOURCE: Final = Path(__file__).parents[1] / "modelcheck"
 LOWERING: Final = "frontend/lowering"
 TABLES: Final = {
     "words.py": "",
-    "primitives/functions.py": "",
+    "frontend/lowering/primitives/builtin_functions.py": "",
     "primitives/sets.py": "set.",
     "primitives/dicts.py": "dict.",
     "primitives/lists.py": "list.",
@@ -25,9 +25,9 @@ TABLES: Final = {
 """Where functions and methods are declared, and what stands before their names."""
 NODES: Final = {each.__name__: each for each in get_args(Expr)}
 ENGINES: Final = {
-    "meaning": ("semantics/evaluate.py", "evaluate"),
-    "machine code": ("explicit/native/expressions.py", "_value"),
-    "formula": ("symbolic/evaluate.py", "evaluate"),
+    "meaning": ("semantics/interpreter/expressions.py", "evaluate"),
+    "machine code": ("explicit/codegen/lowering/expressions.py", "_value"),
+    "formula": ("symbolic/encoding/expressions.py", "evaluate"),
 }
 """Where each engine has a case for each expression."""
 
@@ -152,8 +152,8 @@ Each is declared once, with the arguments that it takes and their types.
 _MIDDLE: Final = """
 ## Expressions
 
-The meaning stands in `semantics/evaluate.py`, the machine code in `explicit/native/expressions.py`,
-the formula in `symbolic/evaluate.py`: a case for each expression, and here the function that it
+The meaning stands in `semantics/interpreter/expressions.py`, the machine code in `explicit/codegen/lowering/expressions.py`,
+the formula in `symbolic/encoding/expressions.py`: a case for each expression, and here the function that it
 calls. Where there is none, the engine says that it cannot, or goes through the elements without
 making a value of them. What all must give is what CPython gives.
 

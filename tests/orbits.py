@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from itertools import permutations, product
 from typing import Any
 
-from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.binding import binding
-from modelcheck.explicit.native.layout import Layout, layout_fields
-from modelcheck.explicit.native.packing import pack_state, unpack_state
-from modelcheck.explicit.native.symmetry.canonical import emit_canonical
-from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
-from modelcheck.explicit.native.symmetry.renaming import Permutation, permute_state
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import use_context
-from modelcheck.explicit.reference.steps import StepError, TransitionSystem
+from modelcheck.explicit.abi.layout import Layout, layout_fields
+from modelcheck.explicit.abi.packing import pack_state, unpack_state
+from modelcheck.explicit.codegen import llvm
+from modelcheck.explicit.codegen.llvm.binding import binding
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.symmetry.canonical import emit_canonical
+from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
+from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state
 from modelcheck.ir.module import Field
 from modelcheck.semantics.trace import State
 

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.opening import load_target, one_target, prepare_spec
+from modelcheck.commands.common.loader import load_target, one_target, prepare_spec
 from modelcheck.commands.proofs.recheck import build_certificate
-from modelcheck.commands.proofs.theories import encode_spec
-from modelcheck.semantics.certificate import Certificate, InductionProof, Obligation
-from modelcheck.symbolic.induction import goals, lemmas, no_error_goal
-from modelcheck.symbolic.pace import never_cancel
-from modelcheck.symbolic.solving import Deadline
+from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.semantics.results.certificate import Certificate, InductionProof, Obligation
+from modelcheck.symbolic.induction.k_induction import goals, lemmas, no_error_goal
+from modelcheck.symbolic.smt.cancellation import never_cancel
+from modelcheck.symbolic.smt.solver import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from modelcheck.symbolic.pace import CancellationCheck
+    from modelcheck.symbolic.smt.cancellation import CancellationCheck
 
 
 def certificate_of(

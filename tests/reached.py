@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from modelcheck.commands.opening import program_of
-from modelcheck.explicit.reference.running import InternedState, use_context
-from modelcheck.explicit.reference.steps import StepError, TransitionSystem
-from modelcheck.frontend.lower import LoadedSpec
+from modelcheck.commands.common.loader import program_of
+from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.ir.module import Module, Typed
 from modelcheck.semantics.trace import State, Step
 

@@ -29,7 +29,7 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.module import Clause, Module, NormalModule
 from modelcheck.ir.stmt import Place, Stmt
 from modelcheck.ir.types import Type
-from modelcheck.passes.marked import instrument_claims
+from modelcheck.passes.coverage_instrumentation import instrument_claims
 
 MADE_BY_PASSES: Final = frozenset(
     each.__name__ for each in (Let, Fold, MakeTuple, TupleItem, *get_args(Clause))

@@ -15,9 +15,9 @@ from typing import Final, TypeAlias
 from agreement import DisagreementError
 from reached import Reachable, states_after
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
-from modelcheck.frontend.open_sorts import analyse_unbounded_sorts
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.parametric.unbounded_sorts import analyse_unbounded_sorts
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
     Expr,
@@ -28,37 +28,25 @@ from modelcheck.ir.expr import (
     SetComprehension,
 )
 from modelcheck.ir.module import Bind, GuardedCommand, Module, NormalClaim
+from modelcheck.ir.traversal import Node, walk
 from modelcheck.ir.types import IterableType, MapType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Atom, MapValue, Record, format_value
 from modelcheck.ir.values import Value as Known
-from modelcheck.ir.walk import Node, walk
-from modelcheck.passes.facts import is_total
-from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.env import ActionDisabled, EvaluationError
-from modelcheck.semantics.interpret import claim_holds
-from modelcheck.semantics.membership import enumerate_type, is_instance
+from modelcheck.passes.expr_properties import is_total
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
+from modelcheck.semantics.interpreter.environment import ActionDisabled, EvaluationError
+from modelcheck.semantics.interpreter.transition_system import claim_holds
 from modelcheck.semantics.trace import State, Step
-from modelcheck.symbolic.terms import (
-    Formula,
-    Substitution,
-    Term,
-    as_term,
-    conj,
-    conj_all,
-    disj_all,
-    iff,
-    neg,
-    z3,
-)
-from modelcheck.symbolic.unsized.laws import is_cardinality
-from modelcheck.symbolic.unsized.scope import CardinalityDefinition
-from modelcheck.symbolic.unsized.system import (
+from modelcheck.symbolic.first_order.cardinality_axioms import is_cardinality
+from modelcheck.symbolic.first_order.environment import CardinalityDefinition
+from modelcheck.symbolic.first_order.transition_system import (
     EncodedClaim,
     FirstOrderSystem,
     SymbolicState,
     Transition,
 )
-from modelcheck.symbolic.unsized.values import (
+from modelcheck.symbolic.first_order.values import (
     NOTHING,
     Cases,
     Element,
@@ -69,6 +57,18 @@ from modelcheck.symbolic.unsized.values import (
     Struct,
     Truth,
     Value,
+)
+from modelcheck.symbolic.smt.terms import (
+    Formula,
+    Substitution,
+    Term,
+    as_term,
+    conj,
+    conj_all,
+    disj_all,
+    iff,
+    neg,
+    z3,
 )
 
 _INTEGERS: Final[tuple[Term, ...]] = tuple(map(z3.IntVal, range(-3, 9)))

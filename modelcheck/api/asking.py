@@ -14,7 +14,7 @@ from typing import IO, TYPE_CHECKING, Final
 from modelcheck.api.errors import CheckError, Finding
 
 if TYPE_CHECKING:
-    from modelcheck.api.question import WorkerRequest, WorkerResponse
+    from modelcheck.api.messages import WorkerRequest, WorkerResponse
 
 _SERVE: Final = """
 import os, pickle, sys

@@ -1,4 +1,4 @@
-"""Why there is no result, for programs."""
+"""`CheckError` and the diagnostics it carries."""
 
 from __future__ import annotations
 

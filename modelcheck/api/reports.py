@@ -1,17 +1,17 @@
-"""The reports of a check for programs: those that `mc check` writes."""
+"""Render an outcome in any `mc check --report` format, for `CheckResult.report`."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.forms import join_reports, render_outcome
-from modelcheck.report.outcome import filter_outcome
-from modelcheck.report.rows import RenderOptions
+from modelcheck.report.formats import join_reports, render_outcome
+from modelcheck.report.results.outcome import filter_outcome
+from modelcheck.report.terminal.layout import RenderOptions
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
 
 
 def report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:

@@ -1,4 +1,4 @@
-"""What a check tells a program: frozen values, which any version after this one has as well."""
+"""Public, immutable result types returned by `check()`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from modelcheck.lang.values import Map
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
 
 Verdict: TypeAlias = Literal["holds", "holds within", "violated", "inconclusive"]
 Form: TypeAlias = Literal["text", "json", "html", "itf", "mermaid", "dot"]

@@ -16,17 +16,17 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, BinaryIO
 
-from modelcheck.api.answering import handle_request
-from modelcheck.api.question import WorkerRequest
-from modelcheck.host.aside import start_daemon_thread
+from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.worker import handle_request
+from modelcheck.host.daemon_thread import start_daemon_thread
 from modelcheck.host.endings import flush_and_exit, outliving
-from modelcheck.host.pace import tune_runtime
-from modelcheck.source.exits import ExitCode
+from modelcheck.host.runtime_tuning import tune_runtime
+from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Generator
 
-    from modelcheck.api.question import WorkerResponse
+    from modelcheck.api.messages import WorkerResponse
 
 
 def serve(asking: BinaryIO) -> None:

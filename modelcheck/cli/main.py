@@ -1,4 +1,4 @@
-"""`mc`: arguments in, exit code out."""
+"""Entry point of the `mc` command."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from modelcheck.host.endings import flush_and_exit, outliving
 from modelcheck.host.interrupts import latch_interrupts
-from modelcheck.host.pace import tune_runtime
+from modelcheck.host.runtime_tuning import tune_runtime
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -52,7 +52,7 @@ def run(arguments: Sequence[str]) -> int:
     """Run `mc` with `arguments`, and give the exit code; no exception leaves it."""
     try:
         with latch_interrupts():
-            from modelcheck.cli.commands import dispatch  # slow: Ctrl-C may come before
+            from modelcheck.cli.app import dispatch  # slow: Ctrl-C may come before
 
             return dispatch(arguments)
     except KeyboardInterrupt:

@@ -1,4 +1,4 @@
-"""The options that several commands share, and how their values are read."""
+"""Command-line options shared by several subcommands."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from typing import Any, Final, TypeVar
 import click
 
 from modelcheck.cli.output import is_stdout, print_error
-from modelcheck.cli.values import DurationType, NonEmptyStringType, ParameterType, SizeType
-from modelcheck.commands.engines import MAX_WORKERS
-from modelcheck.commands.errors import NoSymmetry
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.report.forms import CI_FORMATS, TRACE_FORMATS
+from modelcheck.cli.param_types import DurationType, NonEmptyStringType, ParameterType, SizeType
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import MAX_WORKERS
+from modelcheck.commands.common.errors import NoSymmetry
+from modelcheck.report.formats import CI_FORMATS, TRACE_FORMATS
 from modelcheck.source.diagnostic import ConfigError
 
 _F = TypeVar("_F", bound=Callable[..., Any])  # Any: click passes what the options say

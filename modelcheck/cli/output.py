@@ -1,4 +1,4 @@
-"""Where text goes: reports to standard output or a file, findings to standard error."""
+"""Write to stdout and stderr, and write report files atomically."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from io import TextIOWrapper
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TextIO
 
-from modelcheck.cli.protecting import Generated, check_generated
+from modelcheck.cli.overwrite_guard import Generated, check_generated
 from modelcheck.host.atomic_write import write_atomically
-from modelcheck.report.style import ANSI_ESCAPES, Styler, ansi_color, no_color
+from modelcheck.report.terminal.style import ANSI_ESCAPES, Styler, ansi_color, no_color
 from modelcheck.source.decoding import encode_like
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.visible import escape_controls_multiline
+from modelcheck.source.quoting import escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from modelcheck.report.rows import RenderOptions
+    from modelcheck.report.terminal.layout import RenderOptions
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile
 
@@ -103,7 +103,7 @@ def print_diagnostics(
 
     `sources` has the files they point into, where they were read.
     """
-    from modelcheck.commands.opening import sources_of
+    from modelcheck.commands.common.loader import sources_of
     from modelcheck.source.render import render
 
     known = sources_of(diagnostics) if sources is None else sources
@@ -117,7 +117,7 @@ def terminal_options(
 
     It has 60 to 100 columns, 100 where nothing says how wide it is.
     """
-    from modelcheck.report.rows import RenderOptions  # slow to load: see `main`
+    from modelcheck.report.terminal.layout import RenderOptions  # slow to load: see `main`
 
     terminal = sys.stdout.isatty()
     said = terminal or bool(os.environ.get("COLUMNS"))
@@ -240,6 +240,6 @@ def _is_stream(path: Path) -> bool:
 
 
 def _unwritable(path: str, why: str) -> Diagnostic:
-    from modelcheck.commands.errors import UnwritableReport
+    from modelcheck.commands.common.errors import UnwritableReport
 
     return UnwritableReport(path, why)

@@ -6,22 +6,22 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.engines import native_options
-from modelcheck.commands.judgement import spec_status
+from modelcheck.commands.common.engines import native_options
+from modelcheck.commands.common.exit_status import spec_status
 from modelcheck.commands.remembering import question_of, recall
-from modelcheck.explicit.native.unsupported import NeedsReferenceEngine
+from modelcheck.explicit.abi.errors import NeedsReferenceEngine
 from modelcheck.explicit.options import Options
-from modelcheck.report.outcome import Outcome, Timings
-from modelcheck.semantics.within import relative_to_constraints
+from modelcheck.report.results.outcome import Outcome, Timings
+from modelcheck.semantics.results.state_constraints import relative_to_constraints
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.commands.examining import SpecResult
+    from modelcheck.commands.common.request import CheckRequest
+    from modelcheck.commands.common.runner import SpecResult
     from modelcheck.commands.remembering import Answer
-    from modelcheck.commands.request import CheckRequest
-    from modelcheck.explicit.reference.watch import Observer
-    from modelcheck.semantics.verdict import Result
+    from modelcheck.explicit.limits import Observer
+    from modelcheck.semantics.results.verdict import Result
 
 
 def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
@@ -56,7 +56,9 @@ def _again(request: CheckRequest, observer: Observer | None) -> Outcome | None:
     end = time.perf_counter()
     result = relative_to_constraints(result, answer.module, request.within)
     if result.unread:
-        from modelcheck.commands.in_vain import unused_ghost_warning  # few results have some
+        from modelcheck.commands.common.unused_ghosts import (
+            unused_ghost_warning,  # few results have some
+        )
 
         result = replace(
             result, note=result.note or unused_ghost_warning(answer.spec, answer.module, result)
@@ -79,8 +81,8 @@ def _again(request: CheckRequest, observer: Observer | None) -> Outcome | None:
 
 def _explored(answer: Answer, request: CheckRequest, observer: Observer | None) -> Result:
     # Loads LLVM, which some systems cannot.
-    from modelcheck.explicit.native.again import explore_again
-    from modelcheck.explicit.native.code import Source
+    from modelcheck.explicit.engines.result_cache import explore_again
+    from modelcheck.explicit.jit.tiered_compilation import Source
 
     names = frozenset(request.properties) if request.properties else None
     options = Options(request.limits, request.keep_going, names)

@@ -1,4 +1,4 @@
-"""Bounded model checking by z3, joined with the front end and the replay of runs."""
+"""Implementation of `mc bmc`: bounded model checking with z3."""
 
 from __future__ import annotations
 
@@ -8,24 +8,23 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final
 
-from modelcheck.commands.bounded_runs import check_liveness_bounded
+from modelcheck.commands.bmc_liveness import check_liveness_bounded
 from modelcheck.commands.check import check_with
-from modelcheck.commands.examining import SpecResult
-from modelcheck.commands.opening import PreparedSpec
+from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.runner import SpecResult
 from modelcheck.commands.proofs.errors import NotEncodable
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.judged import LivenessResult, merge_results
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
+from modelcheck.explicit.limits import LimitMonitor, Progress
+from modelcheck.explicit.liveness.checker import inconclusive_liveness
+from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.claims import check_assumptions
-from modelcheck.explicit.reference.confirm import complete_by_replay
-from modelcheck.explicit.reference.findings import Hit, HitLog, LocatedHit
-from modelcheck.explicit.reference.liveness import inconclusive_liveness
-from modelcheck.explicit.reference.watch import LimitMonitor, Progress
+from modelcheck.explicit.traces.validation import complete_by_replay
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.trace import Trace
-from modelcheck.semantics.verdict import (
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.results.verdict import (
     Inconclusive,
     Limits,
     Method,
@@ -34,19 +33,24 @@ from modelcheck.semantics.verdict import (
     Result,
     Statistics,
 )
+from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.algebra import EncodingError
-from modelcheck.symbolic.bounded import BmcOptions, BmcResult, explore
-from modelcheck.symbolic.making import (
+from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult, explore
+from modelcheck.symbolic.encoding.encoder import (
     MAX_EXPANDED_BINDINGS,
     SpecialisedTransitions,
     encode_for_reachable_states,
     encode_system,
 )
-from modelcheck.symbolic.numbers import BitVectorEncoding, TooWideError
-from modelcheck.symbolic.pace import CancelledError, memory_watchdog, translate_z3_errors
-from modelcheck.symbolic.solving import Deadline
-from modelcheck.symbolic.text import show_system
+from modelcheck.symbolic.encoding.smtlib_printer import show_system
+from modelcheck.symbolic.smt.cancellation import (
+    CancelledError,
+    memory_watchdog,
+    translate_z3_errors,
+)
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, TooWideError
+from modelcheck.symbolic.smt.solver import Deadline
+from modelcheck.symbolic.values.algebra import EncodingError
 
 DEFAULT_MAX_DEPTH: Final = 20
 """Up to how many steps runs are looked at, where nothing else is said."""

@@ -1,4 +1,4 @@
-"""The work of `mc check`: a search of each spec, and of its broken twins."""
+"""Implementation of `mc check`: model-check each spec and its variants."""
 
 from __future__ import annotations
 
@@ -8,34 +8,34 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.commands.engines import explore_with_snapshot
-from modelcheck.commands.errors import ExclusiveOptions
-from modelcheck.commands.judgement import compare_violations, variant_status
-from modelcheck.commands.opening import (
+from modelcheck.commands.common.engines import explore_with_snapshot
+from modelcheck.commands.common.errors import ExclusiveOptions
+from modelcheck.commands.common.exit_status import compare_violations, variant_status
+from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
     lemmas_shown_first,
     own_parameters,
     select_variants,
 )
-from modelcheck.commands.rejected import RejectedSpec
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.remembering import question_of, remember
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.watch import (
+from modelcheck.explicit.limits import (
     Observer,
 )
-from modelcheck.frontend.loading import SpecClass
-from modelcheck.manifests.given import RawParameters
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Result, Violated
-from modelcheck.semantics.within import relative_to_constraints
+from modelcheck.explicit.options import Options
+from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.state_constraints import relative_to_constraints
+from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.native.again import SearchRecord  # which loads LLVM
+    from modelcheck.explicit.engines.result_cache import SearchRecord  # which loads LLVM
 
-from modelcheck.commands.examining import (
+from modelcheck.commands.common.runner import (
     SpecContext,
     SpecResult,
     check_constraints,
@@ -72,7 +72,7 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[S
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
     """Say of each run that breaks a claim after which step it cannot be averted any more."""
-    from modelcheck.explicit.reference.explaining import first_doomed_step  # few calls need it
+    from modelcheck.explicit.explanation.explainer import first_doomed_step  # few calls need it
 
     return replace(
         result,

@@ -1,4 +1,4 @@
-"""The pages of specs, made from the specs themselves."""
+"""Implementation of `mc doc`: collect the documentation of a spec and its variants."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from modelcheck.commands.opening import (
+from modelcheck.commands.common.loader import (
     NoteCallback,
     Target,
     applicable_parameters,
@@ -19,16 +19,15 @@ from modelcheck.commands.opening import (
     targets,
     twins,
 )
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.frontend.loading import LoadedFile, SpecClass
-from modelcheck.frontend.lower import LoadedSpec
-from modelcheck.frontend.texts import attribute_docstrings
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
+from modelcheck.frontend.pipeline import LoadedSpec
+from modelcheck.frontend.syntax.attribute_docstrings import attribute_docstrings
 from modelcheck.ir.module import GuardedCommand, Typed
 from modelcheck.ir.temporal import FairKind
-from modelcheck.manifests.given import RawParameters
-from modelcheck.passes.normalise import normalise
-from modelcheck.report.doc import SpecDoc, VariantDoc
-from modelcheck.report.doc_text import spec_page
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.passes.normal_form import normalise
+from modelcheck.report.markdown.spec_page import SpecDoc, VariantDoc, spec_page
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 LowerSpec: TypeAlias = Callable[[SpecClass, RawParameters], LoadedSpec]

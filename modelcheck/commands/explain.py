@@ -1,4 +1,4 @@
-"""Every finding of every package, and the page that explains it."""
+"""Registry of all diagnostics, and lookup of their explanation pages."""
 
 from __future__ import annotations
 
@@ -6,26 +6,27 @@ from importlib.resources import files
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.errors import USAGE_DIAGNOSTICS, UnknownCode
+from modelcheck.commands.common.errors import SWEEP_DIAGNOSTICS, USAGE_DIAGNOSTICS, UnknownCode
 from modelcheck.commands.mutants.errors import MUTATION
-from modelcheck.commands.proofs.certificate_errors import CERTIFICATE_DIAGNOSTICS
-from modelcheck.commands.proofs.errors import PROVING
-from modelcheck.commands.proofs.searching_errors import INFERENCE_DIAGNOSTICS
-from modelcheck.commands.sweep_errors import SWEEP_DIAGNOSTICS
+from modelcheck.commands.proofs.errors import (
+    CERTIFICATE_DIAGNOSTICS,
+    INFERENCE_DIAGNOSTICS,
+    PROVING,
+)
 from modelcheck.export.tla.errors import EXPORT_DIAGNOSTICS
-from modelcheck.frontend.errors.bodies import STATEMENTS
 from modelcheck.frontend.errors.calls import CALLS
 from modelcheck.frontend.errors.checks import CHECKS
 from modelcheck.frontend.errors.classes import CLASSES
 from modelcheck.frontend.errors.components import COMPONENTS
 from modelcheck.frontend.errors.expressions import EXPRESSIONS
 from modelcheck.frontend.errors.loading import LOADING
+from modelcheck.frontend.errors.parametric import PARAMETRIC
 from modelcheck.frontend.errors.refinements import REFINEMENTS
-from modelcheck.frontend.errors.runs import TEMPORAL
+from modelcheck.frontend.errors.statements import STATEMENTS
+from modelcheck.frontend.errors.temporal import TEMPORAL
 from modelcheck.frontend.errors.typing import TYPING
-from modelcheck.frontend.errors.unknowns import PARAMETRIC
 from modelcheck.manifests.errors import MANIFEST
-from modelcheck.report.errors import REPORT_DIAGNOSTICS
+from modelcheck.report.saved_traces.errors import REPORT_DIAGNOSTICS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""Specs as modules of other checkers."""
+"""Implementation of `mc export`: translate specs and their variants to TLA+."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.opening import (
+from modelcheck.commands.common.loader import (
     Target,
     applicable_parameters,
     load_target,
@@ -17,16 +17,16 @@ from modelcheck.commands.opening import (
     targets,
     with_model,
 )
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.explicit.reference.claims import check_assumptions
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.export.tla.module import TlaModule, export, variant_module
-from modelcheck.frontend.texts import attribute_docstrings
+from modelcheck.frontend.syntax.attribute_docstrings import attribute_docstrings
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.request import NoteCallback
-    from modelcheck.frontend.loading import LoadedFile, SpecClass
-    from modelcheck.manifests.given import RawParameters
+    from modelcheck.commands.common.request import NoteCallback
+    from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
+    from modelcheck.manifests.parameters import RawParameters
 
 
 @dataclass(frozen=True)

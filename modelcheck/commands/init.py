@@ -1,4 +1,4 @@
-"""The files that a new spec begins with: one that checks, a broken twin, and a manifest."""
+"""Implementation of `mc init`: render the starter spec and its manifest."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 from unicodedata import normalize
 
-from modelcheck.frontend.loading import load_spec_file
+from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
 _FILE: Final = "once"

@@ -1,4 +1,4 @@
-"""The work of `mc mutate`: every mutant of each spec, in processes side by side."""
+"""Implementation of `mc mutate`: check each spec's mutants in parallel."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.commands.engines import default_workers
-from modelcheck.commands.mutants.changes import find_mutations
-from modelcheck.commands.mutants.trying import MutantRunner, check_baseline
-from modelcheck.commands.opening import Target, load_target, prepare_spec, targets, with_model
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.commands.request import NoteCallback, ignore_note
-from modelcheck.commands.workers import WorkerCrash, run_in_parallel
-from modelcheck.manifests.reading import manifest_path, read_manifest
-from modelcheck.report.mutants import Mutant, MutantStatus, MutationResult
+from modelcheck.commands.common.engines import default_workers
+from modelcheck.commands.common.loader import Target, load_target, prepare_spec, targets, with_model
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.commands.common.request import NoteCallback, ignore_note
+from modelcheck.commands.common.supervisor import WorkerCrash, run_in_parallel
+from modelcheck.commands.mutants.operators import find_mutations
+from modelcheck.commands.mutants.runner import MutantRunner, check_baseline
+from modelcheck.manifests.parser import manifest_path, read_manifest
 from modelcheck.report.phrases import inconclusive_reason_text
-from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason
+from modelcheck.report.results.mutants import Mutant, MutantStatus, MutationResult
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.opening import PreparedSpec
-    from modelcheck.manifests.given import RawParameters
-    from modelcheck.report.mutants import Mutation
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.report.results.mutants import Mutation
 
 ProgressCallback: TypeAlias = Callable[[int, int], None]
 """Hears how many mutants are done, and of how many."""

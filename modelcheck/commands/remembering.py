@@ -17,19 +17,19 @@ from importlib.machinery import PathFinder, all_suffixes
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.commands.engines import native_unavailable_reason
-from modelcheck.commands.means import Engine
-from modelcheck.explicit.native.cache import cache_key, default_cache
-from modelcheck.host.build import build_id, package_changed
+from modelcheck.commands.common.engine_options import Engine
+from modelcheck.commands.common.engines import native_unavailable_reason
+from modelcheck.explicit.jit.cache import cache_key, default_cache
+from modelcheck.host.build_id import build_id, package_changed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from modelcheck.commands.opening import PreparedSpec
-    from modelcheck.commands.request import CheckRequest
-    from modelcheck.explicit.native.again import SearchRecord
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.commands.common.request import CheckRequest
+    from modelcheck.explicit.engines.result_cache import SearchRecord
     from modelcheck.ir.module import Typed
-    from modelcheck.manifests.given import RawParameters
+    from modelcheck.manifests.parameters import RawParameters
     from modelcheck.source.span import SourceFile
 
 _ALWAYS_LOADED: Final = ("collections", "enum", "typing")
@@ -114,7 +114,7 @@ def remember(question: Question, spec: PreparedSpec, past: SearchRecord) -> None
     """Keep what is known of a spec, if all that it was made from is known."""
     import pickle  # slow to load
 
-    from modelcheck.frontend.closed import (  # the front end is loaded by now
+    from modelcheck.frontend.hermeticity import (  # the front end is loaded by now
         ALLOWED_PACKAGES,
         is_closed,
         modules_named,

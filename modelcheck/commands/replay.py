@@ -1,4 +1,4 @@
-"""Single runs: saved ones taken again, and a step of one opened for a debugger."""
+"""Load and replay saved traces, and prepare a step for the debugger."""
 
 from __future__ import annotations
 
@@ -7,16 +7,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.engines import explore
-from modelcheck.commands.errors import (
+from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.errors import (
     NoSuchStep,
     NothingToDebug,
     ParameterMismatch,
     UnreadableTrace,
 )
-from modelcheck.commands.examining import check_names
-from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS, EngineOptions
-from modelcheck.commands.opening import (
+from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
     lemmas_shown_first,
@@ -25,34 +24,35 @@ from modelcheck.commands.opening import (
     prepare_spec,
     with_model,
 )
+from modelcheck.commands.common.runner import check_names
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.enter import DebugCall, prepare_claim, prepare_step
-from modelcheck.explicit.reference.replay import (
+from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_claim, prepare_step
+from modelcheck.explicit.traces.replay import (
     Accepted,
     ActionDisabled,
     Refused,
     StateMismatch,
     replay,
 )
-from modelcheck.frontend.loading import LoadedFile
+from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.manifests.given import RawParameters
-from modelcheck.report.errors import InvalidTraceValue, NotAReport
-from modelcheck.report.saved import (
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.saved_traces.errors import InvalidTraceValue, NotAReport
+from modelcheck.report.saved_traces.reader import (
     SavedTrace,
     changed_constants,
     decode_trace,
     read_saved_trace,
     trace_subject,
 )
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.semantics.trace import Binding, Trace, state_diff
-from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.elsewhere import CrossReplay
-    from modelcheck.semantics.verdict import Result
+    from modelcheck.commands.cross_replay import CrossReplay
+    from modelcheck.semantics.results.verdict import Result
 
 
 @dataclass(frozen=True)
@@ -107,7 +107,7 @@ def load_or_cross_replay(
     saved, made, file = opened_for(spec, given, path, name, of_others=True)
     if saved.spec == made.loaded.module.name:
         return _own(saved, made, given)
-    from modelcheck.commands.elsewhere import cross_replay  # seldom needed
+    from modelcheck.commands.cross_replay import cross_replay  # seldom needed
 
     return cross_replay(made, saved, file.parameters)
 
@@ -255,7 +255,7 @@ def explain_disabled_step(run: LoadedTrace, refused: Refused, width: int) -> lis
     """Give the lines on the guard that does not allow a step, in a report of this width."""
     if not isinstance(refused.why, ActionDisabled):
         return []
-    from modelcheck.report.guards import explain_false_guard  # seldom needed
+    from modelcheck.report.explanations.guards import explain_false_guard  # seldom needed
 
     loaded, steps = run.ready.loaded, run.trace.steps
     taken = replay(run.ready.program, Trace(steps[: refused.step]))

@@ -1,4 +1,4 @@
-"""The work of `mc simulate`: random runs of each spec."""
+"""Implementation of `mc simulate`: run random simulations of each spec."""
 
 from __future__ import annotations
 
@@ -6,27 +6,27 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from modelcheck.commands.engines import run_simulation
-from modelcheck.commands.examining import (
+from modelcheck.commands.common.engines import run_simulation
+from modelcheck.commands.common.loader import (
+    NoteCallback,
+    PreparedSpec,
+    ignore_note,
+    lemmas_shown_first,
+)
+from modelcheck.commands.common.runner import (
     SpecContext,
     SpecResult,
     check_names,
     for_each_spec,
     outcome_of,
 )
-from modelcheck.commands.opening import (
-    NoteCallback,
-    PreparedSpec,
-    ignore_note,
-    lemmas_shown_first,
-)
-from modelcheck.explicit.reference.simulate import SimulationOptions
-from modelcheck.explicit.reference.watch import (
+from modelcheck.explicit.engines.simulation import SimulationOptions
+from modelcheck.explicit.limits import (
     Observer,
 )
-from modelcheck.manifests.given import RawParameters
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import (
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Limits,
     Result,

@@ -1,4 +1,4 @@
-"""Sweeps: a spec under every combination of some parameters' values, a cell each."""
+"""Implementation of `mc sweep`: check a spec at every point of a parameter grid."""
 
 from __future__ import annotations
 
@@ -11,24 +11,24 @@ from math import prod
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.check import check
-from modelcheck.commands.judgement import worst_exit_code
-from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS, EngineOptions
-from modelcheck.commands.opening import one_target
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.commands.request import CheckRequest
-from modelcheck.commands.sweep_errors import BadRange, NothingToSweep, TooManyCells
-from modelcheck.frontend.assignments import index_overrides
-from modelcheck.frontend.text import read_source
-from modelcheck.manifests.given import RawParameters
-from modelcheck.report.outcome import OverallVerdict
-from modelcheck.report.sweep import Axis, Cell, CellVerdict, Point, Sweep
-from modelcheck.semantics.verdict import NO_LIMITS, Limits, Reason, Violated
+from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
+from modelcheck.commands.common.errors import BadRange, NothingToSweep, TooManyCells
+from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.commands.common.loader import one_target
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.frontend.loader.parameter_overrides import index_overrides
+from modelcheck.frontend.syntax.parser import read_source
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.results.outcome import OverallVerdict
+from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Point, Sweep
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.exits import ExitCode
+from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.reference.watch import Observer
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.explicit.limits import Observer
+    from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
 
 MAX_CELLS: Final = 1000

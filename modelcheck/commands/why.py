@@ -1,21 +1,21 @@
-"""What a saved run shows, explained by running its spec again without some of its steps."""
+"""Implementation of `mc why`: minimize a counterexample by removing steps and replaying."""
 
 from __future__ import annotations
 
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.errors import TraceNoLongerReproduces
+from modelcheck.commands.common.errors import TraceNoLongerReproduces
 from modelcheck.commands.replay import LoadedTrace, find_trace, replay_trace, reported, saved_run
-from modelcheck.explicit.reference.explaining import explain
-from modelcheck.explicit.reference.replay import Refused
+from modelcheck.explicit.explanation.explainer import explain
+from modelcheck.explicit.traces.replay import Refused
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.manifests.given import RawParameters
-    from modelcheck.semantics.explained import TraceAnalysis
-    from modelcheck.semantics.verdict import Limits
+    from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.semantics.results.trace_analysis import TraceAnalysis
+    from modelcheck.semantics.results.verdict import Limits
 
 
 def load_counterexample(

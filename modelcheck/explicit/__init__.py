@@ -1,1 +1,1 @@
-"""Engines that visit every reachable state."""
+"""Explicit-state model checking: the Python engine, the native engine and their analyses."""

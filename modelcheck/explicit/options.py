@@ -1,10 +1,10 @@
-"""What an engine is asked to look at."""
+"""Search options shared by all explicit-state engines."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from modelcheck.semantics.verdict import NO_LIMITS, Limits
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
 
 @dataclass(frozen=True, slots=True)

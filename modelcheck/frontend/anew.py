@@ -12,7 +12,7 @@ from types import ModuleType
 from typing import Final
 
 from modelcheck import lang
-from modelcheck.frontend.authored import is_user_module, module_path
+from modelcheck.frontend.loader.user_modules import is_user_module, module_path
 from modelcheck.host.names import are_same
 
 COMPONENTS: Final = "modelcheck.components"

@@ -22,8 +22,8 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, TypeAlias
 
-from modelcheck.frontend.authored import module_path, user_modules
 from modelcheck.frontend.holding import Holding, is_submodule
+from modelcheck.frontend.loader.user_modules import module_path, user_modules
 
 _Key: TypeAlias = tuple[object, ...]
 

@@ -1,4 +1,4 @@
-"""One run of a gate: a spec or a twin under the parameters of a model."""
+"""A gate job: one spec or variant, one model and the expected result."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.manifests.given import RawParameters
+from modelcheck.manifests.parameters import RawParameters
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.shell import shell_quote
+from modelcheck.source.quoting import shell_quote
 
 if TYPE_CHECKING:
     from modelcheck.manifests.manifest import Expectation

@@ -1,11 +1,11 @@
-"""What `mc gate` is asked for."""
+"""The arguments of `mc gate`, as a frozen request."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
 
-from modelcheck.semantics.verdict import NO_LIMITS, Limits
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Ctrl-C, noted where it cannot be lost.
+"""Latch SIGINT in a flag, so that a swallowed `KeyboardInterrupt` is not lost.
 
 Python raises `KeyboardInterrupt` wherever it happens to be.  While an object is freed, or in a
 callback of an import, the exception is dropped; a library in C may make another one of it.  What

@@ -16,8 +16,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from typing import Any, Final, TextIO, TypeAlias
 
-from modelcheck.host.alarm import LimitExceeded, raise_in
 from modelcheck.host.names import ModuleNames
+from modelcheck.host.watchdog import LimitExceeded, raise_in
 
 _PRINTING: Final = ("stdout", "stderr", "__stdout__", "__stderr__")
 _DESCRIPTORS: Final = (0, 1, 2)

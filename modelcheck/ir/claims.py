@@ -1,11 +1,11 @@
-"""The kinds of claims, and what each of them is to the rest of the checker."""
+"""The kinds of claim, and the implicit claims of every spec."""
 
 from __future__ import annotations
 
 from enum import Enum
 from typing import Final, Self
 
-from modelcheck.source.exits import ExitCode
+from modelcheck.source.exit_codes import ExitCode
 
 
 class ClaimKind(Enum):

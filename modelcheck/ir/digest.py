@@ -1,4 +1,4 @@
-"""A name for what a spec says under its parameters, the same in every process.
+"""A structural hash of an IR module that is stable across processes.
 
 Modules that are equal have one digest, and others have others: what counts of a node is what
 counts when nodes are compared.  Its docstring and its place in the source do not.

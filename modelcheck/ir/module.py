@@ -1,4 +1,4 @@
-"""A whole spec under its parameters: its types, state, steps and claims."""
+"""The IR of a whole spec, as typed bodies or as guarded commands (normal form)."""
 
 from __future__ import annotations
 

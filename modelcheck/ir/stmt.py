@@ -1,4 +1,4 @@
-"""Statements of the IR, as the author wrote them; in-place changes are assignments.
+"""IR statements, places (lvalues) and functions.
 
 `self.log[p].append(m)` is `Assign(log[p], log[p] + [m])`: values have no identity.
 """

@@ -1,9 +1,9 @@
-"""Claims about whole runs, as written: formulas of conditions, and sets of steps to be fair to.
+"""IR nodes for parameterised LTL formulas and fairness constraints.
 
     leads_to(lambda: r in self.unsat[c], lambda: r in self.alloc[c])
 
 is `Over(ALL, Implies(Now(r in unsat[c]), Over(ANY, Now(r in alloc[c]))))`.  What they mean is in
-`semantics/lasso.py`, once `semantics/grounding.py` has given their parameters values.
+`semantics/ltl/lasso.py`, once `semantics/ltl/grounding.py` has given their parameters values.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The types of the language.
+"""The IR type system: finite scalar, record, union and collection types.
 
 A type is a finite set of values, except where a bound is `None`: such types belong to
 expressions and locals only, never to fields.

@@ -1,4 +1,4 @@
-"""Values: what fields hold and expressions give, the same for every engine.
+"""Immutable concrete values and their canonical total order.
 
 `bool`, `int` and `None` stand for themselves, `frozenset` for both kinds of sets and
 `tuple` for lists; the rest is below.  All are frozen and compare by content.

@@ -1,4 +1,4 @@
-"""Findings about manifests: what they must be, and how what is found differs from them."""
+"""Diagnostics for invalid manifests and for results that do not match them."""
 
 from __future__ import annotations
 

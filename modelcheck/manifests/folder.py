@@ -1,4 +1,4 @@
-"""The manifest of a folder: how much it holds at least, and what it leaves out.
+"""Parse `modelcheck.toml`: a folder's minimum counts, exclusions and summary pages.
 
 It is called `modelcheck.toml`, as no spec can be called `modelcheck.py`.
 """
@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.manifests.reading import manifest_source, read_tables
+from modelcheck.manifests.parser import manifest_source, read_tables
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""Manifests: the models of a spec, and what each must give, in `NAME.toml` beside `NAME.py`.
+"""Manifest data model: a spec's models and their expected results.
 
 The words are those of the manifests of TLA+'s examples, where they fit.
 """
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
-    from modelcheck.manifests.given import RawParameters
+    from modelcheck.manifests.parameters import RawParameters
 
 
 class TimeClass(Enum):

@@ -1,4 +1,4 @@
-"""Tables of a TOML file, read key by key: values of the kinds that are asked for, or findings."""
+"""Typed access to TOML tables, collecting a diagnostic for each invalid value."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
     from modelcheck.manifests.manifest import CoverDepths, TraceLength, ViolationLengths
-    from modelcheck.manifests.toml_places import KeySpans
+    from modelcheck.manifests.toml_spans import KeySpans
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
     from modelcheck.source.toml import TomlValue

@@ -1,4 +1,4 @@
-"""What a body does, told from its statements: what it writes, and how it may end."""
+"""Effect analysis: the write set of a body and its possible early exits."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from modelcheck.ir.stmt import (
     Return,
     Stmt,
 )
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.types import NONE
-from modelcheck.ir.walk import walk
 
 if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function

@@ -1,4 +1,4 @@
-"""Shorter expressions of the same meaning, errors and choices included.
+"""Algebraic simplification and constant folding that preserve errors and choices.
 
 not not a                      a
 not x < y                      x >= y            (integers; not sets)
@@ -35,11 +35,11 @@ from modelcheck.ir.expr import (
     Store,
     TupleItem,
 )
+from modelcheck.ir.traversal import rewrite
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.types import BOOL, BoolType, EnumType, IntType, MapType, SortType
 from modelcheck.ir.values import Value
-from modelcheck.ir.walk import rewrite
-from modelcheck.passes.facts import is_nondeterministic, is_total, is_trivial
+from modelcheck.passes.expr_properties import is_nondeterministic, is_total, is_trivial
 
 TRUE = Literal(value=True, type=BOOL)
 FALSE = Literal(value=False, type=BOOL)

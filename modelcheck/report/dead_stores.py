@@ -11,14 +11,14 @@ import warnings
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.expr import Call
-from modelcheck.ir.walk import walk
-from modelcheck.report.errors import DeadStore
+from modelcheck.ir.traversal import walk
+from modelcheck.report.saved_traces.errors import DeadStore
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.span import SourceFile
 
 _Names: TypeAlias = frozenset[str]

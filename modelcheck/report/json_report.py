@@ -1,4 +1,4 @@
-"""The report for machines: one JSON object a spec, on one line, in the schema `modelcheck/1`.
+"""JSON report for a checked spec, in the `modelcheck/1` schema.
 
 The same input gives the same bytes, `seconds` aside.
 """
@@ -7,20 +7,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.report.findings_json import json_line
+from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
+from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_values import Json, encode
-from modelcheck.report.untested import vacuity_json, vacuity_trace
-from modelcheck.semantics.verdict import Holds, Inconclusive, Method, Symmetry, Violated
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Method, Symmetry, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.ir.module import Module, Typed
-    from modelcheck.report.outcome import ExpectedViolations, Outcome
-    from modelcheck.semantics.proof import AssumptionNecessity
-    from modelcheck.semantics.trace import Binding, State, Step, Trace
-    from modelcheck.semantics.untested import Untested
-    from modelcheck.semantics.verdict import (
+    from modelcheck.report.results.outcome import ExpectedViolations, Outcome
+    from modelcheck.semantics.results.proof import AssumptionNecessity
+    from modelcheck.semantics.results.vacuity import Untested
+    from modelcheck.semantics.results.verdict import (
         AbstractActionCoverage,
         ActionCount,
         CoverResult,
@@ -30,6 +29,7 @@ if TYPE_CHECKING:
         RequiredFairness,
         Result,
     )
+    from modelcheck.semantics.trace import Binding, State, Step, Trace
 
 SCHEMA = "modelcheck/1"
 
@@ -278,7 +278,9 @@ def trace_json(trace: Trace, module: Typed) -> list[Json]:
     fields = [field.name for field in module.fields]
     steps = [_step(number, step, fields) for number, step in enumerate(trace.steps)]
     if any(step.choices for step in trace.steps):
-        from modelcheck.report.choices import ChoiceLabeler  # slow to load, and few runs need it
+        from modelcheck.report.traces.choices import (
+            ChoiceLabeler,  # slow to load, and few runs need it
+        )
 
         chooser = ChoiceLabeler(module)
         for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):

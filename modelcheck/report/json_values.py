@@ -1,4 +1,4 @@
-"""Values as JSON and back: atoms by their names, records with `"is"`, sets as sorted lists.
+"""Encode spec values as JSON and decode them by type.
 
 `{Message1: Entry(Priority(1, Receiver1), True)}` is `{"Message1": {"is": "Entry",
 "priority": {"is": "Priority", "number": 1, "proposer": "Receiver1"}, "agreed": true}}`.

@@ -1,4 +1,4 @@
-"""What is said of an outcome in a line: its model, the place of a claim, the length of a run."""
+"""One-line text fragments shared by reports: model, location, trace length, commands."""
 
 from __future__ import annotations
 
@@ -7,17 +7,16 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import MapValue, Record, format_value
-from modelcheck.semantics.verdict import Method, Reason, Violated
-from modelcheck.source.shell import shell_quote
-from modelcheck.source.visible import escape_controls
+from modelcheck.semantics.results.verdict import Method, Reason, Violated
+from modelcheck.source.quoting import escape_controls, shell_quote
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.ir.values import Value
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Trace
-    from modelcheck.semantics.verdict import PropertyResult
 
 
 def violation_title(found: PropertyResult) -> str:

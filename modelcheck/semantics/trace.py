@@ -1,14 +1,12 @@
-"""Runs: the steps from an initial state, with everything needed to take them again."""
+"""States, steps and traces, including steps projected from another spec for replay."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from modelcheck.ir.values import Value
+from modelcheck.ir.values import Value
 
 State: TypeAlias = tuple["Value", ...]
 """A value per field, in the order of the module's fields."""
@@ -57,3 +55,18 @@ def state_diff(
     """
     rows = zip(names, one, other, strict=True)
     return tuple(row for row in rows if row[1] != row[2])
+
+
+@dataclass(frozen=True, slots=True)
+class ProjectedStep:
+    """A step that another class took, to be taken by this one; the first is an initial state.
+
+    `fields` has those of the state after it that both classes have.  `is_error` says that the other
+    class raised.
+    """
+
+    action: str | None
+    arguments: Binding
+    choices: tuple[Value, ...]
+    fields: Binding
+    is_error: bool = False

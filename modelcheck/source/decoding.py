@@ -1,4 +1,4 @@
-"""Bytes that people's editors and shells have saved, as the text that they stand for."""
+"""Decode text files as UTF-8, or by their byte-order mark."""
 
 from __future__ import annotations
 

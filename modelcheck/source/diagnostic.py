@@ -1,13 +1,12 @@
-"""Findings about a spec or a call: frozen values with a stable code and a place."""
+"""The base class of diagnostics, and the exceptions that carry them."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field, fields
 from typing import ClassVar, Self, dataclass_transform
 
-from modelcheck.source.shell import format_template
+from modelcheck.source.quoting import escape_controls, format_template
 from modelcheck.source.span import NO_SPAN, Span
-from modelcheck.source.visible import escape_controls
 
 
 # NOTE(made-late): Python takes a good half of a millisecond to make a frozen dataclass, there are

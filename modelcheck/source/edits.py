@@ -1,4 +1,4 @@
-"""A text in which one stretch is replaced, and the lines in which the two texts differ."""
+"""Replace a span of source text and return the changed lines."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""Findings as text: a line of message, the place, the source line, carets, what to write."""
+"""Render diagnostics with a source excerpt, carets and a hint."""
 
 from __future__ import annotations
 
 import textwrap
 from typing import TYPE_CHECKING
 
-from modelcheck.source.visible import escape_controls
+from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -1,4 +1,4 @@
-"""Places in source text: character columns, and the text under them."""
+"""Source files and spans, with conversion from byte offsets to columns."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Names that an author may have meant by one that is not known."""
+"""Spelling suggestions by closest match."""
 
 from __future__ import annotations
 

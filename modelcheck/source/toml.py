@@ -1,4 +1,4 @@
-"""What a file in TOML may have."""
+"""The type alias for parsed TOML values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The marks of pytest that a spec's file has, read from its text.
+"""Read `pytestmark` from a spec file's syntax tree.
 
 pytestmark = [pytest.mark.slow, pytest.mark.parameters(Node=3)]
 """

@@ -1,4 +1,4 @@
-"""What pytest asks of the checker: whether a file is a spec.
+"""pytest plugin entry point: hooks that collect spec files as tests.
 
 Every run of pytest loads this, and most have no specs: the rest is loaded for those that do.
 """
@@ -13,7 +13,7 @@ import pytest
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from modelcheck.testing.collecting import SpecFile
+    from modelcheck.testing.collector import SpecFile
 
 _PARAMETERS = "spec_parameters"
 _SPEC_MARKER = b"modelcheck"
@@ -54,7 +54,7 @@ def _spec_file(path: Path, parent: pytest.Collector) -> SpecFile | None:
                 return None
     except OSError:
         return None
-    from modelcheck.testing.collecting import SpecFile, is_spec
+    from modelcheck.testing.collector import SpecFile, is_spec
 
     if not is_spec(path):
         return None

@@ -12,9 +12,9 @@ import pytest
 from depth import IS_FULL
 
 from modelcheck.commands.bmc import check_bounded
-from modelcheck.commands.request import CheckRequest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Violated
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds, Violated
 
 SPEC = str(Path(__file__).parents[2] / "specs" / "byzantine_generals_oral.py")
 CLAIMS = ("ic1", "ic2")

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.opening import PreparedSpec, load_target, one_target, prepare_spec
+from modelcheck.commands.common.loader import PreparedSpec, load_target, one_target, prepare_spec
+from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, violated
 from modelcheck.commands.proofs.prove import prove_all
-from modelcheck.commands.proofs.refuting import instantiate_spec, violated
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Completeness, Holds, Method, Violated
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Completeness, Holds, Method, Violated
 
 ALL_N = Path(__file__).parents[2] / "specs" / "all_n"
 RESILIENCE, FAULTS = "N > 3 * T", "F <= T"

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from engines import program_of
 
-from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.explore import NativeOptions, explore
-from modelcheck.explicit.reference.explore import Options
+from modelcheck.explicit.engines.native import NativeOptions, explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.jit.cache import Cache
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Completeness, Holds, Method
+from modelcheck.semantics.results.verdict import Completeness, Holds, Method
 
 SPECS = Path(__file__).parents[2] / "specs"
 ONLY_THE_MAPPING = Options(properties=frozenset({"counted"}))

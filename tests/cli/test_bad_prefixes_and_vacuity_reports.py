@@ -298,7 +298,10 @@ def test_a_fair_cycle_is_a_witness_and_no_lasso_is_built_for_it(
     command: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Building one in an SCC of a million states takes minutes."""
-    for module in ("modelcheck.explicit.lassos.search", "modelcheck.explicit.native.lassos.search"):
+    for module in (
+        "modelcheck.explicit.liveness.automata.emptiness",
+        "modelcheck.explicit.liveness.native.emptiness",
+    ):
         monkeypatch.setattr(f"{module}.run_in", None)
     found = report(changed(ROUND, "self.done)", "self.n == 0)"), *command)
     assert (found["verdict"], found.get("untested")) == ("holds within", None)

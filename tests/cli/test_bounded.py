@@ -12,7 +12,7 @@ import pexpect
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.source.exits import ExitCode
+from modelcheck.source.exit_codes import ExitCode
 
 ROOT = Path(__file__).parents[2]
 MC = str(Path(sys.executable).parent / "mc")

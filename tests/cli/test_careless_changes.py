@@ -184,7 +184,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a spec is replaced by another": (
         all_of(copy("room.py", "house.py"), copy("room.toml", "house.toml")),
-        "`house.py`, `room.py` have the same text",
+        "`house.py`, `type_bounds.py` have the same text",
     ),
     "a spec is added, and not counted": (
         all_of(write("home.py", HOUSE.replace("House", "Home")), copy("house.toml", "home.toml")),

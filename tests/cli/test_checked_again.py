@@ -14,17 +14,17 @@ import pytest
 from modelcheck.commands import check as checking
 from modelcheck.commands import remembering
 from modelcheck.commands.again import check
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.reference import liveness
-from modelcheck.explicit.reference.watch import TimeLimitExceeded
-from modelcheck.report.check_text import text_report
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.explicit.limits import TimeLimitExceeded
+from modelcheck.explicit.liveness import checker
 from modelcheck.report.json_report import json_report
-from modelcheck.report.outcome import Outcome
-from modelcheck.report.rows import RenderOptions
-from modelcheck.report.style import no_color
-from modelcheck.semantics.verdict import Limits
-from modelcheck.source.exits import ExitCode
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.terminal.style import no_color
+from modelcheck.report.text.check import text_report
+from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.exit_codes import ExitCode
 
 SPECS = Path(__file__).parents[2] / "specs"
 NATIVE = EngineOptions(Engine.NATIVE, workers=1)
@@ -347,6 +347,6 @@ def test_a_timeout_after_the_last_liveness_verdict_is_not_cached(
         raise TimeLimitExceeded
 
     with monkeypatch.context() as patch:
-        patch.setattr(liveness, "empty_fairness_sets", time_out)
+        patch.setattr(checker, "empty_fairness_sets", time_out)
         assert exit_code() == ExitCode.INCONCLUSIVE
     assert exit_code() == ExitCode.HOLDS

@@ -11,8 +11,8 @@ from pathlib import Path
 import pexpect
 import pytest
 
-from modelcheck.cli.commands import mc_group
-from modelcheck.cli.completing import candidates
+from modelcheck.cli.app import mc_group
+from modelcheck.cli.shell_completion import candidates
 
 ROOT = Path(__file__).parents[2]
 BASH = shutil.which("bash") or ""

@@ -14,8 +14,8 @@ import pytest
 from depth import examples
 
 from modelcheck.cli.main import run
-from modelcheck.explicit.reference import watch
-from modelcheck.symbolic import pace, solving
+from modelcheck.explicit import limits
+from modelcheck.symbolic.smt import cancellation, solver
 
 SPEC = """
 from modelcheck.lang import *
@@ -152,11 +152,11 @@ class Cutter:
         self.reset(None, None)
         monotonic = time.monotonic
         monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1e6 * self.is_over("time"))
-        for module in (watch, pace):
+        for module in (limits, cancellation):
             monkeypatch.setattr(module, "own_bytes", lambda: self.is_over("memory") << 50)
-        for owner, name in ((watch.LimitMonitor, "reached"), (solving.Deadline, "tick")):
+        for owner, name in ((limits.LimitMonitor, "reached"), (solver.Deadline, "tick")):
             monkeypatch.setattr(owner, name, self._polling(getattr(owner, name)))
-        monkeypatch.setattr(watch, "run_with_watchdog", self._watched)
+        monkeypatch.setattr(limits, "run_with_watchdog", self._watched)
 
     def reset(self, limit, at):
         self.limit, self.at, self.polls, self.phases = limit, at, 0, []

@@ -11,7 +11,7 @@ from modelcheck.cli.main import run
 
 PAGE = """# One lamp at a time
 
-The spec is `room.py`, from which this page is made by `mc doc`.
+The spec is `type_bounds.py`, from which this page is made by `mc doc`.
 
 ## Parameters
 
@@ -234,7 +234,7 @@ def test_a_page_of_a_spec_that_is_refused_says_so(
     for call in (["doc", ".", "-o", "pages"], ["doc", "room.py", "-o", "pages/room.md"]):
         assert run(call) == 150
         text = (pages / "room.md").read_text(encoding="utf-8")
-        assert text.startswith("# `room.py` is refused\n")
+        assert text.startswith("# `type_bounds.py` is refused\n")
         assert "error[MC104]: this is not Python" in text
     write_room(tmp_path)
     assert run(["doc", ".", "-o", "pages"]) == 0

@@ -15,11 +15,11 @@ import pytest
 from rooms import CLAIMED, FEW, MANIFEST, SPEC, changed, write_room
 
 from modelcheck.cli.main import run
-from modelcheck.gate import gating
-from modelcheck.gate.gating import run_job
+from modelcheck.gate import runner
 from modelcheck.gate.job import Job
-from modelcheck.report.gate import GateRow
-from modelcheck.semantics.verdict import Limits, Reason
+from modelcheck.gate.runner import run_job
+from modelcheck.report.results.gate import GateRow
+from modelcheck.semantics.results.verdict import Limits, Reason
 
 MC = str(Path(sys.executable).with_name("mc"))
 
@@ -124,7 +124,7 @@ def test_a_gate_that_is_killed_leaves_the_runs_that_it_has_made(
         during.append(report.read_text(encoding="utf-8"))
         return run_job(job, limits, workers)
 
-    monkeypatch.setattr(gating, "run_job", look)
+    monkeypatch.setattr(runner, "run_job", look)
     assert gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
     assert all("the run goes on, or was killed" in each for each in during)
     if form == "json":
@@ -317,7 +317,7 @@ def test_a_limit_that_is_reached_is_red(tmp_path: Path, capsys: pytest.CaptureFi
     assert gate(tmp_path, "--max-states", "2") == 20
     text = said(capsys, tmp_path)
     assert "room.toml:1:2" in text
-    assert "the run of `room.py::Room` did not come to its end: reason max-states" in text
+    assert "the run of `type_bounds.py::Room` did not come to its end: reason max-states" in text
 
 
 def test_what_a_constraint_cuts_off_is_red(
@@ -367,7 +367,7 @@ def test_a_renamed_spec_leaves_its_manifest_behind(
     assert gate(tmp_path) == 2
     text = said(capsys, tmp_path)
     assert "`house.py` has no manifest: there is no `house.toml`" in text
-    assert "`room.toml` is the manifest of no spec: there is none in `room.py`" in text
+    assert "`room.toml` is the manifest of no spec: there is none in `type_bounds.py`" in text
     assert "pyproject" not in text
 
 
@@ -490,7 +490,7 @@ def test_the_summary_of_a_job_shows_how_a_claim_is_violated(
     assert gate(tmp_path, "--report", "markdown") == 14
     text = said(capsys, tmp_path)
     assert "2 runs, 1 not as declared" in text
-    assert "### `room.py::Room`: violated" in text
+    assert "### `type_bounds.py::Room`: violated" in text
     assert "```mermaid" in text
 
 
@@ -541,7 +541,7 @@ def test_runs_that_need_more_memory_or_died_are_run_again_alone(
         assert short.stopped is Reason.MEMORY
         return {0: short}
 
-    monkeypatch.setattr(gating, "_run_parallel", cut_off)
+    monkeypatch.setattr(runner, "_run_parallel", cut_off)
     path = write_room(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--quiet"]) == 0
     assert said(capsys, tmp_path).startswith("2 runs of 1 spec: all as declared\n")
@@ -559,7 +559,7 @@ def test_a_gate_that_is_ended_keeps_the_rows_that_are_done(
             signal.raise_signal(how)
         return run_job(job, limits, workers)
 
-    monkeypatch.setattr(gating, "run_job", interrupted)
+    monkeypatch.setattr(runner, "run_job", interrupted)
     write_room(tmp_path)
     assert gate(tmp_path, "--all", "--json") == 20
     runs = json.loads(capsys.readouterr().out)["runs"]
@@ -632,7 +632,7 @@ def test_the_longest_run_begins_first_and_keeps_its_place(
             begun.append(piece[0].expected.generated)
             yield number, work(*piece)
 
-    monkeypatch.setattr(gating, "run_in_parallel", in_turn)
+    monkeypatch.setattr(runner, "run_in_parallel", in_turn)
     path = write_room(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--fresh", "--json"]) == 0
     assert begun == [17, 9]

@@ -12,7 +12,7 @@ import pytest
 from rooms import MANIFEST, SPEC, changed, write_room
 
 from modelcheck.cli.main import run
-from modelcheck.explicit.native.cache import CACHE_DIR_ENV
+from modelcheck.explicit.jit.cache import CACHE_DIR_ENV
 
 
 @pytest.fixture

@@ -12,10 +12,10 @@ from markdown_it import MarkdownIt
 
 from modelcheck.cli.main import run
 from modelcheck.report.ci.markdown import markdown, markdown_error_section
-from modelcheck.report.errors import NoResult
-from modelcheck.report.gate import GateResult, GateRow
-from modelcheck.report.gate_text import gate_markdown
-from modelcheck.report.markdown_syntax import code_block, code_span, escape, paragraphs, table
+from modelcheck.report.markdown.escaping import code_block, code_span, escape, paragraphs, table
+from modelcheck.report.results.gate import GateResult, GateRow
+from modelcheck.report.saved_traces.errors import NoResult
+from modelcheck.report.text.gate import gate_markdown
 
 PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
 GITHUB_LIMIT = 65_536

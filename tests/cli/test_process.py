@@ -56,8 +56,8 @@ def test_ctrl_c_while_a_class_is_made_is_no_bug(
         type("Node", (), {"field": Interrupting()})
 
     # An earlier test may have loaded the command, which is then not loaded again.
-    monkeypatch.delitem(sys.modules, "modelcheck.cli.check", raising=False)
-    monkeypatch.setattr("modelcheck.cli.commands.import_module", load)
+    monkeypatch.delitem(sys.modules, "modelcheck.cli.subcommands.check", raising=False)
+    monkeypatch.setattr("modelcheck.cli.app.import_module", load)
     assert run(["check", ISIS]) == 20
     assert capsys.readouterr().err == "interrupted: nothing was established\n"
 

@@ -121,7 +121,7 @@ def test_a_gate_without_a_result_is_red_in_every_form(form: str) -> None:
         ("bmc room.py", "modelcheck.commands.bmc.check_by"),
         ("prove room.py", "modelcheck.commands.proofs.prove.examine"),
         ("sweep room.py -p Lamp=1..2", "modelcheck.commands.sweep.check"),
-        ("gate room.py --workers 1 --fresh", "modelcheck.gate.gating.run_job"),
+        ("gate room.py --workers 1 --fresh", "modelcheck.gate.runner.run_job"),
     ],
 )
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_ctrl_c_before_there_is_anything_is_reported(monkeypatch: pytest.MonkeyP
     def interrupt(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("modelcheck.gate.gating.plan", interrupt)
+    monkeypatch.setattr("modelcheck.gate.runner.plan", interrupt)
     assert run(["gate", "room.py", "--report", "json", "-o", "report"]) == 20
     (report,) = objects(Path("report").read_text(encoding="utf-8"))
     assert (report["reason"], report["exit_code"], report["as_declared"]) == (
@@ -200,7 +200,7 @@ def test_a_report_replaces_nothing_that_somebody_has_written(
     def work(*_: object) -> None:
         pytest.fail("the work has begun")
 
-    monkeypatch.setattr("modelcheck.commands.opening.open_spec", work)
+    monkeypatch.setattr("modelcheck.commands.common.loader.open_spec", work)
     for name in ("switches.py", "ROOM2.PY", "proof"):
         Path(name).write_text("N = 1\n", encoding="utf-8")
     Path("soft").symlink_to("room.py")

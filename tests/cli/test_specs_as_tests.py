@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.api.answering import handle_request
 from modelcheck.api.asking import Checker
-from modelcheck.api.question import WorkerRequest
+from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.worker import handle_request
 from modelcheck.testing import plugin
 from modelcheck.testing.marks import parse_marks
 
@@ -218,7 +218,11 @@ def test_a_claim_that_says_nothing_is_a_warning(
         ("parameters(Lamp=SIZE)", "", "line 7: `SIZE` in `pytestmark` is not a literal"),
         ("parameters('Lamp')", "", "'Lamp' is not of the form NAME=VALUE, as in `Node=3`"),
         ("quick", "Lamp=3", "'Lamp=3' names no file, as in `raft*.py: Node=3 Term=2`"),
-        ("quick", "rom.py: Lamp=3", "`rom.py` matches no spec file; did you mean `room.py`?"),
+        (
+            "quick",
+            "rom.py: Lamp=3",
+            "`rom.py` matches no spec file; did you mean `type_bounds.py`?",
+        ),
         ("quick", "room: Lamp=3", "`room` matches no spec file"),
         ("quick", "./room.py: Lamp=3", "`./room.py` matches no spec file"),
         ("quick", "pytest.ini: Lamp=3", "`pytest.ini` matches no spec file"),

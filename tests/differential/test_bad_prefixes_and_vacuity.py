@@ -20,14 +20,14 @@ from methods import result_of
 from rooms import changed
 
 from modelcheck.commands.bmc import check_bounded
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.explore import explore
-from modelcheck.report.untested import vacuity_trace
-from modelcheck.semantics.bad_prefix import has_bad_prefix, is_refuted
-from modelcheck.semantics.formula import (
+from modelcheck.report.explanations.vacuity import vacuity_trace
+from modelcheck.semantics.ltl.bad_prefix import has_bad_prefix, is_refuted
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,
@@ -36,10 +36,10 @@ from modelcheck.semantics.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.lasso import Lasso, Position, satisfies
+from modelcheck.semantics.ltl.lasso import Lasso, Position, satisfies
+from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
+from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.semantics.trace import Trace
-from modelcheck.semantics.untested import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
-from modelcheck.semantics.verdict import Limits, Result, Violated
 
 FALSE: Final = Disjunction(())
 MAX_OCCURRENCES: Final = 4

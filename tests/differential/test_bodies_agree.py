@@ -16,15 +16,15 @@ from engines import natively
 from formulas import Formulas, visited
 from reached import Reachable, otherwise
 
-from modelcheck.commands.opening import program_of
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.passes.normalise import normalise
-from modelcheck.symbolic.making import encode_system
-from modelcheck.symbolic.numbers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
+from modelcheck.commands.common.loader import program_of
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.passes.normal_form import normalise
+from modelcheck.symbolic.encoding.encoder import encode_system
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
 
 SPEC = '''
 """A spec around a body."""

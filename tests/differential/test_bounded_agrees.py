@@ -9,12 +9,17 @@ from depth import IS_FULL
 from library import SPECS, main, opened, twins
 
 from modelcheck.commands.bmc import run_bmc
-from modelcheck.commands.engines import explore
-from modelcheck.commands.means import DEFAULT_ENGINE_OPTIONS
-from modelcheck.commands.opening import PreparedSpec, Target, applicable_parameters, prepare_spec
-from modelcheck.explicit.reference.explore import Options
+from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    Target,
+    applicable_parameters,
+    prepare_spec,
+)
+from modelcheck.explicit.engines.reference import Options
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Result, Violated
+from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 
 ROOT = Path(__file__).parents[2]
 

@@ -13,7 +13,7 @@ import pytest
 from proofs import obligations_of
 
 from modelcheck.commands.bmc import run_bmc
-from modelcheck.commands.opening import (
+from modelcheck.commands.common.loader import (
     PreparedSpec,
     Target,
     applicable_parameters,
@@ -24,9 +24,9 @@ from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Limits, Result, Verdict, Violated
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds, Limits, Result, Verdict, Violated
 
 HEAD: Final = '''
 from typing import Annotated

@@ -9,11 +9,11 @@ from agreement import Comparison
 from engines import means, natively, one_of, program_of
 from library import opened, reachable
 
-from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.semantics.verdict import Statistics, Violated
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.verdict import Statistics, Violated
 
 FILES = sorted((Path(__file__).parent / "specs" / "layers").glob("*.py"))
 TWINS = [

@@ -11,11 +11,11 @@ from engines import means, natively, program_of
 from rooms import changed
 
 from modelcheck.cli.main import run
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.native.walking import NativeStepper
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Result, Violated
+from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
 SPEC = '''"""Counters that go up by one or two, and are looked at where they go up by one."""
 

@@ -8,9 +8,9 @@ from typing import Final
 import pytest
 from engines import natively, program_of
 
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.semantics.verdict import Limits
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.semantics.results.verdict import Limits
 
 SPEC: Final = '''
 """Messages of a type with 320,000 values, few at a time."""

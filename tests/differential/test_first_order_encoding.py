@@ -13,12 +13,12 @@ from made_up.pen import Pen, roll_of
 from unsized import unsized
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import prepare_single_spec
-from modelcheck.commands.proofs.declared import reprove_claims
-from modelcheck.commands.request import CheckRequest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Limits, Violated
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.proofs.manifest_proofs import reprove_claims
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Limits, Violated
 
 SPEC: Final = """
 from collections.abc import Iterable

@@ -19,15 +19,15 @@ from made_up.specs import MadeUp
 from made_up.trying import try_specs
 from reached import Reached, different, has_otherwise, of_actions, otherwise
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.module import Module, Typed
-from modelcheck.passes.normalise import normalise
+from modelcheck.passes.normal_form import normalise
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.symbolic.algebra import EncodingError
-from modelcheck.symbolic.making import encode_for_reachable_states, encode_system
-from modelcheck.symbolic.numbers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
-from modelcheck.symbolic.system import TransitionSystem
+from modelcheck.symbolic.encoding.encoder import encode_for_reachable_states, encode_system
+from modelcheck.symbolic.encoding.transition_system import TransitionSystem
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
+from modelcheck.symbolic.values.algebra import EncodingError
 
 NEAREST: Final = 40
 """The states of a spec that are looked at are among so many that are nearest to its start."""

@@ -8,21 +8,23 @@ from typing import Final
 import pytest
 from engines import means, natively, program_of
 
-from modelcheck.explicit.native import resting
-from modelcheck.explicit.native.explore import explore as explore_natively
-from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.vacuity import native_hidden_deadlock
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.results.vacuity import MaskedDeadlock
+from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.semantics.trace import State
-from modelcheck.semantics.untested import MaskedDeadlock
-from modelcheck.semantics.verdict import Result, Violated
 
 SPEC: Final = Path(__file__).parent / "specs" / "resting.py"
 
 
-@pytest.fixture(params=[resting.NATIVE_THRESHOLD, 1], ids=["few", "many"], autouse=True)
+@pytest.fixture(
+    params=[native_hidden_deadlock.NATIVE_THRESHOLD, 1], ids=["few", "many"], autouse=True
+)
 def _many(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Let compiled code look at what a search noted, too, as it does where that is much."""
-    monkeypatch.setattr(resting, "NATIVE_THRESHOLD", request.param)
+    monkeypatch.setattr(native_hidden_deadlock, "NATIVE_THRESHOLD", request.param)
 
 
 def hidden(result: Result) -> MaskedDeadlock | None:

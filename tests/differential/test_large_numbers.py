@@ -12,10 +12,10 @@ from typing import Final
 import pytest
 from engines import natively, program_of
 
-from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.ir.size import bit_width
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.types import IntType
 
 SPEC: Final = '''

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from lassos_found import compare, compare_only_run
 from made_up.runs import Question, only_runs, questions
 
-from modelcheck.semantics.lasso import Lasso
+from modelcheck.semantics.ltl.lasso import Lasso
 
 
 @settings(deadline=None, max_examples=200)

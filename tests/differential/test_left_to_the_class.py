@@ -13,11 +13,11 @@ from unittest.mock import patch
 import pytest
 from engines import means, program_of
 
-from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.steps import compile_actions
-from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.codegen.entry_points import compile_actions
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
 
 SPEC: Final = '''
 """Something that takes many bits."""
@@ -164,7 +164,7 @@ def test_that_the_class_looks_for_runs_is_said(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(RUNS, encoding="utf-8")
     program, options = program_of(path, "Lamp"), Options()
-    with patch("modelcheck.explicit.native.lassos.runs._NATIVE_THRESHOLD", 0):
+    with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
         found = explore(program, options, means())
     assert found.note == (
         "Lamp: the class looks for the runs that break a claim, which takes long: a `set[0..9900]` "

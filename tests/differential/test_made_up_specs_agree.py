@@ -18,8 +18,8 @@ from made_up.trying import try_specs
 from reached import Reachable
 from seen import EVERYTHING, seen_in_module, seen_in_normal
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import LoadedSpec, lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 36

@@ -13,15 +13,15 @@ from made_up.specs import MadeUp
 from made_up.trying import try_specs
 from orbits import reachable, renamings
 
-from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.native.symmetry.group import symmetry_group
-from modelcheck.explicit.native.symmetry.renaming import permute_state
-from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.program import Program
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.symmetry.group import symmetry_group
+from modelcheck.explicit.symmetry.value_permutation import permute_state
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Limits, Reason, Result, Violated
+from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 20

@@ -11,7 +11,7 @@ from typing import Final
 import pytest
 
 from modelcheck.commands.bmc import run_bmc
-from modelcheck.commands.opening import (
+from modelcheck.commands.common.loader import (
     PreparedSpec,
     Target,
     applicable_parameters,
@@ -20,9 +20,9 @@ from modelcheck.commands.opening import (
 )
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Limits, Result, Violated
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
 HEAD: Final = '''
 from enum import Enum

@@ -20,23 +20,27 @@ from depth import IS_FULL, made_up
 from engines import natively, one_of, program_of
 from library import main, names, spec_of
 
-from modelcheck.commands import opening
-from modelcheck.explicit.native.breadth_first import search
-from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.code import compile_spec
-from modelcheck.explicit.native.explore import TRIVIAL_GROUP
-from modelcheck.explicit.native.fallback import ReferenceFallback
-from modelcheck.explicit.native.memory import max_budget_bytes
-from modelcheck.explicit.native.packing import unpack_state
-from modelcheck.explicit.native.searched import SearchConfig
-from modelcheck.explicit.native.starts import enumerate_initial_states
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import use_context
-from modelcheck.explicit.reference.steps import TransitionSystem, initial_states, successors
+from modelcheck.commands.common import loader
+from modelcheck.explicit.abi.packing import unpack_state
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import (
+    TransitionSystem,
+    initial_states,
+    successors,
+)
+from modelcheck.explicit.engines.native import TRIVIAL_GROUP
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.fallback import ReferenceFallback
+from modelcheck.explicit.search.initial_states import enumerate_initial_states
+from modelcheck.explicit.search.interface import SearchConfig
+from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
-from modelcheck.semantics.verdict import Limits
 
 ROOT: Final = Path(__file__).parents[2]
 SPECS: Final = made_up(60)
@@ -78,7 +82,7 @@ MOST: Final = Limits(states=None if IS_FULL else 1000)
 def test_compiled_specs_give_the_results_of_their_classes(
     path: str, name: str, options: Options
 ) -> None:
-    program = opening.program_of(spec_of(ROOT / path, name))
+    program = loader.program_of(spec_of(ROOT / path, name))
     expected = explore_in_python(program, options)
     cares = one_of(program)
     assert natively(program, options, workers=1, cares=cares) == expected
@@ -98,7 +102,7 @@ def reachable(program: Program) -> set[State]:
 
 @pytest.mark.parametrize("path", ["specs/isis.py", "specs/two_phase_commit.py"])
 def test_compiled_specs_visit_the_states_of_their_classes(path: str) -> None:
-    program = opening.program_of(spec_of(ROOT / path, main(ROOT / path)))
+    program = loader.program_of(spec_of(ROOT / path, main(ROOT / path)))
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     machine = TransitionSystem(program)
     with use_context(machine.run):

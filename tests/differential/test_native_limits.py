@@ -13,19 +13,19 @@ from unittest.mock import patch
 import pytest
 from engines import natively, program_of
 
-from modelcheck.commands.engines import explore as explore_by
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import prepare_single_spec
-from modelcheck.explicit.native.cache import CACHE_DIR_ENV, Cache
-from modelcheck.explicit.native.code import compile_spec
-from modelcheck.explicit.native.explore import TRIVIAL_GROUP, NativeOptions, explore
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.native.kernel.indexes import IDS_32, IDS_64
-from modelcheck.explicit.native.steps import compile_actions
-from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.semantics.verdict import Limits, Violated
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import explore as explore_by
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64
+from modelcheck.explicit.codegen.entry_points import compile_actions
+from modelcheck.explicit.engines.native import TRIVIAL_GROUP, NativeOptions, explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.cache import CACHE_DIR_ENV, Cache
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.semantics.results.verdict import Limits, Violated
 
 ROOT: Final = Path(__file__).parents[2]
 SPECS: Final = (
@@ -41,7 +41,7 @@ ISIS: Final = ROOT / "specs/isis.py"
 def test_wide_indexes_give_the_results_of_narrow_ones(file: str, name: str) -> None:
     program, options = program_of(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
     narrow = natively(program, options, workers=2, cares=(OptLevel.QUICK,))
-    with patch("modelcheck.explicit.native.code.indexes_for", return_value=IDS_64):
+    with patch("modelcheck.explicit.jit.tiered_compilation.indexes_for", return_value=IDS_64):
         assert natively(program, options, workers=2, cares=(OptLevel.QUICK,)) == narrow
 
 
@@ -58,7 +58,7 @@ def test_the_code_of_either_width_is_kept_apart(tmp_path: Path) -> None:
     assert len([each for each in tmp_path.iterdir() if not each.name.startswith(".")]) == 2 * 4
     expected = explore_in_python(program, Options())
     for most in (small, large):
-        with patch("modelcheck.explicit.native.explore.most_bytes", return_value=most):
+        with patch("modelcheck.explicit.engines.native.most_bytes", return_value=most):
             result = explore(program, Options(), native)
         assert replace(result, engine="python") == expected
 

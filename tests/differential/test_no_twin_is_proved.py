@@ -8,10 +8,10 @@ from typing import Final
 import pytest
 from library import twins
 
-from modelcheck.commands.opening import Target, load_target, prepare_spec
-from modelcheck.commands.proofs.every_size import ParameterizedProver
+from modelcheck.commands.common.loader import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.ir.types import SortType
-from modelcheck.symbolic.solving import Deadline
+from modelcheck.symbolic.smt.solver import Deadline
 
 SPECS: Final = Path(__file__).parents[2] / "specs"
 TWINS: Final = [

@@ -16,11 +16,11 @@ import pytest
 from engines import means, program_of
 from orbits import reachable
 
-from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.program import Program
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.reference import Options
 from modelcheck.ir.values import Atom, MapValue, Value
-from modelcheck.semantics.verdict import Result, Violated
+from modelcheck.semantics.results.verdict import Result, Violated
 
 SPEC = Path(__file__).parents[2] / "specs" / "byzantine_generals_oral.py"
 DECIDED = Atom("Phase", "DECIDED", 4)

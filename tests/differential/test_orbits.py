@@ -14,16 +14,16 @@ from engines import means
 from library import SPECS, main, names, spec_of, twins
 from orbits import orbits_by_brute_force
 
-from modelcheck.commands import opening
-from modelcheck.explicit.native.explore import explore, explore_and_record
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.native.symmetry.group import symmetry_group
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as reference
-from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
-from modelcheck.semantics.verdict import Result
+from modelcheck.commands.common import loader
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.native import explore, explore_and_record
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as reference
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.symmetry.group import symmetry_group
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.semantics.results.verdict import Result
 
 MORE = Path(__file__).parent / "specs"
 
@@ -45,9 +45,9 @@ ALIKE = {"fifo_broadcast": {"Process": "2", "K": "1,1"}}
 def program_of(stem: str, parameters: Mapping[str, str], name: str | None = None) -> Program:
     path = PATHS[stem]
     if not parameters:
-        return opening.program_of(spec_of(path, name or main(path)))
+        return loader.program_of(spec_of(path, name or main(path)))
     loaded = load_spec_file(path, dict(parameters))
-    return opening.program_of(lower(loaded, name or loaded.main().name))
+    return loader.program_of(lower(loaded, name or loaded.main().name))
 
 
 COUNTED = [
@@ -143,5 +143,5 @@ def test_whole_runs_are_not_looked_for_again_where_every_state_was_visited(
     expected = explore(program, options, means())
     assert expected.states_for_runs is not None
     assert explore_and_record(program, options, means(), every_state=of_another)[0] == expected
-    monkeypatch.delattr("modelcheck.explicit.native.lassos.runs.check_liveness_natively")
+    monkeypatch.delattr("modelcheck.explicit.liveness.native.checker.check_liveness_natively")
     assert explore_and_record(program, options, means(), every_state=past)[0] == expected

@@ -10,9 +10,9 @@ import pytest
 from engines import means
 from library import spec_of
 
-from modelcheck.commands import opening
-from modelcheck.explicit.native.walking import NativeStepper
-from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
+from modelcheck.commands.common import loader
+from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
 
 ROOT = Path(__file__).parents[2]
 
@@ -28,7 +28,7 @@ ROOT = Path(__file__).parents[2]
     ],
 )
 def test_one_seed_gives_one_result_by_either_engine(path: str, name: str) -> None:
-    program = opening.program_of(spec_of(ROOT / path, name))
+    program = loader.program_of(spec_of(ROOT / path, name))
     runs = SimulationOptions(runs=12, max_length=30, seed=5)
     compiled = partial(NativeStepper, names=None, native=means())
     found = simulate(program, runs, walking=compiled)

@@ -15,9 +15,9 @@ import pytest
 from depth import IS_FULL
 from engines import natively, program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Result, Violated
+from modelcheck.semantics.results.verdict import Result, Violated
 
 LINE = '''
 """A token on a line."""

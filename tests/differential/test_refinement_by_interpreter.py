@@ -9,12 +9,12 @@ import pytest
 from depth import IS_FULL
 from engines import program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.ir.module import Typed
-from modelcheck.semantics.execute import execute
-from modelcheck.semantics.interpret import claim_env, initial_states, successors
+from modelcheck.semantics.interpreter.statements import execute
+from modelcheck.semantics.interpreter.transition_system import claim_env, initial_states, successors
+from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import State
-from modelcheck.semantics.verdict import Violated
 
 SPECS = Path(__file__).parents[2] / "specs"
 OTHERS = ("EchoesForgotten", "ThreeProcesses")

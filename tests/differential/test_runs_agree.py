@@ -18,12 +18,12 @@ from made_up.runs import Question, questions
 from methods import result_of, whole_runs
 
 from modelcheck.commands.bmc import check_bounded
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.explicit.native.jit import OptLevel
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.explore import explore
-from modelcheck.semantics.verdict import Limits, Result, Violated
+from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
 GRAPHS: Final = examples(20, 40)
 BOUNDED: Final = examples(12, 25)

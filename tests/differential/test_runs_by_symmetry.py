@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 from engines import means, program_of
 
-from modelcheck.explicit.native.explore import explore
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.reference import explore as explore_class
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.explore import explore as explore_class
-from modelcheck.semantics.verdict import Holds, Result, Violated
+from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
 TURNS = '''
 from __future__ import annotations

@@ -11,10 +11,10 @@ from compare_made_up import compare_all
 from depth import made_up
 from engines import natively, program_of
 
-from modelcheck.explicit.native.jit import OptLevel
-from modelcheck.explicit.native.sparse import sparsify_sets
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.semantics.verdict import Holds, Limits, Violated
+from modelcheck.explicit.codegen.sparse_set import sparsify_sets
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
 MESSAGES: Final = Path(__file__).parent / "specs/many/messages.py"
 SPECS: Final = made_up(40)

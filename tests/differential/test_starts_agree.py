@@ -17,21 +17,21 @@ from unittest.mock import patch
 import pytest
 from engines import means, natively, program_of
 
-from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.explore import explore
-from modelcheck.explicit.native.fallback import ReferenceFallback
-from modelcheck.explicit.native.layout import layout_fields
-from modelcheck.explicit.native.meaning import assign_claim_bits
-from modelcheck.explicit.native.starts import BAD_START, enumerate_initial_states
-from modelcheck.explicit.native.unsupported import Unsupported
-from modelcheck.explicit.native.walking import NativeStepper
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import use_context
-from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
-from modelcheck.explicit.reference.steps import StepError, TransitionSystem
-from modelcheck.semantics.verdict import Result
+from modelcheck.explicit.abi.claim_bits import assign_claim_bits
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.search.fallback import ReferenceFallback
+from modelcheck.explicit.search.initial_states import BAD_START, enumerate_initial_states
+from modelcheck.semantics.results.verdict import Result
 
 SPEC: Final = '''
 """Digits that are chosen, and then turned."""
@@ -128,7 +128,7 @@ def lock(folder: Path, body: str, sort: str = "Ordered") -> Program:
 
 @pytest.fixture(autouse=True)
 def compiled() -> object:
-    with patch("modelcheck.explicit.native.starts.JIT_THRESHOLD", 0):
+    with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", 0):
         yield
 
 

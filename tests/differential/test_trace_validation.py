@@ -13,14 +13,14 @@ from depth import made_up
 from made_up.specs import MadeUp
 from made_up.trying import try_specs
 
-from modelcheck.commands.foreign import replay_external_trace
-from modelcheck.commands.opening import prepare_single_spec
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.replay import Accepted, replay
-from modelcheck.explicit.reference.retracing import NoMatchingStep, infer_actions
-from modelcheck.explicit.reference.steps import initial_states, successors
-from modelcheck.report.runs.chosen import SelectedTrace
-from modelcheck.report.runs.itf import itf
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.commands.external_replay import replay_external_trace
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import initial_states, successors
+from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
+from modelcheck.explicit.traces.replay import Accepted, replay
+from modelcheck.report.trace_formats.itf import itf
+from modelcheck.report.trace_formats.selection import SelectedTrace
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 

@@ -13,11 +13,11 @@ from typing import Final
 import pytest
 from engines import natively, program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.ir.expr import Expr
-from modelcheck.passes.marked import instrument_claims
-from modelcheck.semantics.untested import UnreachedClause
-from modelcheck.semantics.verdict import Holds, Result
+from modelcheck.passes.coverage_instrumentation import instrument_claims
+from modelcheck.semantics.results.vacuity import UnreachedClause
+from modelcheck.semantics.results.verdict import Holds, Result
 from modelcheck.source.span import Span
 
 ROOT: Final = Path(__file__).parents[2]

@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 from engines import natively, program_of
 
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.explore import explore as explore_in_python
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
 
 SPEC = '''"""Processes deliver one value each."""
 
@@ -60,7 +60,7 @@ class Agreeing(Spec):
 
 
 # LLVM 22 compiles `x >> 2 == x & 1` on integers of 3 bits, which is what is left of this claim,
-# to a comparison of x with x rotated: modelcheck/explicit/native/emitter.py, NOTE(widths).
+# to a comparison of x with x rotated: modelcheck/explicit/codegen/llvm/emitter.py, NOTE(widths).
 @pytest.mark.parametrize("size", range(2, 10))
 def test_entries_that_are_equal_are_found_equal_at_every_width(size: int, tmp_path: Path) -> None:
     path = tmp_path / "agreeing.py"
@@ -114,7 +114,7 @@ class Lamp(Spec):
 
 
 # LLVM 22 takes what the choice of 0 or 1 gives for 1 here, if it reads that from a constant array:
-# modelcheck/explicit/native/llvm/functions.py, NOTE(tables).
+# modelcheck/explicit/codegen/llvm/module.py, NOTE(tables).
 def test_a_number_that_is_chosen_among_constants_is_that_number(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(CHOSEN, encoding="utf-8")

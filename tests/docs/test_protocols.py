@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 from library import BY_SPEC, SPECS, opened, spec_of
 
+from modelcheck.commands.common.loader import own_parameters
 from modelcheck.commands.doc import build_spec_doc
-from modelcheck.commands.opening import own_parameters
-from modelcheck.frontend.loading import SpecClass
-from modelcheck.frontend.lower import LoadedSpec
-from modelcheck.manifests.given import RawParameters
-from modelcheck.report.doc_text import spec_page
+from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.frontend.pipeline import LoadedSpec
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.markdown.spec_page import spec_page
 
 ROOT = Path(__file__).parents[2]
 PAGES = ROOT / "docs" / "protocols"

@@ -7,13 +7,13 @@ import doctest
 import pytest
 from pages import DOCS, ROOT
 
-from modelcheck.api import checking
-from modelcheck.api.answering import handle_request
+from modelcheck.api import check
+from modelcheck.api.worker import handle_request
 
 
 def test_the_page_on_python_shows_what_python_prints(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
-    monkeypatch.setattr(checking, "asked", handle_request)  # in this process, which is sooner done
+    monkeypatch.setattr(check, "asked", handle_request)  # in this process, which is sooner done
     text = (DOCS / "python.md").read_text(encoding="utf-8").replace("\n```", "\n\n```")
     found = doctest.DocTestParser().get_doctest(text, {}, "python.md", None, 0)
     assert doctest.DocTestRunner().run(found).failed == 0

@@ -22,7 +22,7 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.explain import ALL_DIAGNOSTICS, RETIRED_CODES
-from modelcheck.frontend import isolation
+from modelcheck.frontend.loader import import_hooks
 
 PAGES = Path(__file__).parents[2] / "docs" / "errors"
 REFUSED = (2, 150, 255)
@@ -99,7 +99,7 @@ def test_a_page_shows_what_happens(
     monkeypatch.setenv("COLUMNS", "100")
     if code == "MC119":  # whose spec runs for seconds: let them be over soon
         quick = SimpleNamespace(monotonic=lambda: 5 * time.monotonic())
-        monkeypatch.setattr(isolation, "time", quick)
+        monkeypatch.setattr(import_hooks, "time", quick)
     now = replay(page)
     assert page.startswith(f"# {code}: ")
     assert f"{SEVERITIES[code]}[{code}]" in now

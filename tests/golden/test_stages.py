@@ -12,10 +12,10 @@ from reached import otherwise
 from reviewed import Golden
 
 from modelcheck.export.tla.module import export
-from modelcheck.ir.check import verify_module
 from modelcheck.ir.module import Typed
-from modelcheck.ir.text_module import show_normal, show_typed
-from modelcheck.passes.normalise import normalise
+from modelcheck.ir.printer.modules import show_normal, show_typed
+from modelcheck.ir.verifier import verify_module
+from modelcheck.passes.normal_form import normalise
 
 SPECS = {path.stem: path for path in PATHS}
 CLASSES = {

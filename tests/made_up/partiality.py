@@ -19,8 +19,8 @@ from typing import Final
 from made_up.pen import Pen
 from made_up.protocols import Deed, Field, World, protocol
 from made_up.specs import MadeUp
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import SpecError
 
 _DECLARED: Final = """

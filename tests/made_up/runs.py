@@ -9,7 +9,7 @@ from typing import Final
 from hypothesis import strategies as st
 
 from made_up.pen import Pen
-from modelcheck.semantics.formula import (
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,
@@ -18,7 +18,7 @@ from modelcheck.semantics.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.lasso import Fairness, Lasso, Position
+from modelcheck.semantics.ltl.lasso import Fairness, Lasso, Position
 
 CONDITIONS: Final = 3
 STATES: Final = 6

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from made_up.world import Var, World
-from modelcheck.ir.type_relations.order import unorderable_component
+from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import IntType, Type, UnionType
 
 

@@ -16,10 +16,10 @@ from depth import examples
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.semantics.interpret import initial_states, successors
+from modelcheck.semantics.interpreter.transition_system import initial_states, successors
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import SpecError
 

@@ -13,20 +13,25 @@ import pytest
 from compare_made_up import made_up
 from engines import natively, program_of
 
+from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
+from modelcheck.explicit.cpython.domains import all_bindings
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.fairness import FairnessEvaluator
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
+from modelcheck.explicit.cpython.transition_system import (
+    INIT_ACTION,
+    StepError,
+    Transition,
+    TransitionSystem,
+)
+from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.liveness.lasso_validation import violates
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.reference.domains import all_bindings
-from modelcheck.explicit.reference.explore import explore
-from modelcheck.explicit.reference.fairness import FairnessEvaluator
-from modelcheck.explicit.reference.formulas import TemporalInstance
-from modelcheck.explicit.reference.given import violates
-from modelcheck.explicit.reference.judge import ClaimEvaluator
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.running import use_context
-from modelcheck.explicit.reference.steps import INIT_ACTION, StepError, Transition, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
+from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result, Violated
 from modelcheck.semantics.trace import Trace
-from modelcheck.semantics.verdict import Limits, PropertyResult, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
 MOST = 3000

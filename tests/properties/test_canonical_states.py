@@ -11,10 +11,10 @@ from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 from orbits import Canonical, renamings
 
-from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup
-from modelcheck.explicit.native.symmetry.renaming import Permutation, permute_state, permute_value
+from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
+from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state, permute_value
+from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.module import Field
-from modelcheck.ir.size import bit_width, cardinality
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -78,8 +78,8 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
 from modelcheck.lang import the
-from modelcheck.semantics.env import Env, EvaluationError
-from modelcheck.semantics.evaluate import evaluate
+from modelcheck.semantics.interpreter.environment import Env, EvaluationError
+from modelcheck.semantics.interpreter.expressions import evaluate
 
 pytestmark = pytest.mark.no_cover  # it takes nearly twice the time
 

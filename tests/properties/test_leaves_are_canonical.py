@@ -22,8 +22,15 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Value
-from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.leaves import (
+from modelcheck.symbolic.smt.integers import (
+    BitVectorEncoding,
+    IntEncoding,
+    SymbolicInt,
+    UnboundedIntEncoding,
+    concrete,
+)
+from modelcheck.symbolic.values.algebra import Algebra
+from modelcheck.symbolic.values.flattening import (
     BoolLeaf,
     IntLeaf,
     Leaf,
@@ -34,14 +41,7 @@ from modelcheck.symbolic.leaves import (
     leaves,
     unflatten,
 )
-from modelcheck.symbolic.numbers import (
-    BitVectorEncoding,
-    IntEncoding,
-    SymbolicInt,
-    UnboundedIntEncoding,
-    concrete,
-)
-from modelcheck.symbolic.values import lift
+from modelcheck.symbolic.values.types import lift
 
 PHASE: Final = EnumType("Phase", ("IDLE", "BUSY", "DONE"))
 NODE: Final = SortType("Node", 2, symmetric=True)

@@ -12,12 +12,12 @@ from depth import examples
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from modelcheck.ir.check import verify_module
-from modelcheck.ir.text_module import show_normal, show_typed
-from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.env import ActionDisabled, EvaluationError
-from modelcheck.semantics.interpret import claim_holds, successors
-from modelcheck.semantics.normal import normal_claim_holds, normal_successors
+from modelcheck.ir.printer.modules import show_normal, show_typed
+from modelcheck.ir.verifier import verify_module
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.interpreter.environment import ActionDisabled, EvaluationError
+from modelcheck.semantics.interpreter.guarded_commands import normal_claim_holds, normal_successors
+from modelcheck.semantics.interpreter.transition_system import claim_holds, successors
 
 if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from modelcheck.symbolic.numbers import (
+from modelcheck.symbolic.smt.integers import (
     BitVectorEncoding,
     IntEncoding,
     SymbolicInt,
@@ -19,7 +19,7 @@ from modelcheck.symbolic.numbers import (
     count,
     total,
 )
-from modelcheck.symbolic.terms import Formula, Term, as_term, z3
+from modelcheck.symbolic.smt.terms import Formula, Term, as_term, z3
 
 OPERATIONS: Final[dict[str, Callable[[int, int], int]]] = {
     "plus": int.__add__,

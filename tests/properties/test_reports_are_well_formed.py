@@ -9,21 +9,26 @@ from xml.etree import ElementTree as ET
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from modelcheck.report.errors import NoResult
-from modelcheck.report.gate import GateResult, GateRow
-from modelcheck.report.gate_machines import (
+from modelcheck.report.ci.gate import (
     gate_github,
     gate_json,
     gate_junit,
     no_verdict_gate_report,
 )
-from modelcheck.report.gate_text import gate_markdown, gate_text
-from modelcheck.report.rows import RenderOptions
-from modelcheck.report.runs.forms import render_no_verdict_trace
-from modelcheck.report.style import ANSI_ESCAPES, Style, ansi_color
-from modelcheck.report.unjudged import NoVerdict, NoVerdictReason, no_verdict_json, no_verdict_text
+from modelcheck.report.no_verdict import (
+    NoVerdict,
+    NoVerdictReason,
+    no_verdict_json,
+    no_verdict_text,
+)
+from modelcheck.report.results.gate import GateResult, GateRow
+from modelcheck.report.saved_traces.errors import NoResult
+from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.terminal.style import ANSI_ESCAPES, Style, ansi_color
+from modelcheck.report.text.gate import gate_markdown, gate_text
+from modelcheck.report.trace_formats.writers import render_no_verdict_trace
+from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 from modelcheck.source.span import Span
-from modelcheck.source.visible import escape_controls, escape_controls_multiline
 
 # All of Unicode: controls, halves of pairs, what is not a character.
 ANY = st.text(st.characters(exclude_categories=()))

@@ -9,12 +9,12 @@ from depth import examples
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from modelcheck.symbolic.readable import to_python
-from modelcheck.symbolic.spoken import SourceName
-from modelcheck.symbolic.terms import Formula, Term, is_true_in, z3
+from modelcheck.symbolic.chc.python_printer import to_python
+from modelcheck.symbolic.chc.variable_names import SourceName
+from modelcheck.symbolic.smt.terms import Formula, Term, is_true_in, z3
 
 if TYPE_CHECKING:
-    from modelcheck.symbolic.spoken import SourceNames
+    from modelcheck.symbolic.chc.variable_names import SourceNames
 
 KEYS = ("Hue.RED", "Hue.BLUE")
 N = z3.Int("N")

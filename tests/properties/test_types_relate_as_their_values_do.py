@@ -6,11 +6,11 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from modelcheck.ir.type_relations.bounds import erase_bounds, widen
-from modelcheck.ir.type_relations.confusion import is_overlapping, may_compare_equal
+from modelcheck.ir.type_relations.compatibility import is_assignable, is_comparable, is_consistent
 from modelcheck.ir.type_relations.joins import assignable_join, interval_join, unbounded_join
-from modelcheck.ir.type_relations.meeting import is_assignable, is_comparable, is_consistent
-from modelcheck.ir.type_relations.narrowest import type_of_value
-from modelcheck.ir.type_relations.order import supports_less_than, unorderable_component
+from modelcheck.ir.type_relations.ordering import supports_less_than, unorderable_component
+from modelcheck.ir.type_relations.overlap import is_overlapping, may_compare_equal
+from modelcheck.ir.type_relations.value_types import type_of_value
 from modelcheck.ir.types import (
     BOOL,
     NONE,
@@ -26,7 +26,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
-from modelcheck.semantics.membership import bounds_violation, enumerate_type
+from modelcheck.semantics.interpreter.domains import bounds_violation, enumerate_type
 
 NODE = SortType("Node", 2, symmetric=True)
 SLOT = SortType("Slot", 3, symmetric=False)

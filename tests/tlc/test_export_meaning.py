@@ -9,8 +9,8 @@ from asking_tlc import Answer, ask_tlc, needs_tlc
 from engines import program_of
 
 from modelcheck.cli.main import run
-from modelcheck.explicit.reference.explore import explore
-from modelcheck.semantics.verdict import Holds, Violated
+from modelcheck.explicit.engines.reference import explore
+from modelcheck.semantics.results.verdict import Holds, Violated
 
 SPECS = Path(__file__).with_name("export_specs")
 

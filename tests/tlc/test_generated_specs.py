@@ -13,15 +13,15 @@ from depth import IS_FULL, made_up
 from made_up.pen import Pen, roll_of
 from made_up.specs import written
 
-from modelcheck.commands.opening import program_of
-from modelcheck.explicit.reference.claims import check_assumptions
-from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.commands.common.loader import program_of
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.export.tla.module import export
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
-from modelcheck.semantics.verdict import Holds, Limits, Violated
+from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 from modelcheck.source.diagnostic import SpecError
 
 SEED = 27

@@ -12,8 +12,8 @@ from types import FrameType
 
 import pytest
 
-from modelcheck.host import alarm
-from modelcheck.host.alarm import run_with_watchdog
+from modelcheck.host import watchdog
+from modelcheck.host.watchdog import run_with_watchdog
 
 
 class OverError(BaseException):
@@ -55,7 +55,7 @@ def test_work_is_ended_whatever_it_does(work: Callable[[], None]) -> None:
 def test_work_is_ended_without_signals_and_in_any_thread(
     work: Callable[[], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(alarm, "_interrupt", None)
+    monkeypatch.setattr(watchdog, "_interrupt", None)
     ended: list[bool] = []
 
     def try_it() -> None:
@@ -71,8 +71,8 @@ def test_work_is_ended_without_signals_and_in_any_thread(
 
 
 def test_what_cannot_be_ended_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(alarm, "_interrupt", None)
-    monkeypatch.setattr(alarm, "POLL_INTERVAL_S", 0.001)
+    monkeypatch.setattr(watchdog, "_interrupt", None)
+    monkeypatch.setattr(watchdog, "POLL_INTERVAL_S", 0.001)
     given_up = threading.Event()
     names: list[str] = []
 
@@ -99,7 +99,7 @@ def test_one_watch_may_be_within_another() -> None:
 def test_nothing_is_raised_after_the_work_and_signals_are_as_before(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(alarm, "POLL_INTERVAL_S", 0.0001)
+    monkeypatch.setattr(watchdog, "POLL_INTERVAL_S", 0.0001)
     before = signal.getsignal(signal.SIGALRM)
     for _ in range(200):
         try:
@@ -111,7 +111,7 @@ def test_nothing_is_raised_after_the_work_and_signals_are_as_before(
 
 TRACED = """
 import sys
-from modelcheck.host.alarm import watched
+from modelcheck.host.watchdog import watched
 
 class Over(BaseException):
     pass
@@ -141,7 +141,7 @@ def test_without_memory_for_a_thread_the_work_does_not_begin(
         message = "can't start new thread"
         raise RuntimeError(message)
 
-    monkeypatch.setattr("modelcheck.host.alarm.aside", no_thread)
+    monkeypatch.setattr("modelcheck.host.watchdog.aside", no_thread)
     begun: list[bool] = []
     with pytest.raises(MemoryError):
         run_with_watchdog(lambda: begun.append(True), lambda: None)

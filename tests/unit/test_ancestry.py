@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.ancestry import BaseClassResolver
-from modelcheck.frontend.discovery import Answer, Undetermined, defines_spec
+from modelcheck.frontend.loader.discovery import Answer, Undetermined, defines_spec
+from modelcheck.frontend.syntax.base_classes import BaseClassResolver
 
 BESIDE = {
     "words.py": "from modelcheck.lang import Spec, init\nBase = Spec\n",

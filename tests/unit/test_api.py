@@ -15,13 +15,13 @@ from typing import Any
 import pytest
 
 import modelcheck
-from modelcheck.api.answering import handle_request
-from modelcheck.api.cells import assemble_module
 from modelcheck.api.errors import CheckError
-from modelcheck.api.origin import locate_source
-from modelcheck.api.question import WorkerRequest
+from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.notebook import assemble_module
 from modelcheck.api.result import CheckResult, Figures, Record
-from modelcheck.cli.check import command
+from modelcheck.api.spec_source import locate_source
+from modelcheck.api.worker import handle_request
+from modelcheck.cli.subcommands.check import command
 from modelcheck.lang import Spec
 
 SPECS = Path(__file__).parents[2] / "specs"

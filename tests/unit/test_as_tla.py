@@ -9,16 +9,16 @@ import pytest
 from library import SPECS, spec_of
 
 from modelcheck.cli.main import run
-from modelcheck.export.tla.library import (
+from modelcheck.export.tla.module import TlaModule, export, variant_module
+from modelcheck.export.tla.syntax.prelude import (
     BOUND_NAMES,
     DEFINITIONS,
     RESERVED,
     required_modules,
     with_dependencies,
 )
-from modelcheck.export.tla.module import TlaModule, export, variant_module
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import SpecError
 
 HEAD = """

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.host.alarm import raise_in
-from modelcheck.host.aside import start_daemon_thread
+from modelcheck.host.daemon_thread import start_daemon_thread
+from modelcheck.host.watchdog import raise_in
 
 WITHOUT_MEMORY = """
 import resource, sys, time
@@ -20,8 +20,8 @@ from _thread import start_new_thread
 from pathlib import Path
 from threading import Lock
 
-from modelcheck.explicit.native.crew import Crew
-from modelcheck.host.alarm import watched
+from modelcheck.explicit.search.thread_pool import Crew
+from modelcheck.host.watchdog import watched
 
 def pages():
     return int(Path("/proc/self/statm").read_text().split()[0])
@@ -104,7 +104,7 @@ def test_where_no_thread_can_begin_the_work_does_not(monkeypatch: pytest.MonkeyP
         yield
 
     ran: list[bool] = []
-    monkeypatch.setattr("modelcheck.host.aside.start_new_thread", refused)
+    monkeypatch.setattr("modelcheck.host.daemon_thread.start_new_thread", refused)
     with pytest.raises(RuntimeError, match="new thread"):
         start_daemon_thread(work())
     gc.collect()  # what is thrown away here may complain

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from rooms import SPEC, changed
 
-from modelcheck.frontend.asked import claim_digest
-from modelcheck.frontend.loading import load_spec_file
+from modelcheck.frontend.claim_digest import claim_digest
+from modelcheck.frontend.loader.loader import load_spec_file
 
 CLAIM = "return len(self.on) <= 1"
 SHARED = changed(SPEC, "\n\nclass Lamp", "from shared import MOST, few\n\n\nclass Lamp")

@@ -11,12 +11,12 @@ import pytest
 from formulas import visited
 from library import SPECS, main, spec_of
 
-from modelcheck.explicit.reference.asking import ClauseCoverage
+from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
 from modelcheck.ir.module import Module
-from modelcheck.passes.marked import InstrumentedClaims, instrument_claims
-from modelcheck.semantics.env import Env, EvaluationError
-from modelcheck.semantics.execute import execute
-from modelcheck.semantics.interpret import DomainError, bindings, claim_env
+from modelcheck.passes.coverage_instrumentation import InstrumentedClaims, instrument_claims
+from modelcheck.semantics.interpreter.environment import Env, EvaluationError
+from modelcheck.semantics.interpreter.statements import execute
+from modelcheck.semantics.interpreter.transition_system import DomainError, bindings, claim_env
 from modelcheck.semantics.trace import State
 
 SOME = [each for each in SPECS if each.stem in {"two_phase_commit", "isis", "g_set"}]

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from made_up.runs import formulas, lassos
 
-from modelcheck.explicit.lassos.automaton import BuchiAutomaton
-from modelcheck.explicit.lassos.opposite import negate
-from modelcheck.semantics.formula import (
+from modelcheck.explicit.liveness.automata.buchi import BuchiAutomaton
+from modelcheck.explicit.liveness.automata.nnf import negate
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,
@@ -17,7 +17,7 @@ from modelcheck.semantics.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.lasso import Lasso, satisfies
+from modelcheck.semantics.ltl.lasso import Lasso, satisfies
 
 p, q, r, s = (Proposition(number) for number in range(4))
 

@@ -35,7 +35,7 @@ from modelcheck.ir.stmt import (
     Stmt,
 )
 from modelcheck.ir.types import BOOL, INT, ListType, SetType
-from modelcheck.semantics.because import (
+from modelcheck.semantics.explanation import (
     AllOperands,
     Branch,
     CallExplanation,
@@ -47,7 +47,7 @@ from modelcheck.semantics.because import (
     explain_claim,
     explain_expr,
 )
-from modelcheck.semantics.env import Env
+from modelcheck.semantics.interpreter.environment import Env
 
 LIST = ListType(INT)
 TRUE, FALSE = Literal(value=True, type=BOOL), Literal(value=False, type=BOOL)

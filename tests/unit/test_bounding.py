@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.bmc import run_bmc
-from modelcheck.commands.opening import PreparedSpec, load_target, one_target, prepare_spec
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Violated
+from modelcheck.commands.common.loader import PreparedSpec, load_target, one_target, prepare_spec
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Violated
 
 SPEC = """\
 from typing import Annotated

@@ -17,15 +17,20 @@ from proofs import certificate_of, obligations_of
 from smt_solvers import answer_of_cvc5
 
 from modelcheck.cli.main import run
+from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.semantics.certificate import Certificate, ExpectedStatus, InductionProof, Obligation
-from modelcheck.semantics.verdict import Reason
+from modelcheck.semantics.results.certificate import (
+    Certificate,
+    ExpectedStatus,
+    InductionProof,
+    Obligation,
+)
+from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.pace import CancelledError
+from modelcheck.symbolic.smt.cancellation import CancelledError
 
 pytestmark = pytest.mark.slow
 

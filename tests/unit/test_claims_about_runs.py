@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.ir.text_formula import temporal_lines
-from modelcheck.ir.text_module import show_typed
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.ir.printer.formulas import temporal_lines
+from modelcheck.ir.printer.modules import show_typed
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
 SPEC = '''from __future__ import annotations

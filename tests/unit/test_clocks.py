@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.opening import prepare_single_spec
-from modelcheck.passes.normalise import normalise
-from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.making import encode_system
-from modelcheck.symbolic.numbers import BitVectorEncoding
-from modelcheck.symbolic.pace import CancelledError
-from modelcheck.symbolic.solving import Deadline
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.symbolic.encoding.encoder import encode_system
+from modelcheck.symbolic.smt.cancellation import CancelledError
+from modelcheck.symbolic.smt.integers import BitVectorEncoding
+from modelcheck.symbolic.smt.solver import Deadline
 
 SPECS = Path(__file__).parents[2] / "specs"
 

@@ -7,9 +7,9 @@ from pathlib import Path
 import annotated_types
 import pytest
 
-from modelcheck.frontend.closed import is_closed
-from modelcheck.frontend.execution import UserModule
-from modelcheck.frontend.loading import load_spec_file
+from modelcheck.frontend.hermeticity import is_closed
+from modelcheck.frontend.loader.execution import UserModule
+from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.span import SourceFile
 
 ROOT = Path(__file__).parents[2]

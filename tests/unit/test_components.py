@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 import modelcheck.components
-from modelcheck.explicit.reference.enter import DebugCall, prepare_step
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.program import Program
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.ir.text_stmt import transitive_callees
-from modelcheck.semantics.verdict import Violated
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_step
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.ir.printer.statements import transitive_callees
+from modelcheck.semantics.results.verdict import Violated
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 
 TWO_LINKS = '''

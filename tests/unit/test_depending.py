@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.commands.opening import Target, load_target
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.commands.common.loader import Target, load_target
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.module import Typed
 
 SWITCHES = """\

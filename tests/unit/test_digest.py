@@ -22,7 +22,7 @@ MODULES = (
     *(f"modelcheck.ir.{each}" for each in ("module", "stmt", "temporal", "types", "values")),
 )
 EXPRESSIONS = (
-    *(f"modelcheck.ir.expr.{each}" for each in ("plain", "gathered", "binding", "moments")),
+    *(f"modelcheck.ir.expr.{each}" for each in ("scalars", "collections", "binders", "action_predicates")),
 )
 KINDS = [
     kind

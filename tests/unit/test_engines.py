@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands import engines
-from modelcheck.commands.engines import explore, llvm_text, native_unavailable_reason
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.semantics.verdict import Inconclusive, Reason
+from modelcheck.commands.common import engines
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import explore, llvm_text, native_unavailable_reason
+from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.semantics.results.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = """
@@ -60,7 +60,11 @@ def test_a_machine_that_compiles_says_nothing(tmp_path: Path) -> None:
     [
         ("sys.byteorder", "big", "compiled code is for little-endian processors of 64 bits"),
         ("sys.maxsize", 2**31 - 1, "compiled code is for little-endian processors of 64 bits"),
-        ("modelcheck.commands.engines._FOR_LLVM", 1 << 62, "there is too little memory for LLVM"),
+        (
+            "modelcheck.commands.common.engines._FOR_LLVM",
+            1 << 62,
+            "there is too little memory for LLVM",
+        ),
     ],
 )
 def test_a_machine_that_cannot_compile_is_left_to_the_python_engine(
@@ -132,7 +136,9 @@ def test_what_ends_the_telling_of_a_run_leaves_the_figures(
     def take_nothing_again(*_: object) -> None:
         raise error
 
-    monkeypatch.setattr("modelcheck.explicit.native.witnessing.confirmed", take_nothing_again)
+    monkeypatch.setattr(
+        "modelcheck.explicit.engines.native_counterexamples.confirmed", take_nothing_again
+    )
     result = explore(spec, Options(), EngineOptions(Engine.NATIVE))
     assert (result.stopped, result.complete) == (reason, False)
     assert result.figures.distinct == 4

@@ -108,9 +108,14 @@ from modelcheck.ir.types import (
     TupleType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.semantics.env import ActionDisabled, ChoiceSequence, Env, EvaluationError
-from modelcheck.semantics.evaluate import evaluate
-from modelcheck.semantics.execute import Jump, Returned, execute
+from modelcheck.semantics.interpreter.environment import (
+    ActionDisabled,
+    ChoiceSequence,
+    Env,
+    EvaluationError,
+)
+from modelcheck.semantics.interpreter.expressions import evaluate
+from modelcheck.semantics.interpreter.statements import Jump, Returned, execute
 
 LIST, SET, MAP, BAG = ListType(INT), SetType(INT), MapType(INT, INT), BagType(INT)
 STREAM = IterableType(INT, ordered=True)

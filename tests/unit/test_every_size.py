@@ -7,10 +7,10 @@ from typing import Final
 
 import pytest
 
-from modelcheck.commands.opening import Target, load_target, prepare_spec
-from modelcheck.commands.proofs.every_size import ParameterizedProver
+from modelcheck.commands.common.loader import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.solving import Deadline
+from modelcheck.symbolic.smt.solver import Deadline
 
 HEAD: Final = """
 from typing import Annotated, Final

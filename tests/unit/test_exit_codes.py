@@ -6,16 +6,15 @@ from dataclasses import replace
 
 import pytest
 
-from modelcheck.commands.judgement import (
+from modelcheck.commands.common.exit_status import (
     compare_violations,
     spec_status,
     variant_status,
     worst_exit_code,
 )
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.report.outcome import OverallVerdict
-from modelcheck.semantics.trace import Step, Trace
-from modelcheck.semantics.verdict import (
+from modelcheck.report.results.outcome import OverallVerdict
+from modelcheck.semantics.results.verdict import (
     Completeness,
     CoverResult,
     Holds,
@@ -27,7 +26,8 @@ from modelcheck.semantics.verdict import (
     Statistics,
     Violated,
 )
-from modelcheck.source.exits import ExitCode
+from modelcheck.semantics.trace import Step, Trace
+from modelcheck.source.exit_codes import ExitCode
 
 RUN = Trace((Step(None, (), (), ()),))
 FINE = Result(

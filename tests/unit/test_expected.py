@@ -9,14 +9,14 @@ import pytest
 from rooms import write_room
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import EngineOptions
-from modelcheck.commands.request import CheckRequest
-from modelcheck.gate.expected import ActualResult, find_mismatches, result_kind
+from modelcheck.commands.common.engine_options import EngineOptions
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.gate.comparison import ActualResult, find_mismatches, result_kind
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.manifest import LOOP, ResultKind, TraceLength
-from modelcheck.manifests.reading import read_manifest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import (
+from modelcheck.manifests.parser import read_manifest
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import (
     AbstractActionCoverage,
     AssumptionResult,
     CoverResult,

@@ -11,20 +11,24 @@ from annotated_types import Interval
 from engines import program_of as program_of_file
 from handmade import program_of
 
-from modelcheck.explicit.lassos.search import find_lasso
-from modelcheck.explicit.reference.breaking import SafetyMonitor
-from modelcheck.explicit.reference.explaining import explain
-from modelcheck.explicit.reference.onwards import SafetyViability
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.replay import Accepted, replay
-from modelcheck.explicit.reference.running import use_context
-from modelcheck.explicit.reference.steps import TransitionSystem, initial_states, successors
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import (
+    TransitionSystem,
+    initial_states,
+    successors,
+)
+from modelcheck.explicit.explanation.explainer import explain
+from modelcheck.explicit.explanation.safety_viability import SafetyViability
+from modelcheck.explicit.liveness.automata.emptiness import find_lasso
+from modelcheck.explicit.traces.monitor import SafetyMonitor
+from modelcheck.explicit.traces.replay import Accepted, replay
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Ordered, Spec, action, init, invariant, require
-from modelcheck.semantics.explained import NecessaryStep, StarvedAction, TraceAnalysis
-from modelcheck.semantics.formula import Eventually, Proposition
+from modelcheck.semantics.ltl.formula import Eventually, Proposition
+from modelcheck.semantics.results.trace_analysis import NecessaryStep, StarvedAction, TraceAnalysis
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Violated
 from modelcheck.semantics.trace import Step, Trace
-from modelcheck.semantics.verdict import NO_LIMITS, Limits, Violated
 
 ONE, TWO = Atom("Door", "Door1", 0), Atom("Door", "Door2", 1)
 Small = Annotated[int, Interval(ge=0, le=9)]

@@ -28,7 +28,6 @@ from builder import (
     within,
 )
 
-from modelcheck.ir.check import verify_module
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -84,7 +83,8 @@ from modelcheck.ir.types import (
     SortType,
     TupleType,
 )
-from modelcheck.passes.normalise import normalise
+from modelcheck.ir.verifier import verify_module
+from modelcheck.passes.normal_form import normalise
 
 n, done, seen, log = read("n"), read("done"), read("seen"), read("log")
 p = local("p", P)

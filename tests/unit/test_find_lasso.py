@@ -11,10 +11,10 @@ from dataclasses import dataclass
 
 import pytest
 
-from modelcheck.explicit.lassos.graph import StateLasso, positions_of
-from modelcheck.explicit.lassos.heeded import fairness_masks
-from modelcheck.explicit.lassos.search import EmptinessCheck, find_lasso
-from modelcheck.semantics.formula import (
+from modelcheck.explicit.liveness.automata.emptiness import EmptinessCheck, find_lasso
+from modelcheck.explicit.liveness.automata.fairness import fairness_masks
+from modelcheck.explicit.liveness.automata.graph import StateLasso, positions_of
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,
@@ -22,7 +22,7 @@ from modelcheck.semantics.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.lasso import Lasso, Position
+from modelcheck.semantics.ltl.lasso import Lasso, Position
 
 p, q = Proposition(0), Proposition(1)
 FALSE = Disjunction(())

@@ -19,22 +19,22 @@ import pytest
 from depth import IS_FULL
 
 from modelcheck.cli.main import run
-from modelcheck.commands.opening import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.commands.common.loader import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.commands.proofs.invariant_inference import infer_invariants
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.proofs.searching import infer_invariants
-from modelcheck.commands.proofs.theories import encode_spec
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.frontend.loading import LoadedFile
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.proof import ClaimProof
-from modelcheck.semantics.verdict import Holds, Inconclusive, Verdict, Violated
-from modelcheck.source.exits import ExitCode
-from modelcheck.symbolic import finding, horn
-from modelcheck.symbolic.horn import Query, Safe
-from modelcheck.symbolic.induction import Proved, goals, houdini, lemmas, prove
-from modelcheck.symbolic.solving import Deadline
-from modelcheck.symbolic.terms import z3
+from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.proof import ClaimProof
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Verdict, Violated
+from modelcheck.source.exit_codes import ExitCode
+from modelcheck.symbolic.chc import invariant_inference, spacer
+from modelcheck.symbolic.chc.spacer import Query, Safe
+from modelcheck.symbolic.induction.k_induction import Proved, goals, houdini, lemmas, prove
+from modelcheck.symbolic.smt.solver import Deadline
+from modelcheck.symbolic.smt.terms import z3
 
 pytestmark = pytest.mark.slow
 
@@ -170,7 +170,7 @@ def test_a_wrong_invariant_of_the_horn_engine_proves_nothing(
     def made_up(_query: Query, _clock: Deadline) -> Safe:
         return Safe(wrong, "made up")
 
-    monkeypatch.setattr(finding, "search", made_up)
+    monkeypatch.setattr(invariant_inference, "search", made_up)
     verdicts, proofs = found_for("srikanth_toueg.py", "unforgeability")
     assert isinstance(verdicts["unforgeability"], Inconclusive)
     assert proofs["unforgeability"].found == ()
@@ -302,5 +302,5 @@ def test_a_search_that_is_over_ends_the_others_whatever_they_say() -> None:
             raise z3.Z3Exception(message)
 
     of = SimpleNamespace(query=SimpleNamespace(reachable=SimpleNamespace(ctx=Context())))
-    horn.stop({running: of})  # type: ignore[dict-item]
+    spacer.stop({running: of})  # type: ignore[dict-item]
     assert running.done()

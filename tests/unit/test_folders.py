@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.manifests.search import DiscoveryResult, discover
+from modelcheck.manifests.discovery import DiscoveryResult, discover
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = "from modelcheck.lang import Spec\nclass S(Spec): ...\n"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from builder import every_one, less, local, num, over, plus, read, within
 
 from modelcheck.ir.expr import Expr, Fold, Let
-from modelcheck.ir.free import free_variables
+from modelcheck.ir.free_variables import free_variables
 from modelcheck.ir.types import INT, TupleType
 
 a, b = local("a"), local("b")

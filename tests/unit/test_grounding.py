@@ -9,11 +9,11 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from unsized import grounded
 
-from modelcheck.symbolic.solving import Deadline, Unsat
-from modelcheck.symbolic.terms import Term, as_term, z3
-from modelcheck.symbolic.unsized.grounding import make_model_finder
-from modelcheck.symbolic.unsized.parts import NnfConverter
-from modelcheck.symbolic.unsized.world import exists, size_of
+from modelcheck.symbolic.first_order.model_finding import make_model_finder
+from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter
+from modelcheck.symbolic.first_order.signature import exists, size_of
+from modelcheck.symbolic.smt.solver import Deadline, Unsat
+from modelcheck.symbolic.smt.terms import Term, as_term, z3
 
 SORT: Final[Term] = z3.DeclareSort("Thing")
 X: Final[Term] = z3.Const("x", SORT)

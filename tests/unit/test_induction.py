@@ -8,9 +8,9 @@ import pytest
 
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.proof import ClaimProof
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Verdict, Violated
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.proof import ClaimProof
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Verdict, Violated
 
 COUNTER = """\
 from typing import Annotated, Final

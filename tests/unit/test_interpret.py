@@ -65,10 +65,17 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
-from modelcheck.semantics.env import EvaluationError
-from modelcheck.semantics.interpret import claim_holds, initial_states, successors
-from modelcheck.semantics.membership import bounds_violation, enumerate_type
-from modelcheck.semantics.normal import normal_initial_states, normal_successors
+from modelcheck.semantics.interpreter.domains import bounds_violation, enumerate_type
+from modelcheck.semantics.interpreter.environment import EvaluationError
+from modelcheck.semantics.interpreter.guarded_commands import (
+    normal_initial_states,
+    normal_successors,
+)
+from modelcheck.semantics.interpreter.transition_system import (
+    claim_holds,
+    initial_states,
+    successors,
+)
 from modelcheck.semantics.trace import Step
 
 SMALL = IntType(0, 3)

@@ -10,12 +10,12 @@ from types import FrameType
 
 import pytest
 
-from modelcheck.explicit.reference.watch import LimitMonitor, Progress
+from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.host.interrupts import current_latch, latch_interrupts, sigterm_as_interrupt
-from modelcheck.semantics.verdict import NO_LIMITS, Reason
-from modelcheck.symbolic.interruptible import interruptible_check
-from modelcheck.symbolic.solving import Deadline, Solver, ask_once
-from modelcheck.symbolic.terms import Term, z3
+from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+from modelcheck.symbolic.smt.interrupts import interruptible_check
+from modelcheck.symbolic.smt.solver import Deadline, Solver, ask_once
+from modelcheck.symbolic.smt.terms import Term, z3
 
 
 class Freed:

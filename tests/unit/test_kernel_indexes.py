@@ -11,14 +11,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from kernels import grid_kernel
 
-from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.arrays import StateStore, WorkerBuffers
-from modelcheck.explicit.native.jit import Kernel, OptLevel, compile_module, load_kernel
-from modelcheck.explicit.native.kernel.code import U64, FunctionBuilder, define
-from modelcheck.explicit.native.kernel.fields import SearchField, Status, WorkerField
-from modelcheck.explicit.native.kernel.indexes import IDS_32, IDS_64, state_id_format
-from modelcheck.explicit.native.kernel.table import bucket_of
-from modelcheck.explicit.native.memory import Budget, max_budget_bytes
+from modelcheck.explicit.abi.search_context import SearchField, Status, WorkerField
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, state_id_format
+from modelcheck.explicit.codegen import llvm
+from modelcheck.explicit.codegen.llvm.dsl import U64, FunctionBuilder, define
+from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
+from modelcheck.explicit.kernel.hash_table import bucket_of
+from modelcheck.explicit.store.memory import Budget, max_budget_bytes
+from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers
 
 GIB = 1 << 30
 ALL_BITS = 64

@@ -15,13 +15,13 @@ from kernels import (
     grid_kernel,
 )
 
-from modelcheck.explicit.native.arrays import StateStore, WorkerBuffers, max_buffer_capacity
-from modelcheck.explicit.native.breadth_first import search
-from modelcheck.explicit.native.kernel.fields import MOST_ACTIONS, SearchField, Status, WorkerField
-from modelcheck.explicit.native.kernel.indexes import IDS_32, IDS_64, StateIdFormat
-from modelcheck.explicit.native.memory import Budget
-from modelcheck.explicit.native.searched import ClaimMasks, SearchConfig
-from modelcheck.semantics.verdict import Limits, Reason
+from modelcheck.explicit.abi.search_context import MOST_ACTIONS, SearchField, Status, WorkerField
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
+from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.interface import ClaimMasks, SearchConfig
+from modelcheck.explicit.store.memory import Budget
+from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers, max_buffer_capacity
+from modelcheck.semantics.results.verdict import Limits, Reason
 
 
 @pytest.mark.parametrize("most", [(1 << 64) - 1, 1 << 64, (1 << 64) + 1])

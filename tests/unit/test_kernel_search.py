@@ -27,13 +27,13 @@ from kernels import (
     words_of,
 )
 
-from modelcheck.explicit.native.breadth_first import search
-from modelcheck.explicit.native.kernel.fields import DEADLOCK
-from modelcheck.explicit.native.kernel.indexes import IDS_32, IDS_64, StateIdFormat
-from modelcheck.explicit.native.memory import Budget, Region
-from modelcheck.explicit.native.searched import ClaimMasks, SearchConfig
-from modelcheck.explicit.reference.watch import LimitMonitor, Progress
-from modelcheck.semantics.verdict import Limits, Reason
+from modelcheck.explicit.abi.search_context import DEADLOCK
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
+from modelcheck.explicit.limits import LimitMonitor, Progress
+from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.interface import ClaimMasks, SearchConfig
+from modelcheck.explicit.store.memory import Budget, Region
+from modelcheck.semantics.results.verdict import Limits, Reason
 
 pytestmark = pytest.mark.slow
 
@@ -225,7 +225,7 @@ class Scarce(Region):
 def test_an_address_space_that_ends_ends_the_search_at_most(megabytes: int) -> None:
     # Found with `ulimit -v`: the states had all of it, and the table none.
     Scarce.space = megabytes << 20
-    with patch("modelcheck.explicit.native.arrays.Region", Scarce):
+    with patch("modelcheck.explicit.store.state_store.Region", Scarce):
         found = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
     enough = megabytes > 66
     assert found.stopped is (None if enough else Reason.MEMORY)
@@ -235,7 +235,7 @@ def test_an_address_space_that_ends_ends_the_search_at_most(megabytes: int) -> N
 def test_an_address_space_without_room_for_anything_begins_no_search() -> None:
     Scarce.space = 1 << 20
     with (
-        patch("modelcheck.explicit.native.arrays.Region", Scarce),
+        patch("modelcheck.explicit.store.state_store.Region", Scarce),
         pytest.raises(MemoryError),
     ):
         search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))

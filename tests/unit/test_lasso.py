@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from modelcheck.semantics.formula import (
+from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
     Disjunction,
@@ -16,7 +16,7 @@ from modelcheck.semantics.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.lasso import (
+from modelcheck.semantics.ltl.lasso import (
     Fairness,
     Lasso,
     Position,

@@ -8,9 +8,9 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from unsized import grounded
 
-from modelcheck.symbolic.terms import Term, as_term, z3
-from modelcheck.symbolic.unsized.laws import CountedSet, violated_axioms
-from modelcheck.symbolic.unsized.world import size_of
+from modelcheck.symbolic.first_order.cardinality_axioms import CountedSet, violated_axioms
+from modelcheck.symbolic.first_order.signature import size_of
+from modelcheck.symbolic.smt.terms import Term, as_term, z3
 
 SORT: Final[Term] = z3.DeclareSort("Thing")
 NAMED: Final[tuple[Term, ...]] = tuple(z3.Const(f"named {at}", SORT) for at in range(3))

@@ -9,16 +9,16 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
+from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.doc import SpecPage, generate_pages
 from modelcheck.commands.replay import find_trace
-from modelcheck.commands.request import CheckRequest
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
-from modelcheck.ir.text_module import show_normal, show_typed
-from modelcheck.passes.normalise import normalise
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Violated
-from modelcheck.source.exits import ExitCode
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.ir.printer.modules import show_normal, show_typed
+from modelcheck.passes.normal_form import normalise
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Violated
+from modelcheck.source.exit_codes import ExitCode
 
 SPEC = '''from __future__ import annotations
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from modelcheck.symbolic.linear import (
+from modelcheck.symbolic.smt.linear_arithmetic import (
     ConstraintKind,
     atoms,
     constraint_of,
     eliminate_division,
     linearise,
 )
-from modelcheck.symbolic.terms import Formula, Term, z3
+from modelcheck.symbolic.smt.terms import Formula, Term, z3
 
 x, y = z3.Ints("x y")
 

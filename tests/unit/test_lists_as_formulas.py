@@ -9,17 +9,17 @@ from typing import Final, TypeAlias
 import pytest
 
 from modelcheck.ir.values import Value
-from modelcheck.symbolic.algebra import Algebra, EncodingError
-from modelcheck.symbolic.numbers import BitVectorEncoding, SymbolicInt, concrete
-from modelcheck.symbolic.rows import (
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, SymbolicInt, concrete
+from modelcheck.symbolic.smt.terms import Formula, Term, as_term, z3
+from modelcheck.symbolic.values.algebra import Algebra, EncodingError
+from modelcheck.symbolic.values.lists import (
     MAX_GUARDED_ELEMENTS,
     concatenated,
     make_list,
     sliced,
     sort_list,
 )
-from modelcheck.symbolic.terms import Formula, Term, as_term, z3
-from modelcheck.symbolic.values import Symbolic, SymbolicList, lift
+from modelcheck.symbolic.values.types import Symbolic, SymbolicList, lift
 
 ALGEBRA: Final = Algebra.over(BitVectorEncoding(), ())
 UNORDERED: Final = (2, 0, 2, 1)

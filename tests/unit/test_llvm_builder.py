@@ -9,8 +9,8 @@ from typing import Final
 
 import pytest
 
-from modelcheck.explicit.native import llvm
-from modelcheck.explicit.native.binding import binding
+from modelcheck.explicit.codegen import llvm
+from modelcheck.explicit.codegen.llvm.binding import binding
 
 I64: Final = llvm.integer(64)
 WORD: Final = llvm.FunctionType(I64, (I64, I64))

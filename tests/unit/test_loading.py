@@ -24,9 +24,9 @@ from types import FunctionType
 import pytest
 
 from modelcheck.frontend.errors import loading as errors
-from modelcheck.frontend.loading import LoadedFile, load_spec_file
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.lang import Spec
-from modelcheck.manifests.search import find_specs
+from modelcheck.manifests.discovery import find_specs
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, Span
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from rooms import SPEC, changed
 
-from modelcheck.frontend.loading import load_spec_file
+from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
 TWIN = SPEC[SPEC.index("@variant") :]

@@ -8,7 +8,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from modelcheck.host.machine import available_bytes, resident_bytes, total_bytes, usable_cpus
+from modelcheck.host.resources import available_bytes, resident_bytes, total_bytes, usable_cpus
 
 MIB = 1 << 20
 MEMINFO = """\

@@ -8,7 +8,7 @@ import pytest
 from rooms import MANIFEST, changed, write_room
 
 from modelcheck.manifests.manifest import Mode, ResultKind, TimeClass
-from modelcheck.manifests.reading import read_manifest
+from modelcheck.manifests.parser import read_manifest
 from modelcheck.source.diagnostic import ConfigError
 
 

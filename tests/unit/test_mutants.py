@@ -11,9 +11,9 @@ from schema import faults
 
 from modelcheck.cli.main import run
 from modelcheck.commands.mutate import MutateRequest, mutate
-from modelcheck.report.mutants import Mutant, MutantStatus, MutationKind, MutationResult
+from modelcheck.report.results.mutants import Mutant, MutantStatus, MutationKind, MutationResult
 from modelcheck.source.edits import diff_lines
-from modelcheck.source.exits import ExitCode
+from modelcheck.source.exit_codes import ExitCode
 
 
 def tried(path: Path) -> MutationResult:

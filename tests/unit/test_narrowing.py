@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from modelcheck.ir.types import BoolType, IntType, TupleType
-from modelcheck.symbolic.algebra import Algebra, EncodingError
-from modelcheck.symbolic.containers import unpack
-from modelcheck.symbolic.numbers import BitVectorEncoding
-from modelcheck.symbolic.operators import narrow
-from modelcheck.symbolic.scope import SideConditions, SymbolicEnv
-from modelcheck.symbolic.values import Nothing
+from modelcheck.symbolic.encoding.environment import SideConditions, SymbolicEnv
+from modelcheck.symbolic.encoding.operators import narrow
+from modelcheck.symbolic.smt.integers import BitVectorEncoding
+from modelcheck.symbolic.values.algebra import Algebra, EncodingError
+from modelcheck.symbolic.values.collections import unpack
+from modelcheck.symbolic.values.types import Nothing
 
 
 def test_what_is_known_to_be_none_can_be_taken_apart_where_it_is_said_not_to_be() -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from platformdirs import user_cache_path
 
-from modelcheck.explicit.native.cache import CACHE_DIR_ENV, Cache, cache_key, default_cache
+from modelcheck.explicit.jit.cache import CACHE_DIR_ENV, Cache, cache_key, default_cache
 
 KEY = cache_key(["spec", "version"])
 

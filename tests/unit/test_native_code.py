@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from engines import program_of
 
-from modelcheck.explicit.native.cache import Cache
-from modelcheck.explicit.native.code import compile_spec
-from modelcheck.explicit.native.explore import TRIVIAL_GROUP
-from modelcheck.explicit.native.jit import OptLevel, compile_module
-from modelcheck.explicit.native.memory import max_budget_bytes
+from modelcheck.explicit.engines.native import TRIVIAL_GROUP
+from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.jit.compiler import OptLevel, compile_module
+from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.explicit.store.memory import max_budget_bytes
 
 ISIS = Path(__file__).parents[2] / "specs" / "isis.py"
 
@@ -26,7 +26,9 @@ def test_all_is_compiled_quickly_and_then_once_for_searches_that_go_on(
         asked.append(care)
         return compile_module(text, OptLevel.QUICK)
 
-    monkeypatch.setattr("modelcheck.explicit.native.code.compile_module", compile_quickly)
+    monkeypatch.setattr(
+        "modelcheck.explicit.jit.tiered_compilation.compile_module", compile_quickly
+    )
     program = program_of(ISIS, "Isis")
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     assert asked == [OptLevel.QUICK] * 3
@@ -44,7 +46,9 @@ def test_the_claims_of_a_twin_are_compiled_with_those_of_its_spec(
         texts.append(text)
         return compile_module(text, care)
 
-    monkeypatch.setattr("modelcheck.explicit.native.code.compile_module", compile_quickly)
+    monkeypatch.setattr(
+        "modelcheck.explicit.jit.tiered_compilation.compile_module", compile_quickly
+    )
     for name, parts in (("Isis", 3), ("WithoutHoldingBack", 1)):
         module = program_of(ISIS, name).module
         compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)

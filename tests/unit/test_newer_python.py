@@ -11,7 +11,7 @@ import pytest
 from annotated_types import Interval
 
 from modelcheck.cli.main import run
-from modelcheck.frontend.lowering.evaluated import (
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     InvalidAnnotation,
     TypeAliasType,
     evaluate_annotation,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from pathlib import Path
 
-from modelcheck.frontend.nodes import walk
+from modelcheck.frontend.syntax.traversal import walk
 
 SPECS = Path(__file__).parents[2] / "specs"
 

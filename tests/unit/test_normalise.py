@@ -27,13 +27,13 @@ from builder import (
     within,
 )
 
-from modelcheck.ir.check import verify_module
 from modelcheck.ir.expr import Expr, ListLiteral, Literal, MapComprehension, OneOf, Or
+from modelcheck.ir.printer.expressions import show_expr
+from modelcheck.ir.printer.modules import show_step
 from modelcheck.ir.stmt import Break, CallStmt, Fail, For, If, LocalPlace, Require, Return, Stmt
-from modelcheck.ir.text import show_expr
-from modelcheck.ir.text_module import show_step
 from modelcheck.ir.types import BOOL, INT, NONE, ListType, MapType, UnionType
-from modelcheck.passes.normalise import normalise
+from modelcheck.ir.verifier import verify_module
+from modelcheck.passes.normal_form import normalise
 
 p, q, k = local("p", P), local("q", P), local("k")
 n, done, seen = read("n"), read("done"), read("seen")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from modelcheck.explicit.native.packing import rank, unrank
-from modelcheck.ir.size import cardinality
+from modelcheck.explicit.abi.packing import rank, unrank
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -10,7 +10,7 @@ import pytest
 from rooms import write_room
 
 from modelcheck.cli.main import run
-from modelcheck.cli.values import DurationType, SizeType
+from modelcheck.cli.param_types import DurationType, SizeType
 
 
 @pytest.mark.parametrize(

@@ -14,11 +14,11 @@ import pytest
 from agreement import Comparison
 from reached import Reachable
 
-from modelcheck.explicit.reference.mirror import to_value
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.steps import successors
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import successors
+from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.values import Atom, MapValue, canonical_key
 from modelcheck.lang import Map, Ordered
 from modelcheck.lang.order import in_order, place_of

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.frontend.errors.loading import ExecutedOnce
-from modelcheck.frontend.loading import load_spec_file
+from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
 SPEC = """

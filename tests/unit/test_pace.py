@@ -8,9 +8,13 @@ from threading import Event, Thread, current_thread, main_thread
 
 import pytest
 
-from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.pace import CancelledError, memory_watchdog, translate_z3_errors
-from modelcheck.symbolic.terms import z3
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.symbolic.smt.cancellation import (
+    CancelledError,
+    memory_watchdog,
+    translate_z3_errors,
+)
+from modelcheck.symbolic.smt.terms import z3
 
 
 def test_ctrl_c_in_a_call_of_z3_is_told_from_an_error() -> None:

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.assignments import format_override, index_overrides
 from modelcheck.frontend.errors.loading import (
     ComputedConstant,
     CyclicParameters,
@@ -18,7 +17,8 @@ from modelcheck.frontend.errors.loading import (
     UnknownParameter,
     WrongLength,
 )
-from modelcheck.frontend.loading import LoadedFile, load_spec_file
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.loader.parameter_overrides import format_override, index_overrides
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import Span
 

@@ -9,21 +9,21 @@ from typing import Any, Final
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.commands.proofs import every_size, theories
+from modelcheck.commands.proofs import parameterized_proofs, smt_encoding
 from modelcheck.commands.proofs import prove as session
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.source.exits import ExitCode
-from modelcheck.symbolic import solving
-from modelcheck.symbolic.induction import Refuted
-from modelcheck.symbolic.pace import CancelledError
-from modelcheck.symbolic.solving import Unknown
-from modelcheck.symbolic.terms import conj, z3
-from modelcheck.symbolic.unsized.grounding import ModelFinder
-from modelcheck.symbolic.unsized.system import FirstOrderSystem, Transition
+from modelcheck.source.exit_codes import ExitCode
+from modelcheck.symbolic.first_order.model_finding import ModelFinder
+from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem, Transition
+from modelcheck.symbolic.induction.k_induction import Refuted
+from modelcheck.symbolic.smt import solver
+from modelcheck.symbolic.smt.cancellation import CancelledError
+from modelcheck.symbolic.smt.solver import Unknown
+from modelcheck.symbolic.smt.terms import conj, z3
 
 HEAD: Final = """
 from enum import Enum
@@ -127,7 +127,7 @@ class Sets(Spec):
 @pytest.fixture
 def _explorer_finds_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     """Skip the search of a model that is too large to explore."""
-    monkeypatch.setattr(every_size, "_REFUTATION_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(parameterized_proofs, "_REFUTATION_TIMEOUT_S", 0.0)
 
 
 @pytest.mark.usefixtures("_explorer_finds_nothing")
@@ -169,7 +169,7 @@ def test_a_timeout_at_one_size_is_not_a_proof_at_that_size(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, solver_call: str
 ) -> None:
     timeout = Unknown(Reason.TIME, "")
-    monkeypatch.setattr(f"modelcheck.commands.proofs.proving.{solver_call}", lambda *_: timeout)
+    monkeypatch.setattr(f"modelcheck.commands.proofs.induction.{solver_call}", lambda *_: timeout)
     result = prove(tmp_path, FALSE_FROM_3, "Process", only=("bounded",)).result
     assert [each.verdict for each in result.properties] == [Inconclusive(Reason.TIME)]
     assert [each.says for each in result.proofs] == [""]
@@ -263,14 +263,14 @@ def test_no_command_prints_a_proof_that_a_small_model_refutes(
     else:
         text = COUNTER.format(starts=True, least=0, bound=1)
         spec = write_spec(tmp_path, text)
-        encode = theories.encode_system
+        encode = smt_encoding.encode_system
 
         def system_of(*arguments: Any, **options: Any) -> Any:
             system = encode(*arguments, **options)
             disabled = tuple(replace(each, enabled=False) for each in system.transitions)
             return replace(system, transitions=disabled)
 
-        monkeypatch.setattr(theories, "encode_system", system_of)
+        monkeypatch.setattr(smt_encoding, "encode_system", system_of)
     manifest = MANIFEST.format(parameter=parameter, figures=FIGURES[parameter])
     Path(spec).with_suffix(".toml").write_text(manifest, encoding="utf-8")
     proving = ["prove", spec, "--for-all", parameter]
@@ -315,7 +315,7 @@ def test_an_action_that_is_never_enabled_is_no_contradiction(tmp_path: Path) -> 
 def test_undecided_side_axioms_do_not_block_a_proof(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("modelcheck.symbolic.unsized.proving._CONSISTENCY_ROUNDS", 0)
+    monkeypatch.setattr("modelcheck.symbolic.first_order.induction._CONSISTENCY_ROUNDS", 0)
     assert prove(tmp_path, TRUE, "Process").exit_code == ExitCode.HOLDS
 
 
@@ -326,8 +326,8 @@ def test_undecided_assumptions_are_neither_contradictory_nor_a_basis_for_proofs(
     monkeypatch.setattr(ModelFinder, "answer", lambda *_: unknown)
     sorts = prove(tmp_path, TRUE.replace(">= 1", ">= 5"), "Process")
     answers = iter([unknown])
-    ask = solving.ask_once
-    monkeypatch.setattr(solving, "ask_once", lambda *each: next(answers, None) or ask(*each))
+    ask = solver.ask_once
+    monkeypatch.setattr(solver, "ask_once", lambda *each: next(answers, None) or ask(*each))
     integers = prove(tmp_path, COUNTER.format(starts=True, least="N + 1", bound=1), "N")
     for outcome in (sorts, integers):
         assert {each.verdict for each in outcome.result.properties} == {
@@ -372,7 +372,7 @@ def test_assumptions_that_a_limit_left_unexamined_are_reported_as_unknown(
     def stopped(*_: object) -> None:
         raise stop
 
-    monkeypatch.setattr("modelcheck.commands.proofs.telling.needs", stopped)
+    monkeypatch.setattr("modelcheck.commands.proofs.verdicts.needs", stopped)
     outcome = prove(tmp_path, COUNTER.format(starts=True, least=0, bound="N"), "N")
     (needs,) = (each.needs for each in outcome.result.proofs if each.name == "bounded")
     assert [(each.assumption, each.is_needed) for each in needs] == [("enough", None)]

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import RejectedSpec
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
-from modelcheck.source.exits import ExitCode
-from modelcheck.symbolic.induction import Goal, Proof, ProofContext, prove
-from modelcheck.symbolic.pace import CancelledError
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
+from modelcheck.source.exit_codes import ExitCode
+from modelcheck.symbolic.induction.k_induction import Goal, Proof, ProofContext, prove
+from modelcheck.symbolic.smt.cancellation import CancelledError
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.explicit.native.cache import Cache, cache_key
+from modelcheck.explicit.jit.cache import Cache, cache_key
 
 DAY = 24 * 3600
 OLD, NEW = cache_key(["old"]), cache_key(["new"])

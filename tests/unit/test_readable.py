@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
-from modelcheck.passes.normalise import normalise
-from modelcheck.symbolic.algebra import EncodingError
-from modelcheck.symbolic.making import encode_system
-from modelcheck.symbolic.numbers import UnboundedIntEncoding
-from modelcheck.symbolic.readable import to_python
-from modelcheck.symbolic.spoken import source_names
-from modelcheck.symbolic.system import TransitionSystem
-from modelcheck.symbolic.terms import Formula, z3
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.passes.normal_form import normalise
+from modelcheck.symbolic.chc.python_printer import to_python
+from modelcheck.symbolic.chc.variable_names import source_names
+from modelcheck.symbolic.encoding.encoder import encode_system
+from modelcheck.symbolic.encoding.transition_system import TransitionSystem
+from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
+from modelcheck.symbolic.smt.terms import Formula, z3
+from modelcheck.symbolic.values.algebra import EncodingError
 
 SPEC = '''from __future__ import annotations
 

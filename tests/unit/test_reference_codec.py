@@ -10,9 +10,9 @@ import pytest
 from annotated_types import Interval, MaxLen
 from handmade import Hint, type_of
 
-from modelcheck.explicit.reference.codec import Codec, Codecs, describe_type_error
-from modelcheck.explicit.reference.freezing import TypeMismatch
-from modelcheck.explicit.reference.mirror import to_object, to_value
+from modelcheck.explicit.cpython.codec import Codec, Codecs, describe_type_error
+from modelcheck.explicit.cpython.freezers import TypeMismatch
+from modelcheck.explicit.cpython.value_conversion import to_object, to_value
 from modelcheck.ir.types import BOOL, IterableType, Type
 from modelcheck.lang import Map, Ordered
 from modelcheck.source.diagnostic import InternalError

@@ -13,7 +13,7 @@ import pytest
 from annotated_types import Interval
 from handmade import program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
+from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.lang import (
     Ordered,
     Spec,
@@ -29,7 +29,7 @@ from modelcheck.lang import (
     require,
     step_invariant,
 )
-from modelcheck.semantics.verdict import (
+from modelcheck.semantics.results.verdict import (
     Completeness,
     Holds,
     Inconclusive,
@@ -422,8 +422,8 @@ from dataclasses import asdict
 sys.path[:0] = {paths!r}
 from handmade import program_of
 import test_reference_evaluation as errors, test_reference_explore as searches
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.simulate import Runs, simulate
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.simulation import Runs, simulate
 from modelcheck.ir.values import order_key
 from modelcheck.ir.values import show
 

@@ -9,8 +9,8 @@ import pytest
 from annotated_types import Interval
 from handmade import program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.steps import initial_states, successors
+from modelcheck.explicit.cpython.transition_system import initial_states, successors
+from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.ir.values import Atom, sorted_canonically
 from modelcheck.lang import (
     Ordered,
@@ -29,8 +29,7 @@ from modelcheck.lang import (
     step_invariant,
     subsets,
 )
-from modelcheck.semantics.trace import Trace
-from modelcheck.semantics.verdict import (
+from modelcheck.semantics.results.verdict import (
     ActionCount,
     AssumptionResult,
     Completeness,
@@ -43,6 +42,7 @@ from modelcheck.semantics.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.semantics.trace import Trace
 
 EXHAUSTIVE = Holds(Completeness(Method.EXHAUSTIVE, None))
 KEEP_GOING = Options(keep_going=True)

@@ -9,10 +9,10 @@ import pytest
 from annotated_types import Interval
 from handmade import program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.watch import LimitMonitor, Progress
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.lang import Ordered, Spec, action, cover, final, init, invariant, oneof, require
-from modelcheck.semantics.verdict import (
+from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Completeness,
     Holds,
@@ -193,7 +193,7 @@ def test_a_machine_that_runs_short_ends_a_search_without_a_limit(
 ) -> None:
     hasten(monkeypatch)
     assert explored(NO_LIMITS).stopped is None
-    monkeypatch.setattr("modelcheck.explicit.reference.watch.is_short", lambda: True)
+    monkeypatch.setattr("modelcheck.explicit.limits.is_short", lambda: True)
     assert explored(NO_LIMITS).stopped is Reason.MEMORY
 
 

@@ -9,14 +9,14 @@ import pytest
 from annotated_types import Interval
 from handmade import program_of
 
-from modelcheck.explicit.reference.enter import DebugCall, prepare_step
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.program import Program
-from modelcheck.explicit.reference.replay import Accepted, Refused, replay
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_step
+from modelcheck.explicit.traces.replay import Accepted, Refused, replay
 from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.lang import Ordered, Spec, action, init, invariant, oneof, require
+from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Step, Trace
-from modelcheck.semantics.verdict import Violated
 
 
 class Node(Ordered, size=2):

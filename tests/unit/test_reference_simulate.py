@@ -9,8 +9,8 @@ from typing import Annotated
 from annotated_types import Interval
 from handmade import program_of
 
-from modelcheck.explicit.reference.replay import Accepted, replay
-from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.traces.replay import Accepted, replay
 from modelcheck.lang import (
     Ordered,
     Spec,
@@ -24,7 +24,14 @@ from modelcheck.lang import (
     require,
     step_invariant,
 )
-from modelcheck.semantics.verdict import Inconclusive, Limits, Method, Reason, Result, Violated
+from modelcheck.semantics.results.verdict import (
+    Inconclusive,
+    Limits,
+    Method,
+    Reason,
+    Result,
+    Violated,
+)
 
 
 class Node(Ordered, size=2):

@@ -14,20 +14,20 @@ from engines import means, program_of
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
+from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.replay import find_trace, stop_at
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.judged import LivenessResult, merge_results
-from modelcheck.explicit.native.explore import EVERY_STATE
-from modelcheck.explicit.native.explore import explore as explore_natively
-from modelcheck.explicit.reference.enter import DebugCall
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.explicit.engines.native import EVERY_STATE
+from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.liveness.result import LivenessResult, merge_results
+from modelcheck.explicit.traces.debug_entry import DebugCall
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.text_module import show_typed
-from modelcheck.report.outcome import Outcome
-from modelcheck.semantics.verdict import (
+from modelcheck.ir.printer.modules import show_typed
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import (
     AbstractActionCoverage,
     Completeness,
     Holds,

@@ -28,9 +28,9 @@ from modelcheck.ir.module import Claim, Field, Module, Typed
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.types import BOOL, INT, NONE, IterableType, ListType, SetType, SortType
 from modelcheck.ir.values import Atom
-from modelcheck.report.because import explain_violation
+from modelcheck.report.explanations.violations import explain_violation
+from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Binding, Step, Trace
-from modelcheck.semantics.verdict import PropertyResult, Violated
 from modelcheck.source.span import SourceFile, Span
 
 P = SortType("P", 2, symmetric=False)

@@ -8,14 +8,14 @@ from numbers_found import outcomes
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import BOOL, INT, ListType, MapType, SetType, SortType, Type
 from modelcheck.ir.values import Atom, MapValue, Value
-from modelcheck.report.html.compared import (
+from modelcheck.report.html.headline import violation_headline
+from modelcheck.report.html.state_phrases import (
     change_phrases,
     difference_phrases,
     join_phrases,
     value_phrases,
 )
-from modelcheck.report.html.happened import violation_headline
-from modelcheck.semantics.verdict import Violated
+from modelcheck.semantics.results.verdict import Violated
 
 NODE = SortType("Node", 3, symmetric=True)
 ONE, TWO, THREE = (Atom("Node", f"Node{number}", number - 1) for number in (1, 2, 3))

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from modelcheck.report.html.grid import sweep_grids
-from modelcheck.report.sweep import Axis, Cell, CellVerdict, Sweep
+from modelcheck.report.html.sweep_grid import sweep_grids
+from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Sweep
 
 
 def test_a_map_has_the_first_parameter_across_and_the_second_down() -> None:

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.cli.delivery import make_report_writer
 from modelcheck.cli.output import check_writable, write_report
-from modelcheck.cli.reports import Reporter
+from modelcheck.cli.report_writer import make_report_writer
+from modelcheck.cli.reporter import Reporter
 from modelcheck.commands.check import check
-from modelcheck.commands.examining import SpecResult
-from modelcheck.commands.request import CheckRequest
-from modelcheck.report.progress import ProgressLine
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.runner import SpecResult
+from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.source.diagnostic import ConfigError
 
 

@@ -7,16 +7,16 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.check import check
-from modelcheck.commands.request import CheckRequest
-from modelcheck.report.html.drawing import layout_diagram, step_y
-from modelcheck.report.html.feet import footer_rows
-from modelcheck.report.html.fitting import truncate_label
-from modelcheck.report.html.shape import ClaimTimeline, Finding, Run, SpecView, StepView
-from modelcheck.report.html.story import build_spec_view
-from modelcheck.report.html.taking_part import drop_idle_lanes
-from modelcheck.report.outcome import Outcome
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.report.html.diagram_footer import footer_rows
+from modelcheck.report.html.lane_filter import drop_idle_lanes
+from modelcheck.report.html.sequence_diagram import layout_diagram, step_y
+from modelcheck.report.html.spec_view import build_spec_view
+from modelcheck.report.html.truncation import truncate_label
+from modelcheck.report.html.view_model import ClaimTimeline, Finding, Run, SpecView, StepView
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
+from modelcheck.report.results.outcome import Outcome
 
 HEAD = '''"""A spec for the page."""
 

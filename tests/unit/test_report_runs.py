@@ -8,11 +8,11 @@ import pytest
 from hostile import HOSTILE, VISIBLE
 
 from modelcheck.commands.check import check
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.request import CheckRequest
-from modelcheck.report.check_text import text_report
-from modelcheck.report.outcome import Outcome
-from modelcheck.report.rows import RenderOptions
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.text.check import text_report
 
 SPEC = f'''from typing import Annotated
 

@@ -26,9 +26,13 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.types import INT, ListType, RecordType, SetType, SortType
 from modelcheck.ir.values import Atom, Record, Value
-from modelcheck.report.choices import ChoiceLabeler, choice_lines, nondeterministic_init_fields
-from modelcheck.report.rows import RenderOptions
-from modelcheck.report.steps import step_table
+from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.traces.choices import (
+    ChoiceLabeler,
+    choice_lines,
+    nondeterministic_init_fields,
+)
+from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.trace import Step, Trace
 
 P = SortType("P", 2, symmetric=False)

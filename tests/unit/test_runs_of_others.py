@@ -8,13 +8,13 @@ from pathlib import Path
 import pytest
 from library import SPECS, spec_of
 
-from modelcheck.commands.opening import program_of
-from modelcheck.explicit.reference.replay import Accepted
-from modelcheck.explicit.reference.retracing import NoMatchingStep, infer_actions
-from modelcheck.export.traces.reading import parse_trace
+from modelcheck.commands.common.loader import program_of
+from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
+from modelcheck.explicit.traces.replay import Accepted
+from modelcheck.export.traces.decoder import decode_value
+from modelcheck.export.traces.parser import parse_trace
+from modelcheck.export.traces.raw_trace import RawFunction, RawTrace, RawValue, TraceParseError
 from modelcheck.export.traces.tla_values import parse_value
-from modelcheck.export.traces.told import RawFunction, RawTrace, RawValue, TraceParseError
-from modelcheck.export.traces.typed import decode_value
 from modelcheck.ir.types import BOOL, NONE, IntType, MapType, SetType, SortType, UnionType
 from modelcheck.ir.values import Atom, MapValue, format_value
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from modelcheck.symbolic.shorter import junction_operands, simplify_in_context, to_nnf
-from modelcheck.symbolic.solving import Deadline, Solver
-from modelcheck.symbolic.terms import Formula, z3
+from modelcheck.symbolic.smt.simplification import junction_operands, simplify_in_context, to_nnf
+from modelcheck.symbolic.smt.solver import Deadline, Solver
+from modelcheck.symbolic.smt.terms import Formula, z3
 
 a, b, c = z3.Bools("a b c")
 x = z3.Int("x")

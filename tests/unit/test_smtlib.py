@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 import pytest
 from smt_solvers import answer_of_cvc5
 
-from modelcheck.symbolic.smtlib import check_script, fresh_context, to_smtlib
-from modelcheck.symbolic.solving import Deadline, Sat, Unknown, Unsat
-from modelcheck.symbolic.terms import z3
+from modelcheck.symbolic.smt.smtlib import check_script, fresh_context, to_smtlib
+from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.terms import z3
 
 if TYPE_CHECKING:
-    from modelcheck.symbolic.terms import Formula
+    from modelcheck.symbolic.smt.terms import Formula
 
 NEVER = Deadline(None)
 

@@ -8,12 +8,12 @@ from typing import Final
 
 import pytest
 
-from modelcheck.frontend.loading import load_spec_file
-from modelcheck.frontend.lower import lower
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.module import Typed
-from modelcheck.ir.text_stmt import function_lines
-from modelcheck.passes.sooner import hoist_guards
-from modelcheck.semantics.interpret import initial_states
+from modelcheck.ir.printer.statements import function_lines
+from modelcheck.passes.guard_hoisting import hoist_guards
+from modelcheck.semantics.interpreter.transition_system import initial_states
 
 SPEC: Final = '''
 """Numbers that are chosen."""

@@ -16,11 +16,11 @@ from smt_solvers import answer_of_cvc5
 from unsized import grounded
 
 from modelcheck.cli.main import run
-from modelcheck.commands.opening import load_target, one_target, prepare_spec
+from modelcheck.commands.common.loader import load_target, one_target, prepare_spec
 from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
-from modelcheck.commands.proofs.every_size import ParameterizedProver
+from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.recheck import certified_for_sorts, recheck
-from modelcheck.semantics.certificate import (
+from modelcheck.semantics.results.certificate import (
     CardinalityAxiom,
     Certificate,
     ExpectedStatus,
@@ -28,16 +28,16 @@ from modelcheck.semantics.certificate import (
     InductionProof,
     Obligation,
 )
-from modelcheck.semantics.verdict import Reason
+from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic import quantified_smtlib
-from modelcheck.symbolic.obligations import InvalidCertificateError
-from modelcheck.symbolic.smtlib import check_script
-from modelcheck.symbolic.solving import Answer, Deadline, Unknown
-from modelcheck.symbolic.terms import as_term, z3
-from modelcheck.symbolic.unsized.axioms import cardinality_axiom
-from modelcheck.symbolic.unsized.scope import CardinalityDefinition
-from modelcheck.symbolic.unsized.world import size_of
+from modelcheck.symbolic.first_order.environment import CardinalityDefinition
+from modelcheck.symbolic.first_order.quantified_axioms import cardinality_axiom
+from modelcheck.symbolic.first_order.signature import size_of
+from modelcheck.symbolic.induction.obligations import InvalidCertificateError
+from modelcheck.symbolic.smt import quantified_smtlib
+from modelcheck.symbolic.smt.smtlib import check_script
+from modelcheck.symbolic.smt.solver import Answer, Deadline, Unknown
+from modelcheck.symbolic.smt.terms import as_term, z3
 
 # `Bool`, `distinct` and `ite` are reserved in SMT-LIB.
 SPEC: Final = """

@@ -10,14 +10,14 @@ from random import Random
 
 from library import SPECS
 
+from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.explicit.native.cells import scalar_fields
-from modelcheck.explicit.native.layout import layout_fields
-from modelcheck.explicit.native.packing import pack_state, unrank
+from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.abi.packing import pack_state, unrank
+from modelcheck.explicit.abi.scalar_fields import scalar_fields
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.module import Field
-from modelcheck.ir.size import cardinality
 from modelcheck.ir.types import (
     BagType,
     EnumType,
@@ -32,16 +32,16 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import BagValue, Value
-from modelcheck.semantics.population import PackedStates
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Result, Violated
-from modelcheck.symbolic.algebra import Algebra
-from modelcheck.symbolic.leaves import BoolLeaf, IntLeaf, flatten, leaves
-from modelcheck.symbolic.numbers import BitVectorEncoding
-from modelcheck.symbolic.pace import never_cancel
-from modelcheck.symbolic.strengthening.columns import make_evaluator
-from modelcheck.symbolic.strengthening.covering import minimal_hitting_sets
-from modelcheck.symbolic.terms import z3
-from modelcheck.symbolic.values import lift
+from modelcheck.semantics.packed_states import PackedStates
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
+from modelcheck.symbolic.smt.cancellation import never_cancel
+from modelcheck.symbolic.smt.integers import BitVectorEncoding
+from modelcheck.symbolic.smt.terms import z3
+from modelcheck.symbolic.strengthening.bit_slicing import make_evaluator
+from modelcheck.symbolic.strengthening.hitting_sets import minimal_hitting_sets
+from modelcheck.symbolic.values.algebra import Algebra
+from modelcheck.symbolic.values.flattening import BoolLeaf, IntLeaf, flatten, leaves
+from modelcheck.symbolic.values.types import lift
 
 P = SortType("P", 3, symmetric=False)
 COLOUR = EnumType("Colour", ("RED", "GREEN", "BLUE"))

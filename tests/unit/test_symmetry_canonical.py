@@ -8,8 +8,8 @@ from itertools import pairwise
 import pytest
 from orbits import Canonical
 
-from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup
-from modelcheck.explicit.native.symmetry.renaming import Permutation
+from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
+from modelcheck.explicit.symmetry.value_permutation import Permutation
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import IntType, MapType, RecordType, SetType, SortType
 from modelcheck.ir.values import Atom, MapValue, Record, Value

@@ -7,12 +7,12 @@ from itertools import permutations, product
 
 import pytest
 
-from modelcheck.explicit.native.layout import layout_fields
-from modelcheck.explicit.native.symmetry.canonical import plan_canonicalisation
-from modelcheck.explicit.native.symmetry.columns import StridedBits, columns_of
-from modelcheck.explicit.native.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
-from modelcheck.explicit.native.symmetry.renaming import permute_value
-from modelcheck.explicit.native.symmetry.sorting import batcher_network
+from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.symmetry.canonical import plan_canonicalisation
+from modelcheck.explicit.symmetry.column_sort import batcher_network
+from modelcheck.explicit.symmetry.columns import StridedBits, columns_of
+from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
+from modelcheck.explicit.symmetry.value_permutation import permute_value
 from modelcheck.ir.expr import Constant
 from modelcheck.ir.module import Field, Module, NamedConstant
 from modelcheck.ir.stmt import Assign, FieldPlace, Function

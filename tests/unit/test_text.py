@@ -76,9 +76,9 @@ from modelcheck.ir.expr import (
     TupleItem,
     UniqueElement,
 )
+from modelcheck.ir.printer.expressions import show_expr
+from modelcheck.ir.printer.modules import WIDTH, show_normal, show_typed
 from modelcheck.ir.stmt import Break, CallStmt, Continue, Fail, For, If, LocalPlace, Require, Return
-from modelcheck.ir.text import show_expr
-from modelcheck.ir.text_module import WIDTH, show_normal, show_typed
 from modelcheck.ir.types import (
     BOOL,
     INT,
@@ -90,7 +90,7 @@ from modelcheck.ir.types import (
     SetType,
     TupleType,
 )
-from modelcheck.passes.normalise import normalise
+from modelcheck.passes.normal_form import normalise
 from modelcheck.source.span import Span
 
 p, n, seen, count, log = local("p", P), read("n"), read("seen"), read("count"), read("log")

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.engines import explore
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import PreparedSpec, prepare_single_spec
-from modelcheck.explicit.reference.explore import Options
-from modelcheck.explicit.reference.simulate import SimulationOptions, simulate
-from modelcheck.semantics.verdict import Inconclusive, Limits, Reason, Result
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result
 
 HEAD = """
 from __future__ import annotations

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.rejected import RejectedSpec
-from modelcheck.semantics.verdict import Holds
+from modelcheck.semantics.results.verdict import Holds
 
 PAIR = """
 from modelcheck.lang import Spec, action, init, invariant

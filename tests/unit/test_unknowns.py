@@ -8,9 +8,9 @@ from typing import assert_never
 
 import pytest
 
-from modelcheck.frontend.loading import LoadedFile, load_spec_file
-from modelcheck.frontend.lower import LoadedSpec, lower
-from modelcheck.frontend.unknowns import analyse_symbolic_parameters
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.parametric.symbolic_parameters import analyse_symbolic_parameters
+from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -22,8 +22,7 @@ from modelcheck.ir.expr import (
     Negate,
     Relation,
 )
-from modelcheck.ir.types import INT, IntType, MapType, RecordType, Type
-from modelcheck.ir.unknowns import (
+from modelcheck.ir.symbolic_parameters import (
     Bounds,
     IntBounds,
     MapBounds,
@@ -31,10 +30,11 @@ from modelcheck.ir.unknowns import (
     RecordBounds,
     SymbolicParameters,
 )
-from modelcheck.ir.walk import rewrite
+from modelcheck.ir.traversal import rewrite
+from modelcheck.ir.types import INT, IntType, MapType, RecordType, Type
 from modelcheck.passes.simplify import simplify
-from modelcheck.semantics.env import Env
-from modelcheck.semantics.evaluate import evaluate
+from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.semantics.interpreter.expressions import evaluate
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.render import render
 

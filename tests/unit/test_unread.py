@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 from engines import natively, program_of
 
-from modelcheck.explicit.reference.explore import Options, explore
-from modelcheck.semantics.verdict import Limits
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.semantics.results.verdict import Limits
 
 SPEC: Final = '''
 """A lamp, and what happened to it."""

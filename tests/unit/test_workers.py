@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from modelcheck.commands.workers import WorkerCrash, run_in_parallel
+from modelcheck.commands.common.supervisor import WorkerCrash, run_in_parallel
 from modelcheck.source.diagnostic import InternalError
 
 

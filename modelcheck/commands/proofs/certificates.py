@@ -1,4 +1,4 @@
-"""Certificates as files: JSON that is the same for the same proofs, with a digest of itself.
+"""Read and write proof certificates as deterministic JSON with a digest.
 
 See docs/certificates.md for the schema, and for what a certificate claims.
 """
@@ -10,12 +10,12 @@ import json
 from pathlib import Path, PurePath
 from typing import Final, TypeGuard
 
-from modelcheck.commands.proofs.certificate_errors import (
+from modelcheck.commands.proofs.errors import (
     CertificateDigestMismatch,
     UnreadableCertificate,
 )
 from modelcheck.report.json_values import Json
-from modelcheck.semantics.certificate import (
+from modelcheck.semantics.results.certificate import (
     CardinalityAxiom,
     Certificate,
     ExpectedStatus,

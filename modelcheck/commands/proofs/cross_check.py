@@ -10,18 +10,18 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.commands.engines import explore
-from modelcheck.commands.means import Engine, EngineOptions
-from modelcheck.commands.opening import PreparedSpec
-from modelcheck.commands.proofs.refuting import instance_at
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.commands.proofs.counterexample_replay import instance_at
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.verdict import Limits, Reason, Violated
+from modelcheck.semantics.results.verdict import Limits, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.symbolic.induction import EVALUATION, ProofContext
-from modelcheck.symbolic.smaller import smallest_values
-from modelcheck.symbolic.solving import Deadline
-from modelcheck.symbolic.terms import Formula, Term
+from modelcheck.symbolic.induction.k_induction import EVALUATION, ProofContext
+from modelcheck.symbolic.induction.model_minimisation import smallest_values
+from modelcheck.symbolic.smt.solver import Deadline
+from modelcheck.symbolic.smt.terms import Formula, Term
 
 _SIZES: Final = (1, 2, 3)
 _MAX_STATES: Final = 200

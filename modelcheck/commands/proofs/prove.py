@@ -1,4 +1,4 @@
-"""Proofs by z3, joined with the front end, the explorer and the replay of runs.
+"""Implementation of `mc prove`: combine induction, inference and counterexample search.
 
 The explorer tells lemmas that are false from those that are not before z3 starts, says of the
 first state of a counterexample to induction whether a run reaches it, and every run that is
@@ -12,8 +12,12 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from modelcheck.commands.examining import SpecResult, check_names, run_engine
-from modelcheck.commands.opening import PreparedSpec
+from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.runner import SpecResult, check_names, run_engine
+from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
+from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, violated
+from modelcheck.commands.proofs.counterexample_search import SEARCH_TIMEOUT_S, find_counterexamples
 from modelcheck.commands.proofs.cross_check import NO_MODELS, search_counter_models
 from modelcheck.commands.proofs.errors import (
     NotAnInvariant,
@@ -21,26 +25,21 @@ from modelcheck.commands.proofs.errors import (
     SymbolicConstantFixed,
     SymbolicConstantGiven,
 )
-from modelcheck.commands.proofs.looking import SEARCH_TIMEOUT_S, find_counterexamples
-from modelcheck.commands.proofs.needs import AssumptionAnalysis
+from modelcheck.commands.proofs.invariant_inference import infer_invariants
 from modelcheck.commands.proofs.recheck import build_certificate, certified_for_sorts
-from modelcheck.commands.proofs.refuting import instantiate_spec, violated
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.proofs.searching import infer_invariants
-from modelcheck.commands.proofs.telling import VerdictBuilder, symbolic_constant_values
-from modelcheck.commands.proofs.theories import encode_spec
-from modelcheck.commands.proofs.work import TimeBudget
-from modelcheck.commands.request import CheckRequest
-from modelcheck.explicit.reference.claims import check_assumptions
-from modelcheck.frontend.loading import LoadedFile
-from modelcheck.frontend.open_sorts import sorts_among
+from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.commands.proofs.time_budget import TimeBudget
+from modelcheck.commands.proofs.verdicts import VerdictBuilder, symbolic_constant_values
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
-from modelcheck.semantics.certificate import Certificate, InductionProof
-from modelcheck.semantics.proof import AssumptionNecessity, ClaimProof, InferredLemma
-from modelcheck.semantics.trace import Trace
-from modelcheck.semantics.verdict import (
+from modelcheck.semantics.results.certificate import Certificate, InductionProof
+from modelcheck.semantics.results.proof import AssumptionNecessity, ClaimProof, InferredLemma
+from modelcheck.semantics.results.verdict import (
     Holds,
     Inconclusive,
     Limits,
@@ -49,8 +48,10 @@ from modelcheck.semantics.verdict import (
     Result,
     Statistics,
 )
+from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.symbolic.induction import (
+from modelcheck.symbolic.chc.variable_names import is_counter_system
+from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
     InductionFailure,
@@ -65,14 +66,13 @@ from modelcheck.symbolic.induction import (
     no_error_goal,
     prove,
 )
-from modelcheck.symbolic.pace import (
+from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
     CancelledError,
     memory_watchdog,
     translate_z3_errors,
 )
-from modelcheck.symbolic.solving import Deadline, Unknown
-from modelcheck.symbolic.spoken import is_counter_system
+from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 _TIME_SHARE_DIVISOR: Final = 4
 """One in so many seconds is spared for the explorer."""
@@ -189,8 +189,10 @@ class _ProofSession:
 
     def _of_every_size(self, names: tuple[str, ...]) -> Result:
         """Prove the claims for every size of sorts."""
-        from modelcheck.commands.proofs.every_size import ParameterizedProver  # slow to load
-        from modelcheck.symbolic.unsized.obligations import proof_outline
+        from modelcheck.commands.proofs.parameterized_proofs import (
+            ParameterizedProver,  # slow to load
+        )
+        from modelcheck.symbolic.first_order.obligations import proof_outline
 
         listed = ",".join(names)
         if self.request.find:
@@ -302,7 +304,7 @@ class _ProofSession:
 
     def _strengthened(self, names: Sequence[str]) -> list[tuple[Goal, Proof]]:
         """Prove these claims with lemmas that are found."""
-        from modelcheck.commands.proofs.strengthening import (
+        from modelcheck.commands.proofs.lemma_inference import (
             prove_with_inferred_lemmas,  # slow to load
         )
 

@@ -1,4 +1,4 @@
-"""Certificates made of proofs, and checked without the search for a proof.
+"""Build proof certificates, and recheck their obligations with a fresh solver.
 
 What a certificate says is made again from the spec, and compared: nothing of it is believed but
 which claims are proved together, in which order, and over how many steps.  A fresh solver then
@@ -12,49 +12,55 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.commands.opening import PreparedSpec, Target, load_target, one_target, prepare_spec
-from modelcheck.commands.proofs.certificate_errors import (
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    Target,
+    load_target,
+    one_target,
+    prepare_spec,
+)
+from modelcheck.commands.proofs.assumption_analysis import spec_assumptions
+from modelcheck.commands.proofs.certificates import read_certificate, relative_spec_path
+from modelcheck.commands.proofs.errors import (
     CertificateSpecMismatch,
     ObligationFailed,
     ObligationMismatch,
     StaleCertificate,
 )
-from modelcheck.commands.proofs.certificates import read_certificate, relative_spec_path
-from modelcheck.commands.proofs.needs import spec_assumptions
-from modelcheck.commands.proofs.theories import encode_spec
-from modelcheck.frontend.loading import LoadedFile, load_spec_file
-from modelcheck.frontend.open_sorts import sorts_among
+from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.text import show_expr
-from modelcheck.manifests.given import RawParameters
-from modelcheck.semantics.certificate import (
+from modelcheck.ir.printer.expressions import show_expr
+from modelcheck.manifests.parameters import RawParameters
+from modelcheck.semantics.results.certificate import (
     Certificate,
     ExpectedStatus,
     InductionProof,
     Obligation,
 )
-from modelcheck.semantics.rechecked import RecheckResult, UnknownObligation
+from modelcheck.semantics.results.certificate_check import RecheckResult, UnknownObligation
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.induction import ProofContext, goals, no_error_goal
-from modelcheck.symbolic.obligations import (
+from modelcheck.symbolic.induction.k_induction import ProofContext, goals, no_error_goal
+from modelcheck.symbolic.induction.obligations import (
     InvalidCertificateError,
     assumptions_satisfiable,
     generate_obligations,
     init_exists_obligation,
 )
-from modelcheck.symbolic.pace import (
+from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
     CancelledError,
     never_cancel,
     translate_z3_errors,
 )
-from modelcheck.symbolic.quantified_smtlib import decide_quantified
-from modelcheck.symbolic.smtlib import check_script, fresh_context
-from modelcheck.symbolic.solving import Deadline, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.quantified_smtlib import decide_quantified
+from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
+from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
 
 if TYPE_CHECKING:
-    from modelcheck.commands.proofs.every_size import ParameterizedProver
+    from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 
 _SORTS_VERSION: Final = 3
 
@@ -100,7 +106,7 @@ def certified_for_sorts(
     Raises: `InvalidCertificateError` for what is not an induction of the spec, and what `tick`
     raises.
     """
-    from modelcheck.symbolic.unsized.obligations import sizes_obligation, with_scripts  # slow
+    from modelcheck.symbolic.first_order.obligations import sizes_obligation, with_scripts  # slow
 
     spec, conditions = prover.spec, prover.conditions
     found = with_scripts(conditions, outline, tick)
@@ -153,7 +159,9 @@ def _rebuilt(
     """Return the certificate of the same inductions, with obligations encoded from the spec."""
     names, outline = certificate.unknowns, certificate.inductions
     if sorts_among(spec.loaded.module, names):
-        from modelcheck.commands.proofs.every_size import ParameterizedProver  # slow to load
+        from modelcheck.commands.proofs.parameterized_proofs import (
+            ParameterizedProver,  # slow to load
+        )
 
         return certified_for_sorts(
             ParameterizedProver(spec, file, names, clock), outline, clock.tick

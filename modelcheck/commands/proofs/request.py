@@ -1,11 +1,11 @@
-"""What `mc prove` is asked for."""
+"""The arguments of `mc prove`, as a frozen request."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from modelcheck.commands.opening import NoteCallback, ignore_note
-from modelcheck.semantics.verdict import (
+from modelcheck.commands.common.loader import NoteCallback, ignore_note
+from modelcheck.semantics.results.verdict import (
     Method,
 )
 

@@ -1,4 +1,4 @@
-"""The claims of a spec, and the steps and fairness that they speak of, as definitions."""
+"""Generate definitions for helpers, invariants, temporal properties and fairness."""
 
 from __future__ import annotations
 
@@ -6,9 +6,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define
-from modelcheck.export.tla.formulas import quantify_parameters, temporal_property
-from modelcheck.export.tla.layout import concat
-from modelcheck.export.tla.pieces import (
+from modelcheck.export.tla.expressions.comprehensions import subset
+from modelcheck.export.tla.expressions.temporal import quantify_parameters, temporal_property
+from modelcheck.export.tla.stuttering import holds_when_unchanged
+from modelcheck.export.tla.syntax.pretty_printer import concat
+from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
     applied,
@@ -17,8 +19,6 @@ from modelcheck.export.tla.pieces import (
     junction,
     prefixed,
 )
-from modelcheck.export.tla.rounds import subset
-from modelcheck.export.tla.stuttering import holds_when_unchanged
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
     And,
@@ -32,8 +32,8 @@ from modelcheck.ir.expr import (
     Relation,
 )
 from modelcheck.ir.module import Claim, Guard
-from modelcheck.passes.normalise import function_as_expression
-from modelcheck.passes.still import reads_state
+from modelcheck.passes.normal_form import function_as_expression
+from modelcheck.passes.stuttering import reads_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""What a module is given, and the sets that its values are from.
+"""Generate `CONSTANTS`, type sets and the symmetry set.
 
 CONSTANTS Message, BASE          Message = {Message1, Message2}, BASE = 0 in the configuration
 K == <<2, 1, 0>>                 a value for each element of an ordered sort
@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define
 from modelcheck.export.tla.encoding import element_names
-from modelcheck.export.tla.layout import concat, listed, one_line
-from modelcheck.export.tla.ordering import is_numeric, lexicographic
-from modelcheck.export.tla.pieces import Precedence, Term, applied, indexed, infix, junction
-from modelcheck.export.tla.rounds import function, subset
-from modelcheck.export.tla.world import sequence, union
+from modelcheck.export.tla.expressions.comprehensions import function, subset
+from modelcheck.export.tla.expressions.ordering import is_numeric, lexicographic
+from modelcheck.export.tla.syntax.pretty_printer import concat, listed, one_line
+from modelcheck.export.tla.syntax.terms import Precedence, Term, applied, indexed, infix, junction
+from modelcheck.export.tla.value_encoding import sequence, union
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Value
 from modelcheck.source.span import NO_SPAN

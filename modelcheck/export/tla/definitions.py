@@ -1,4 +1,4 @@
-"""Definitions as lines of text: what is said of them, then what they are."""
+"""Format TLA+ definitions and comments, and sort definitions by dependency."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.identifiers import comment_text
-from modelcheck.export.tla.layout import filled, group, render_lines, symbols_in
-from modelcheck.export.tla.pieces import Term, applied
+from modelcheck.export.tla.syntax.identifiers import comment_text
+from modelcheck.export.tla.syntax.pretty_printer import filled, group, render_lines, symbols_in
+from modelcheck.export.tla.syntax.terms import Term, applied
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:

@@ -10,10 +10,11 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.identifiers import ascii_text, identifier, unique
-from modelcheck.export.tla.library import KEYWORDS, RESERVED
+from modelcheck.export.tla.syntax.identifiers import ascii_text, identifier, unique
+from modelcheck.export.tla.syntax.prelude import KEYWORDS, RESERVED
 from modelcheck.ir.expr import BagBinary, Call, Compare, Membership, SetBinary
-from modelcheck.ir.type_relations.parts import element_type, union_members
+from modelcheck.ir.traversal import is_expr, walk
+from modelcheck.ir.type_relations.accessors import element_type, union_members
 from modelcheck.ir.types import (
     BagType,
     EnumType,
@@ -29,13 +30,12 @@ from modelcheck.ir.types import (
     Type,
 )
 from modelcheck.ir.values import is_tuple
-from modelcheck.ir.walk import is_expr, walk
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from modelcheck.ir.module import Module
-    from modelcheck.ir.walk import Node
+    from modelcheck.ir.traversal import Node
 
 
 @dataclass(frozen=True, slots=True)

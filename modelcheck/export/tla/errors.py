@@ -1,4 +1,4 @@
-"""Findings about what TLA+ has no words for."""
+"""Diagnostics for constructs that cannot be translated to TLA+."""
 
 from __future__ import annotations
 

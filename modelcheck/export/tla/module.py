@@ -1,4 +1,4 @@
-"""A whole spec as a module of TLA+, and its configuration for TLC."""
+"""Translate a spec to a TLA+ module and its TLC configuration."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla import behaviour, claims
-from modelcheck.export.tla.configuration import GENERATED_MARKER, TlcConfig
+from modelcheck.export.tla import claims, state_machine
 from modelcheck.export.tla.constants import (
     Constant,
     constant_tables,
@@ -25,22 +24,23 @@ from modelcheck.export.tla.definitions import (
     sort_by_dependency,
 )
 from modelcheck.export.tla.encoding import Encoding, encoding_of
-from modelcheck.export.tla.expressions import translate
-from modelcheck.export.tla.helpers import HelperNames
-from modelcheck.export.tla.identifiers import module_name
-from modelcheck.export.tla.layout import filled, render_lines
-from modelcheck.export.tla.library import (
+from modelcheck.export.tla.expressions.translator import translate
+from modelcheck.export.tla.helper_names import HelperNames
+from modelcheck.export.tla.refinement import instance_name, refinement
+from modelcheck.export.tla.scope import Scope
+from modelcheck.export.tla.syntax.identifiers import module_name
+from modelcheck.export.tla.syntax.prelude import (
     BOUND_NAMES,
     DEFINITIONS,
     required_modules,
     with_dependencies,
 )
-from modelcheck.export.tla.refining import instance_name, refinement
-from modelcheck.export.tla.scope import Scope
-from modelcheck.export.tla.whole import field_total_depths
-from modelcheck.export.tla.world import build_encoding
+from modelcheck.export.tla.syntax.pretty_printer import filled, render_lines
+from modelcheck.export.tla.tlc_config import GENERATED_MARKER, TlcConfig
+from modelcheck.export.tla.total_maps import field_total_depths
+from modelcheck.export.tla.value_encoding import build_encoding
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.passes.normalise import normalise
+from modelcheck.passes.normal_form import normalise
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Typed
@@ -161,13 +161,13 @@ def _parts(
     source: ExportContext, abstract: tuple[TlaModule, ...]
 ) -> tuple[list[Definition], list[Definition], list[Definition]]:
     """Give the definitions: of the state, of the steps with what they need, and the claims."""
-    init = behaviour.init(source)
-    of_steps = list(behaviour.actions(source))
+    init = state_machine.init(source)
+    of_steps = list(state_machine.actions(source))
     others = sort_by_dependency(
         [*claims.helpers(source), *of_steps, *claims.claims(source)], source.module.init.span.path
     )
     fair = list(claims.fairness(source))
-    next_ = behaviour.next_relation(source)
+    next_ = state_machine.next_relation(source)
     early = dependency_closure(_symbols([init, next_, *fair]), others)
     names = [source.name(each.name) for each in source.module.fields]
     variables = f"vars == <<{', '.join(names)}>>"
@@ -176,7 +176,7 @@ def _parts(
     spec = r"Spec == Init /\ [][Next]_vars" + (r" /\ Fairness" if fair else "")
     steps = [each for each in others if each.name in early]
     before = dependency_closure(init.symbols, others)
-    first = [Definition("vars", variables), behaviour.type_ok(source)]
+    first = [Definition("vars", variables), state_machine.type_ok(source)]
     first += [*(each for each in steps if each.name in before), init]
     steps = [each for each in steps if each.name not in before]
     steps += [next_, *fair, Definition("Spec", spec)]

@@ -1,4 +1,4 @@
-"""Where an expression stands: what its names are, what is known there, and how to write it."""
+"""Translation scope: bound names, known conditions and integer bounds."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.export.tla.pieces import Term
-from modelcheck.export.tla.whole import TotalDepths, bind_total_depth
+from modelcheck.export.tla.syntax.terms import Term
+from modelcheck.export.tla.total_maps import TotalDepths, bind_total_depth
 from modelcheck.ir.expr import And, Compare, Expr, Literal, Local, Relation
 from modelcheck.ir.types import IntType, Type
-from modelcheck.passes.facts import use_count
-from modelcheck.passes.ranges import bounds_of
+from modelcheck.passes.expr_properties import use_count
+from modelcheck.passes.range_analysis import bounds_of
 
 if TYPE_CHECKING:
-    from modelcheck.export.tla.world import ValueEncoding
+    from modelcheck.export.tla.value_encoding import ValueEncoding
     from modelcheck.ir.stmt import Function, Parameter
 
 Translator: TypeAlias = "Callable[[Expr, Scope], Term]"

@@ -17,7 +17,7 @@ from modelcheck.ir.expr import (
     Quantifier,
     Relation,
 )
-from modelcheck.ir.walk import rewrite
+from modelcheck.ir.traversal import rewrite
 from modelcheck.passes.simplify import TRUE, negation
 
 _REFLEXIVE = {Relation.EQ, Relation.LE, Relation.GE}

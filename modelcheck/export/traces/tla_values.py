@@ -1,4 +1,4 @@
-r"""Values as TLC prints them.
+r"""Parse TLA+ values as TLC prints them.
 
 (Message1 :> "IDLE" @@ Message2 :> "ASKED")     <<1, 2>>     {[type |-> "Copy", target |-> p1]}
 """
@@ -8,12 +8,12 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from modelcheck.export.traces.told import RawFunction, TraceParseError
+from modelcheck.export.traces.raw_trace import RawFunction, TraceParseError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.export.traces.told import RawValue
+    from modelcheck.export.traces.raw_trace import RawValue
 
 _T = TypeVar("_T")
 

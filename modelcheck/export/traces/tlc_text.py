@@ -9,13 +9,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.export.traces.raw_trace import RawTrace, TraceParseError
 from modelcheck.export.traces.tla_values import parse_value
-from modelcheck.export.traces.told import RawTrace, TraceParseError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from modelcheck.export.traces.told import RawValue
+    from modelcheck.export.traces.raw_trace import RawValue
 
 _ANSI_COLOR: Final = re.compile(r"\x1b\[[\d;]*m")
 _TOOL_MARKER: Final = re.compile(r"^@!@!@(?:START|END)MSG .*$", re.MULTILINE)

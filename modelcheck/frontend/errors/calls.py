@@ -1,4 +1,4 @@
-"""Findings about calls: of helpers, methods, builtins and the words of the language."""
+"""Diagnostics for calls of helpers, methods, builtins and intrinsics."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Findings about what well-typed bodies do: sharing, symmetry, ghosts, bags, claims."""
+"""Diagnostics of the static checks: aliasing, symmetry, ghosts, bags and purity."""
 
 from __future__ import annotations
 

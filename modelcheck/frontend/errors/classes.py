@@ -1,4 +1,4 @@
-"""Findings about classes and the signatures of their methods."""
+"""Diagnostics for class definitions and method signatures."""
 
 from __future__ import annotations
 

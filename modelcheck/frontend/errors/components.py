@@ -1,4 +1,4 @@
-"""Findings about components: their classes, how they are made and used."""
+"""Diagnostics for the definition, instantiation and use of components."""
 
 from __future__ import annotations
 

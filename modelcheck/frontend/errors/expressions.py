@@ -1,4 +1,4 @@
-"""Findings about expressions: values, names and operators."""
+"""Diagnostics for literals, names and operators."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Findings about files, imports and parameters: before any class is looked at."""
+"""Diagnostics for source files, imports and parameter overrides."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Findings about a spec that refines another."""
+"""Diagnostics for refinement mappings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Findings about types: of fields, parameters, locals and expressions."""
+"""Diagnostics of the type checker."""
 
 from __future__ import annotations
 

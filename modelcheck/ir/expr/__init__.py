@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
-from modelcheck.ir.expr.binding import (
+from modelcheck.ir.expr.action_predicates import Happened, Possible
+from modelcheck.ir.expr.binders import (
     Call,
     Fold,
     Generator,
@@ -23,7 +24,7 @@ from modelcheck.ir.expr.binding import (
     Sum,
     UniqueElement,
 )
-from modelcheck.ir.expr.gathered import (
+from modelcheck.ir.expr.collections import (
     BagBinary,
     Concat,
     Convert,
@@ -49,9 +50,8 @@ from modelcheck.ir.expr.gathered import (
     Store,
     Total,
 )
-from modelcheck.ir.expr.moments import Happened, Possible
 from modelcheck.ir.expr.operators import ArithOp, BagOp, Extremum, Quantifier, Relation, SetOp
-from modelcheck.ir.expr.plain import (
+from modelcheck.ir.expr.scalars import (
     And,
     Arith,
     Attribute,

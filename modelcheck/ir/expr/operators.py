@@ -1,4 +1,4 @@
-"""Operators of expressions, and the kinds of quantifiers and extremes."""
+"""Enumerations of the IR's operators and quantifiers."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""The same type with other bounds, and what the bounds of a type say."""
+"""Erase, widen and narrow the bounds of types."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from modelcheck.ir.size import SATURATION_LIMIT, cardinality
-from modelcheck.ir.type_relations.parts import union_members
+from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
+from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
     INT,
     BagType,

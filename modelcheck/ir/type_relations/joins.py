@@ -1,4 +1,4 @@
-"""One type for the values of two; the joins differ in what becomes of bounds.
+"""Joins (least upper bounds) of types, with three treatments of integer bounds.
 
                      0..3 and 2..5   list[0..3] and list[2..5]
 `interval_join`               0..5            list[0..5]
@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import max_bound, same_erased_type
-from modelcheck.ir.type_relations.meeting import is_assignable
-from modelcheck.ir.type_relations.parts import union_members
+from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
     INT,
     NONE,

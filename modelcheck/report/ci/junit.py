@@ -1,18 +1,18 @@
-"""A check in JUnit's XML: a suite for each spec, and a case for each claim and cover."""
+"""JUnit XML report: a suite per spec, a test case per claim and cover."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 from xml.etree import ElementTree as ET
 
-from modelcheck.report.outcome import filter_outcome
-from modelcheck.semantics.verdict import Inconclusive, Violated
-from modelcheck.source.visible import escape_controls, escape_controls_multiline
+from modelcheck.report.results.outcome import filter_outcome
+from modelcheck.semantics.results.verdict import Inconclusive, Violated
+from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
 
 _HEAD: Final = "<?xml version='1.0' encoding='utf-8'?>"
 

@@ -1,4 +1,4 @@
-"""A check as Markdown: for the comment on a pull request, and for the summary of a job."""
+"""Markdown report for pull request comments and job summaries."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.ci.problems import collect_problems
-from modelcheck.report.markdown_syntax import (
+from modelcheck.report.markdown.escaping import (
     COMMENT_LIMIT,
     code_block,
     code_span,
@@ -14,16 +14,16 @@ from modelcheck.report.markdown_syntax import (
     fitting_prefix,
     truncate,
 )
-from modelcheck.report.outcome import OverallVerdict
-from modelcheck.report.runs.chosen import select_trace
-from modelcheck.report.runs.mermaid import mermaid
-from modelcheck.semantics.verdict import Violated
+from modelcheck.report.results.outcome import OverallVerdict
+from modelcheck.report.trace_formats.mermaid import mermaid
+from modelcheck.report.trace_formats.selection import select_trace
+from modelcheck.semantics.results.verdict import Violated
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.report.ci.problems import Problem
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
 
 _PASSED_PREFIX: Final = "- "
 """How a part begins that is a line."""

@@ -1,4 +1,4 @@
-"""What is not as it should be, each with its place: of this, the reports for a team are made."""
+"""Failures with source locations: the common input of the CI formats."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
-from modelcheck.report.changes import diff_states
 from modelcheck.report.dead_stores import dead_stores
+from modelcheck.report.descriptions import claim_description, claim_docstring, first_paragraph
+from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
 from modelcheck.report.phrases import inconclusive_reason_text, steps_text, violation_title
-from modelcheck.report.sentences import claim_description, claim_docstring, first_paragraph
-from modelcheck.report.steps import format_step
-from modelcheck.report.untested import untested_message, vacuity_span
-from modelcheck.semantics.verdict import Holds, Inconclusive, Reason, Violated
+from modelcheck.report.traces.state_diff import diff_states
+from modelcheck.report.traces.step_table import format_step
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.ir.module import Module, Typed
-    from modelcheck.report.outcome import Outcome
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Trace
-    from modelcheck.semantics.verdict import PropertyResult
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
 

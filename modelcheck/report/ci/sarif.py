@@ -1,4 +1,4 @@
-"""Problems in SARIF 2.1.0, which code scanning and editors read; a run is a code flow.
+"""SARIF 2.1.0 report, with counterexamples as code flows.
 
 See https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html.  GitHub's code scanning
 requires more fields than the standard does, and rejects a log that exceeds its limits.
@@ -17,8 +17,8 @@ from urllib.parse import quote
 
 from modelcheck import __version__
 from modelcheck.report.ci.problems import FlowStep
-from modelcheck.report.findings_json import json_line
-from modelcheck.source.visible import escape_controls_multiline
+from modelcheck.report.json_diagnostics import json_line
+from modelcheck.source.quoting import escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -1,16 +1,16 @@
-"""Who acts in each step of a run."""
+"""Infer which process takes each step of a trace."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import Compare, Constant, Relation, SetLiteral
+from modelcheck.ir.traversal import Node, children
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Record
-from modelcheck.ir.walk import Node, children
-from modelcheck.report.processes.heard import step_read_set
-from modelcheck.report.processes.items import StateItem, collection_items, scalar_entries
 from modelcheck.report.processes.lanes import NO_SORT, fault_fields
+from modelcheck.report.processes.read_sets import step_read_set
+from modelcheck.report.processes.state_items import StateItem, collection_items, scalar_entries
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -1,4 +1,4 @@
-"""The lanes of a run: one for each process, and one for steps that are nobody's in particular."""
+"""Lanes of a sequence diagram: one per process, plus one for steps without an actor."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
 from modelcheck.ir.values import Atom, Value
-from modelcheck.semantics.membership import enumerate_type
+from modelcheck.semantics.interpreter.domains import enumerate_type
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

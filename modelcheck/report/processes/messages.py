@@ -1,4 +1,4 @@
-"""What was sent and received, read from the states of a run.
+"""Infer message sends, deliveries and losses from the states of a trace.
 
 A message is a value that a step of one process puts into the state, and that leaves it in a later
 step of another, or that such a step goes by: see `step_read_set`.
@@ -10,14 +10,14 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Atom, Record, Value, format_value
-from modelcheck.report.processes.heard import step_read_set
-from modelcheck.report.processes.items import (
+from modelcheck.report.processes.lanes import external_sender
+from modelcheck.report.processes.read_sets import step_read_set
+from modelcheck.report.processes.state_items import (
     StateItem,
     collection_items,
     is_channel_type,
     scalar_entries,
 )
-from modelcheck.report.processes.lanes import external_sender
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence

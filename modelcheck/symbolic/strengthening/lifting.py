@@ -1,4 +1,4 @@
-"""Which facts about a state are enough for the step out of it that breaks a goal.
+"""Lift a counterexample to induction to a cube, using unsat cores as in IC3.
 
 A state of a counterexample says something of everything; most of it has nothing to do with the
 step.  What is left here is enough: from every state of which it is true, the same step leads to
@@ -11,12 +11,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.symbolic.induction import EVALUATION, Goal, ProofContext
-from modelcheck.symbolic.solving import Sat, Unknown
-from modelcheck.symbolic.strengthening.clauses import template_cost
-from modelcheck.symbolic.strengthening.vocabulary import AtomTable, GroundPredicate
-from modelcheck.symbolic.terms import Formula, Term, as_term, disj, is_true_in, neg, z3
-from modelcheck.symbolic.unrolling import Unrolling
+from modelcheck.symbolic.encoding.unrolling import Unrolling
+from modelcheck.symbolic.induction.k_induction import EVALUATION, Goal, ProofContext
+from modelcheck.symbolic.smt.solver import Sat, Unknown
+from modelcheck.symbolic.smt.terms import Formula, Term, as_term, disj, is_true_in, neg, z3
+from modelcheck.symbolic.strengthening.atoms import AtomTable, GroundPredicate
+from modelcheck.symbolic.strengthening.generalisation import template_cost
 
 _MAX_CORE_TO_MINIMISE: Final = 16
 """Of more facts than these, z3 is not asked which could be spared: each answer takes long."""

@@ -1,4 +1,4 @@
-"""The search for lemmas: from a step that breaks a claim to what rules out the state before it.
+"""IC3-style inductive strengthening: block each counterexample to induction by a lemma.
 
     1. z3 gives a step from a state in which all that is known holds to one in which a claim does
        not.  No run reaches that state.
@@ -18,13 +18,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.semantics.verdict import Reason
-from modelcheck.symbolic.induction import EVALUATION, Goal, ProofContext
-from modelcheck.symbolic.solving import Answer, Sat, Unknown, Unsat
-from modelcheck.symbolic.strengthening.clauses import Clause, generalise
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.symbolic.induction.k_induction import EVALUATION, Goal, ProofContext
+from modelcheck.symbolic.smt.solver import Answer, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.terms import is_true_in, neg
+from modelcheck.symbolic.strengthening.atoms import AtomTable
+from modelcheck.symbolic.strengthening.generalisation import Clause, generalise
 from modelcheck.symbolic.strengthening.lifting import Cti, Lifter
-from modelcheck.symbolic.strengthening.vocabulary import AtomTable
-from modelcheck.symbolic.terms import is_true_in, neg
 
 _INDUCTIVE_COST_SLACK: Final = 0.9
 """How much more a lemma may cost that no step breaks."""

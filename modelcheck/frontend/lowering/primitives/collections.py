@@ -1,4 +1,4 @@
-"""What all collections have, `x.copy()` and `x.clear()`, and how their methods are declared."""
+"""Method tables, and the methods common to all collections: `copy` and `clear`."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import ast
 from collections.abc import Callable, Mapping
 from typing import TypeAlias, TypeVar
 
-from modelcheck.frontend.lowering.arguments import match_arguments
-from modelcheck.frontend.lowering.scope import Scope
+from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.ir.expr import Convert, Expr
 from modelcheck.ir.types import BagType, ListType, MapType, SetType
 from modelcheck.source.span import Span

@@ -1,20 +1,20 @@
-"""Methods of Counters: `bag.total()`, `bag.update(xs)`."""
+"""Lower the methods of `Counter`."""
 
 from __future__ import annotations
 
 import ast
 from typing import Final
 
-from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import match_arguments
-from modelcheck.frontend.lowering.comprehensions import lower_iterable
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodLowering,
     MethodTable,
     clear_method,
     lower_copy,
 )
-from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import (
     BagBinary,
     BagOp,
@@ -29,7 +29,7 @@ from modelcheck.ir.expr import (
     MapValues,
     Total,
 )
-from modelcheck.ir.type_relations.parts import element_type
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import INT, BagType, IterableType, ListType, MapType, TupleType
 from modelcheck.source.span import Span
 

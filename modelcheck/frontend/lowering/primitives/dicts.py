@@ -1,19 +1,19 @@
-"""Methods of dicts and Maps: `d.get(key)`, `d.setdefault(key, value)`."""
+"""Lower the methods of `dict` and `Map`."""
 
 from __future__ import annotations
 
 import ast
 from typing import Final
 
-from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import match_arguments
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
     clear_method,
     lower_copy,
 )
-from modelcheck.frontend.lowering.scope import Scope
-from modelcheck.frontend.lowering.tuples import reject_tuple_constant
 from modelcheck.ir.expr import (
     Conditional,
     Expr,

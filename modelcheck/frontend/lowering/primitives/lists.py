@@ -1,21 +1,21 @@
-"""Methods of lists: `items.count(x)`, `items.append(x)`."""
+"""Lower the methods of `list`."""
 
 from __future__ import annotations
 
 import ast
 from typing import Final
 
-from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import match_arguments
-from modelcheck.frontend.lowering.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.operators import check_orderable
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
+from modelcheck.frontend.lowering.expressions.operators import check_orderable
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
     clear_method,
     lower_copy,
 )
-from modelcheck.frontend.lowering.primitives.sorting import is_descending, lower_sorted_by
-from modelcheck.frontend.lowering.scope import Scope
+from modelcheck.frontend.lowering.primitives.key_functions import is_descending, lower_sorted_by
 from modelcheck.ir.expr import (
     Concat,
     Convert,
@@ -28,7 +28,7 @@ from modelcheck.ir.expr import (
     Slice,
     Sorted,
 )
-from modelcheck.ir.type_relations.parts import element_type
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import IntType, ListType
 
 

@@ -1,4 +1,4 @@
-"""Methods of sets: `a.union(b)`, `a.add(x)`."""
+"""Lower the methods of `set` and `frozenset`."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ import ast
 from dataclasses import replace
 from typing import Final
 
-from modelcheck.frontend.lowering import dispatch
-from modelcheck.frontend.lowering.arguments import match_arguments
-from modelcheck.frontend.lowering.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.displays import check_hashable
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodLowering,
     MethodTable,
     clear_method,
     lower_copy,
 )
-from modelcheck.frontend.lowering.scope import Scope
 from modelcheck.ir.expr import (
     Compare,
     Convert,
@@ -27,8 +27,8 @@ from modelcheck.ir.expr import (
     SetLiteral,
     SetOp,
 )
+from modelcheck.ir.type_relations.accessors import try_element_type
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.type_relations.parts import try_element_type
 from modelcheck.ir.types import NEVER, SetType, Type
 
 

@@ -1,0 +1,136 @@
+"""The public `check()` function: `mc check` for Python callers."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping
+from numbers import Real
+from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
+
+from modelcheck.api.asking import asked
+from modelcheck.api.errors import CheckError
+from modelcheck.api.messages import WorkerRequest
+
+if TYPE_CHECKING:
+    from modelcheck.api.result import CheckResult
+    from modelcheck.lang import Spec
+
+Engine: TypeAlias = Literal["auto", "native", "python"]
+
+
+def check(
+    spec: type[Spec] | str | os.PathLike[str],
+    *,
+    parameters: Mapping[str, object] | None = None,
+    model: str | None = None,
+    claims: Iterable[str] = (),
+    variant: str | None = None,
+    keep_going: bool = False,
+    within: Iterable[str] = (),
+    regardless: bool = False,
+    needs_fairness: bool = False,
+    engine: Engine = "auto",
+    symmetry: bool = True,
+    workers: int | None = None,
+    max_states: int | None = None,
+    max_depth: int | None = None,
+    time: float | None = None,
+    memory: int | None = None,
+) -> CheckResult:
+    """Visit every reachable state of a spec, and judge its claims, in a process of its own.
+
+    `spec` is a class, `"path.py"` or `"path.py::Class"`.  The file of a class is read as it is now.
+    `claims` names the claims and covers to look at, all if it is empty; `variant` a broken twin to
+    check as declared beside the spec, or `"all"`.  `time` is in seconds, `memory` in bytes.  All
+    other arguments mean what the options of `mc check` mean.
+
+    Raises: `CheckError` where there is no result: the spec, or a name in the call, is wrong;
+    `ValueError` for an argument that is never right, and for a class whose source cannot be had.
+    """
+    __tracebackhide__ = True  # pytest then shows what is wrong with the spec alone
+    _require("spec", spec, _is_a(spec, type, str, os.PathLike), "a spec class or a path")
+    for name, flag in (
+        ("keep_going", keep_going),
+        ("regardless", regardless),
+        ("needs_fairness", needs_fairness),
+        ("symmetry", symmetry),
+    ):
+        # A false value such as `None` can only mean off, but "off" would be true.
+        _require(name, flag, not flag or flag in (True, False), "True or False")
+    for name, limit, least in (
+        ("workers", workers, 1),
+        ("max_states", max_states, 1),
+        ("max_depth", max_depth, 0),
+        ("memory", memory, 1),
+    ):
+        is_valid = limit is None or (_is_a(limit, int) and limit >= least)
+        _require(name, limit, is_valid, f"a whole number from {least}")
+    _require("time", time, time is None or _is_a(time, Real), "a number of seconds")
+    _require("time", time, time is None or time > 0, "more than 0")
+    _require("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
+    _require("model", model, model is None or _is_a(model, str), "a name")
+    _require("variant", variant, variant is None or _is_a(variant, str), "a name")
+    overrides = parameters or {}
+    is_valid = _is_a(overrides, Mapping) and all(_is_a(each, str) for each in overrides)
+    _require("parameters", parameters, is_valid, "a mapping from names to values")
+    claims, within = _names("claims", claims), _names("within", within)
+    text = None
+    if isinstance(spec, type):
+        from modelcheck.api.spec_source import locate_source  # a path needs none
+
+        spec, text = locate_source(spec, with_twins=variant is not None)
+    answer = asked(
+        WorkerRequest(
+            spec=os.fspath(spec),
+            text=text,
+            parameters=tuple(
+                (name, _serialize_parameter(each)) for name, each in overrides.items()
+            ),
+            model=model,
+            claims=claims,
+            variant=variant,
+            keep_going=keep_going,
+            within=within,
+            regardless=regardless,
+            needs_fairness=needs_fairness,
+            engine=engine,
+            symmetry=symmetry,
+            workers=workers,
+            max_states=max_states,
+            max_depth=max_depth,
+            time=time,
+            memory=memory,
+        )
+    )
+    if isinstance(answer, CheckError):
+        raise answer
+    return answer
+
+
+def _require(name: str, value: object, is_valid: bool, expected: str) -> None:
+    if not is_valid:
+        message = f"`{name}` is {value!r}, and must be {expected}"
+        raise ValueError(message)
+
+
+def _is_a(value: object, *types: type) -> bool:
+    """Check the type of an argument; a bool does not count as a number."""
+    return isinstance(value, types) and not isinstance(value, bool)
+
+
+def _names(argument: str, given: Iterable[str]) -> tuple[str, ...]:
+    """Give the names; one alone may be given as it is."""
+    expected = "a name or a list of names"
+    _require(argument, given, _is_a(given, Iterable), expected)
+    names = (given,) if isinstance(given, str) else tuple(given)
+    _require(argument, given, all(_is_a(each, str) for each in names), expected)
+    return names
+
+
+def _serialize_parameter(value: object) -> object:
+    """Give what another process understands: numbers and texts, others as they stand after `-p`."""
+    if isinstance(value, bool | int | str):
+        return value
+    from modelcheck.frontend.loader.parameter_overrides import format_override  # slow to load
+
+    return format_override(tuple(cast("list[object]", value)) if isinstance(value, list) else value)

@@ -1,0 +1,120 @@
+"""Convert internal outcomes and values to the public result types."""
+
+from __future__ import annotations
+
+import pickle
+from typing import TYPE_CHECKING, assert_never
+
+from modelcheck.api.result import (
+    CheckResult,
+    Claim,
+    Cover,
+    Figures,
+    Record,
+    Run,
+    Step,
+    Value,
+)
+from modelcheck.ir.values import Atom, BagValue, MapValue, is_tuple
+from modelcheck.ir.values import Record as RecordValue
+from modelcheck.lang.values import Map
+from modelcheck.report.explanations.vacuity import vacuity_line
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Violated
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from modelcheck.ir.values import Value as Inner
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.verdict import PropertyResult
+    from modelcheck.semantics.trace import Binding, Trace
+
+
+def to_check_result(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
+    """Give the result of a spec, with those of the twins that were checked beside it."""
+    result, module = outcome.result, outcome.module
+    figures = result.figures
+    vacuous = (each for each in result.untested if each.is_vacuous_liveness)
+    return CheckResult(
+        spec=outcome.spec,
+        parameters=_binding(module.parameters),
+        verdict=outcome.verdict.value,
+        reason=outcome.reason,
+        exit_code=int(outcome.exit_code),
+        claims=Map((each.name, _claim(outcome, each)) for each in result.properties),
+        covers=Map(
+            (each.name, Cover(each.name, _binding(each.binding), _witness(outcome, each.witness)))
+            for each in result.covers
+        ),
+        actions=Map((each.name, each.taken) for each in result.actions),
+        figures=Figures(figures.distinct, figures.generated, figures.depth),
+        complete=result.complete,
+        engine=outcome.engine,
+        note=result.note,
+        untested=tuple(vacuity_line(each, module, outcome.sources) for each in result.untested),
+        breaks=None if outcome.declared is None else outcome.declared.breaks,
+        twins=tuple(to_check_result(each) for each in twins),
+        seconds=outcome.seconds.total,
+        _outcome=pickle.dumps(outcome),
+        vacuous=tuple(vacuity_line(each, module, outcome.sources) for each in vacuous),
+    )
+
+
+def _claim(outcome: Outcome, found: PropertyResult) -> Claim:
+    name, kind = found.name, found.kind.value
+    match found.verdict:
+        case Holds(within=within):
+            return Claim(name, kind, "holds within" if within else "holds")
+        case Inconclusive(reason):
+            return Claim(name, kind, "inconclusive", reason.value)
+        case Violated(trace, binding, message, loop=loop):
+            fields = [each.name for each in outcome.module_of(name).fields]
+            run = _run(trace, fields, None if loop is None else loop.start)
+            return Claim(name, kind, "violated", None, _binding(binding), run, message)
+        case _:
+            assert_never(found.verdict)
+
+
+def _witness(outcome: Outcome, trace: Trace | None) -> Run | None:
+    return None if trace is None else _run(trace, [each.name for each in outcome.module.fields])
+
+
+def _run(trace: Trace, fields: Sequence[str], loop: int | None = None) -> Run:
+    steps = (
+        Step(
+            action=each.action,
+            arguments=_binding(each.arguments),
+            choices=tuple(map(value, each.choices)),
+            state=None
+            if each.state is None
+            else _binding(tuple(zip(fields, each.state, strict=True))),
+            error=each.error,
+        )
+        for each in trace.steps
+    )
+    return Run(tuple(steps), loop)
+
+
+def _binding(binding: Binding) -> Map[str, Value]:
+    return Map((name, value(each)) for name, each in binding)
+
+
+def value(inner: Inner) -> Value:
+    """Give a value as Python has it: elements and members by their names."""
+    match inner:
+        case None | bool() | int():
+            return inner
+        case Atom(_, name, _):
+            return name
+        case RecordValue(kind, _, values) if is_tuple(kind):
+            return tuple(map(value, values))
+        case RecordValue(kind, names, values):
+            return Record(kind, Map(zip(names, map(value, values), strict=True)))
+        case frozenset():
+            return frozenset(map(value, inner))
+        case tuple():
+            return tuple(map(value, inner))
+        case MapValue(items) | BagValue(items):
+            return Map((value(key), value(each)) for key, each in items)
+        case _:
+            assert_never(inner)

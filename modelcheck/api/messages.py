@@ -1,0 +1,41 @@
+"""Request and response types exchanged with the child process."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, TypeAlias
+
+if TYPE_CHECKING:
+    from modelcheck.api.errors import CheckError
+    from modelcheck.api.result import CheckResult
+
+
+@dataclass(frozen=True)
+class WorkerRequest:
+    """A check, in the words of `mc check`: each field is what the option of that name takes.
+
+    `text` is what the file `spec` would have, where there is none: that of a notebook.  A
+    broken twin that is `alone` is checked without the spec that it stands beside.
+    """
+
+    spec: str
+    text: str | None = None
+    parameters: tuple[tuple[str, object], ...] = ()
+    model: str | None = None
+    claims: tuple[str, ...] = ()
+    variant: str | None = None
+    alone: bool = False
+    keep_going: bool = False
+    within: tuple[str, ...] = ()
+    regardless: bool = False
+    needs_fairness: bool = False
+    engine: str = "auto"
+    symmetry: bool = True
+    workers: int | None = None
+    max_states: int | None = None
+    max_depth: int | None = None
+    time: float | None = None
+    memory: int | None = None
+
+
+WorkerResponse: TypeAlias = "CheckResult | CheckError"

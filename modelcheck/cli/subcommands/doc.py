@@ -1,0 +1,102 @@
+"""`mc doc`: generate Markdown documentation for a spec."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from modelcheck.cli.file_names import alternatives, folded
+from modelcheck.cli.options import (
+    parameter_option,
+    parse_output_path,
+    spec_argument,
+)
+from modelcheck.cli.output import check_writable, emit, note, print_diagnostics, write_file
+from modelcheck.cli.overwrite_guard import Generated, check_generated, check_safe_to_overwrite
+from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.source.render import render
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.manifests.parameters import RawParameters
+
+_EPILOG = """\b
+Examples:
+  mc doc specs/isis.py                      the page, in Markdown
+  mc doc specs/isis.py -o isis.md
+  mc doc specs -o docs/protocols            a page for every spec of a folder
+"""
+
+
+@click.command("doc", epilog=_EPILOG)
+@spec_argument
+@parameter_option
+@click.option(
+    "-o",
+    "path",
+    type=click.Path(path_type=Path),
+    metavar="PATH",
+    callback=parse_output_path,
+    help="Write to this file; of a folder of specs, into this folder.",
+)
+def command(*, spec: str, given: RawParameters, path: Path | None) -> int:
+    """Write what SPEC is for, its state, steps, claims and broken twins, as Markdown."""
+    from modelcheck.commands.doc import generate_pages
+    from modelcheck.report.markdown.spec_page import error_page
+
+    codes: list[int] = []
+    if Path(spec).is_dir() and path is None:
+        message = "name a folder for the pages: mc doc SPECS -o FOLDER"
+        raise click.UsageError(message)
+    files = {} if path is None else _files(spec, path)
+    for page in generate_pages(spec, given, note):
+        if isinstance(page, RejectedSpec):
+            findings = page.error.diagnostics
+            print_diagnostics(findings, page.sources)
+            codes.append(page.exit_code)
+            if path is not None:
+                text = error_page(page.spec, render(findings, page.sources))
+                write_file(files[page.spec], text, Generated.SPEC_PAGE)
+        elif path is None:
+            emit(page.text.rstrip("\n"))
+        else:
+            write_file(files[page.spec], page.text, Generated.SPEC_PAGE)
+            emit(f"page in {files[page.spec]}")
+    return worst_exit_code(codes)
+
+
+def _files(spec: str, path: Path) -> dict[str, Path]:
+    """Give the file of each page, by the path of its spec.
+
+    Raises: `ConfigError` when one cannot be written (MC306), or is not such a page (MC373).
+    """
+    from modelcheck.commands.common.loader import targets
+
+    specs = [each.path for each in targets(spec)]
+    files = {str(each): path for each in specs}
+    if Path(spec).is_dir():
+        files = {each: path / name for each, name in _names(Path(spec), specs).items()}
+    for each in files.values():
+        check_safe_to_overwrite(each, [spec])
+        check_writable(each)
+        check_generated(each, Generated.SPEC_PAGE)
+    return files
+
+
+def _names(folder: Path, specs: Sequence[Path]) -> dict[str, str]:
+    """Give the name of each page: that of the spec, after its folders where several have it."""
+    times = Counter(folded(each.stem) for each in specs)
+    found: dict[str, str] = {}
+    taken: set[str] = set()
+    for each in specs:
+        folders = each.relative_to(folder).parts[:-1] if times[folded(each.stem)] > 1 else ()
+        stems = alternatives(".".join([*folders, each.stem]))
+        stem = next(stem for stem in stems if folded(stem) not in taken)
+        taken.add(folded(stem))
+        found[str(each)] = f"{stem}.md"
+    return found

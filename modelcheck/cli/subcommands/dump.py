@@ -1,0 +1,76 @@
+"""`mc dump`: print an intermediate representation of a spec."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from modelcheck.cli.options import (
+    parameter_option,
+    require_z3,
+    spec_argument,
+)
+from modelcheck.cli.output import emit
+from modelcheck.commands.common.engines import llvm_text
+from modelcheck.source.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.manifests.parameters import RawParameters
+
+_EPILOG = """\b
+Examples:
+  mc dump specs/isis.py                   guards and parallel assignments
+  mc dump specs/isis.py --stage typed     the bodies as written, every type
+  mc dump specs/isis.py --stage layout    where fields stand in a state's bits
+  mc dump specs/isis.py --stage llvm      what is compiled, unoptimised
+  mc dump specs/isis.py --stage smt       what z3 is asked about, in SMT-LIB 2
+  mc dump specs/isis.py --stage tla       the module that `mc export` writes
+"""
+
+
+@click.command("dump", epilog=_EPILOG)
+@spec_argument
+@click.option(
+    "--stage",
+    type=click.Choice(["typed", "normal", "layout", "llvm", "smt", "tla"]),
+    default="normal",
+    show_default=True,
+)
+@parameter_option
+def command(*, spec: str, stage: str, given: RawParameters) -> int:
+    """Print SPEC as it is after a stage of its translation."""
+    from modelcheck.commands.common.loader import prepare_single_spec
+
+    emit(_stage(prepare_single_spec(spec, given), stage).rstrip("\n"))
+    return ExitCode.HOLDS
+
+
+def _stage(spec: PreparedSpec, stage: str) -> str:
+    """Give the text of a stage; what only one needs is imported for that one."""
+    from modelcheck.ir.printer.modules import show_normal, show_typed
+
+    module = spec.loaded.module
+    match stage:
+        case "typed":
+            return show_typed(module)
+        case "layout":
+            from modelcheck.explicit.abi.layout import format_layout, layout_of
+
+            return format_layout(layout_of(module))
+        case "llvm":
+            return llvm_text(spec)
+        case "smt":
+            require_z3()
+            from modelcheck.commands.bmc import smt_text
+
+            return smt_text(spec)
+        case "tla":
+            from modelcheck.export.tla.module import export
+
+            return export(module).text
+        case _:
+            from modelcheck.passes.normal_form import normalise
+
+            return show_normal(normalise(module))

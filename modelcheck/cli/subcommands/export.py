@@ -1,0 +1,127 @@
+"""`mc export`: translate a spec to a TLA+ module and a TLC configuration."""
+
+from __future__ import annotations
+
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from modelcheck.cli.file_names import alternatives, folded
+from modelcheck.cli.options import parameter_option, spec_argument
+from modelcheck.cli.output import emit, make_folder, note, print_diagnostics, write_file
+from modelcheck.cli.overwrite_guard import Generated, check_generated
+from modelcheck.commands.common.errors import OverwrittenFile
+from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.source.diagnostic import ConfigError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.export.tla.module import TlaModule
+    from modelcheck.manifests.parameters import RawParameters
+
+_EPILOG = """\b
+Examples:
+  mc export specs/isis.py                        the module, to be read
+  mc export specs/isis.py -o tla                 tla/Isis.tla and tla/Isis.cfg
+  mc export specs/isis.py -o tla --variant all   a module for each broken twin as well
+  mc export specs/isis.py -o tla -p Receiver=3   with three receivers in Isis.cfg
+
+TLC then checks it: java -cp tla2tools.jar tlc2.TLC -deadlock Isis
+"""
+
+
+@click.command("export", epilog=_EPILOG)
+@spec_argument
+@click.option(
+    "--to", "language", type=click.Choice(["tla"]), default="tla", help="The language: TLA+."
+)
+@click.option(
+    "-o",
+    "folder",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="FOLDER",
+    help="Write the modules and their configurations into this folder.",
+)
+@click.option("--variant", metavar="NAME|all", help="Export broken twins beside the spec.")
+@click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
+@click.option(
+    "--symmetry",
+    type=click.Choice(["on", "off"]),
+    default="on",
+    help="Let TLC visit one state per orbit of interchangeable elements; by default, on.",
+)
+@parameter_option
+def command(
+    *,
+    spec: str,
+    language: str,
+    folder: Path | None,
+    variant: str | None,
+    model: str | None,
+    symmetry: str,
+    given: RawParameters,
+) -> int:
+    """Write SPEC as a module that somebody who knows TLA+ can read and change."""
+    from modelcheck.commands.export import ExportRequest, export_specs
+
+    del language  # there is one
+    if folder is not None:
+        make_folder(folder)
+    request = ExportRequest(spec, given, model, variant, with_symmetry=symmetry == "on")
+    codes: list[int] = []
+    written: dict[str, str] = {}
+    for found in export_specs(request, note):
+        if isinstance(found, RejectedSpec):
+            print_diagnostics(found.error.diagnostics, found.sources)
+            codes.append(found.exit_code)
+            continue
+        source, module = found
+        if folder is None:
+            emit(module.text.rstrip("\n"))
+        else:
+            emit(f"module in {_write(module, folder, source.stem, written) / module.name}.tla")
+    return worst_exit_code(codes)
+
+
+def _write(module: TlaModule, folder: Path, subfolder: str, written: dict[str, str]) -> Path:
+    """Write a module and its dependencies, and return their folder.
+
+    TLC requires a file to be named after its module, so a name clash is resolved by a `subfolder`.
+    `written` has the texts written so far, by folded path, and is updated.
+    Raises: `ConfigError` as `write_file` does, and if two dependencies have one name (MC373).
+    """
+    modules = list(_with_dependencies(module))
+    required = [(f"{each.name}.tla", each.text) for each in modules]
+    required.append((f"{module.name}.cfg", module.config.text))
+    texts: dict[str, str] = {}
+    for name, text in required:
+        if texts.setdefault(folded(name), text) != text:
+            what = f"as `{module.name}` needs two modules of that name"
+            advice = "rename one of the two classes"
+            raise ConfigError(OverwrittenFile(str(folder / name), what, advice))
+    place = next(
+        each
+        for each in chain([folder], (folder / name for name in alternatives(subfolder)))
+        if all(written.get(folded(each / name), text) == text for name, text in required)
+    )
+    # TLC does not read the configuration of a dependency, so any earlier one will do.
+    optional = [(f"{each.name}.cfg", each.config.text) for each in modules]
+    files = {place / name: text for name, text in (*optional, *required)}
+    files = {path: text for path, text in files.items() if folded(path) not in written}
+    for path in files:
+        check_generated(path, Generated.EXPORT)
+    make_folder(place)
+    for path, text in files.items():
+        write_file(path, text, Generated.EXPORT)
+        written[folded(path)] = text
+    return place
+
+
+def _with_dependencies(module: TlaModule) -> Iterator[TlaModule]:
+    yield module
+    for each in module.abstract:
+        yield from _with_dependencies(each)

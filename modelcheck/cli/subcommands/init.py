@@ -1,0 +1,41 @@
+"""`mc init`: create a starter spec and its manifest."""
+
+from __future__ import annotations
+
+import os
+import shlex
+
+import click
+
+from modelcheck.cli.output import emit, make_folder, write_file
+from modelcheck.source.exit_codes import ExitCode
+
+_EPILOG = """\b
+Examples:
+  mc init lease               writes lease.py and lease.toml
+  mc init specs/lease         in a folder, which is made if it is missing
+"""
+
+
+@click.command("init", epilog=_EPILOG)
+@click.argument("name", metavar="NAME")
+def command(*, name: str) -> int:
+    """Write a spec that checks, with a broken twin and a manifest, to change into your own."""
+    from modelcheck.commands.init import starter_files  # slow to load
+
+    try:
+        texts = starter_files(name)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from error
+    for path in texts:
+        if os.path.lexists(path):
+            message = f"`{path}` is there already: name another spec, or remove it first"
+            raise click.UsageError(message)
+    spec, manifest = texts
+    make_folder(spec.parent)
+    for path in (manifest, spec):  # the longer name first: if it is too long, nothing is left
+        write_file(path, texts[path])
+    emit(f"wrote {spec}\nwrote {manifest}")
+    argument = f"./{spec}" if str(spec).startswith("-") else str(spec)
+    emit(f"now: mc check {shlex.quote(argument)} --variant all")
+    return ExitCode.HOLDS

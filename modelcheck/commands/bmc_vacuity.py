@@ -1,0 +1,106 @@
+"""Answer the questions of the vacuity check with z3, for `mc bmc`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import TypeVar
+
+from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.cpython.fairness import FairnessEvaluator
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.liveness.fair_vacuity import VacuityCheck
+from modelcheck.explicit.liveness.lasso_validation import states_of, violated_sets
+from modelcheck.ir.module import Refinement
+from modelcheck.ir.temporal import Temporal
+from modelcheck.passes.premises import witness_claim
+from modelcheck.semantics.results.vacuity import Untested
+from modelcheck.symbolic.bmc.liveness import LassoSearch
+from modelcheck.symbolic.encoding.encoder import SpecialisedTransitions
+from modelcheck.symbolic.smt.cancellation import CancelledError
+from modelcheck.symbolic.smt.integers import TooWideError
+from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.values.algebra import EncodingError
+
+_Answer = TypeVar("_Answer")
+
+
+def vacuous_claims(
+    spec: PreparedSpec,
+    steps: SpecialisedTransitions,
+    claims: Sequence[Temporal],
+    clock: Deadline,
+    *,
+    is_cut: bool,
+) -> tuple[Untested, ...]:
+    """Return why each of these claims, which have no counterexample, is vacuous, if it is.
+
+    Requires: the behaviours within the constraints have a bounded length.
+    Raises: `CancelledError` at a limit.
+    """
+    machine, found = TransitionSystem(spec.program), list[Untested]()
+    with use_context(machine.run):
+        fairness = FairnessEvaluator(machine, machine.ways)
+        behaviours = _BoundedBehaviours(machine, fairness, steps, clock)
+        check = VacuityCheck(machine, fairness, behaviours, is_cut=is_cut)
+        for claim in claims:
+            # A question that cannot be encoded leaves the verdict as it is.
+            with suppress(EncodingError, TooWideError):
+                if (why := check.explain(claim, fairness.kinds)) is not None:
+                    found.append(Untested(claim.name, why))
+    return tuple(found)
+
+
+class _BoundedBehaviours:
+    """Implements `Behaviours` by unrolling until no trace is longer."""
+
+    def __init__(
+        self,
+        machine: TransitionSystem,
+        fairness: FairnessEvaluator,
+        steps: SpecialisedTransitions,
+        clock: Deadline,
+    ) -> None:
+        self._machine, self._fairness, self._steps, self._clock = machine, fairness, steps, clock
+
+    def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
+        return self.violating_cycle(witness_claim(claim, premise), self._fairness) is not None
+
+    def witness_prefix(
+        self, claim: Temporal, premise: int | None
+    ) -> Sequence[InternedState] | None:
+        lassos = self._lassos(witness_claim(claim, premise), self._fairness)
+        while (found := _decided(lassos.find_bad_prefix(lassos.questions))) is None:
+            if not _decided(lassos.stay_within()):
+                return None
+            lassos.extend()
+        return states_of(self._machine, found.trace)
+
+    def violating_cycle(
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
+    ) -> Sequence[InternedState] | None:
+        if not isinstance(claim, Temporal):
+            return None
+        lassos = self._lassos(claim, fairness)
+        while _decided(lassos.stay_within()):
+            while (found := _decided(lassos.find(lassos.questions))) is not None:
+                last = states_of(self._machine, found.trace)[-1:]  # every behaviour ends
+                violated = violated_sets(fairness, last, 0)
+                if not violated:
+                    return last
+                lassos.add_fairness(violated)
+            lassos.extend()
+        return None
+
+    def _lassos(self, claim: Temporal, fairness: FairnessEvaluator) -> LassoSearch:
+        module = replace(self._machine.program.module, temporal=(claim,))
+        excludes_faults = fairness.excludes_faults
+        return LassoSearch(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
+
+
+def _decided(answer: _Answer | Unknown) -> _Answer:
+    if isinstance(answer, Unknown):
+        raise CancelledError(answer.reason)
+    return answer

@@ -1,0 +1,1 @@
+"""Steps that all commands share: loading specs, selecting an engine, deriving exit codes."""

@@ -1,0 +1,101 @@
+"""Replay a TLC or ITF trace against a spec."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from modelcheck.commands.common.errors import UnreadableTrace
+from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
+from modelcheck.explicit.traces.action_inference import NoMatchingStep, Undecided, infer_actions
+from modelcheck.export.tla.encoding import encoding_of
+from modelcheck.export.tla.value_encoding import fields_by_variable
+from modelcheck.export.traces.decoder import decode_value, renamed
+from modelcheck.export.traces.parser import parse_trace
+from modelcheck.export.traces.raw_trace import RawTrace, TraceParseError
+from modelcheck.report.saved_traces.errors import InvalidTraceValue
+from modelcheck.source.diagnostic import ConfigError
+
+if TYPE_CHECKING:
+    from collections.abc import Generator, Mapping
+    from pathlib import Path
+
+    from modelcheck.explicit.traces.replay import Accepted
+    from modelcheck.ir.module import Module
+    from modelcheck.ir.values import Value
+    from modelcheck.manifests.parameters import RawParameters
+
+
+@dataclass(frozen=True)
+class ExternalReplay:
+    """What a spec makes of a run that another checker tells."""
+
+    ready: PreparedSpec
+    told: RawTrace
+    found: Accepted | NoMatchingStep | Undecided
+    omitted: tuple[str, ...]
+    """The fields that some state of the trace does not give."""
+
+
+def replay_external_trace(
+    spec: str, given: RawParameters, path: Path, text: str
+) -> ExternalReplay | None:
+    """Take the run in `text`, the content of `path`; `None` if it is in no form of another checker.
+
+    Raises: `SpecError`; `ConfigError` when the run is broken (MC307), or does not fit (MC334).
+    """
+    with _malformed(path):
+        told = parse_trace(text)
+    if told is None:
+        return None
+    made = prepare_single_spec(spec, given)
+    module = made.loaded.module
+    with _malformed(path):
+        states = _states(told, module, path)
+    omitted = tuple(
+        field.name for field in module.fields if any(field.name not in each for each in states)
+    )
+    return ExternalReplay(made, told, infer_actions(made.program, states, told.loop), omitted)
+
+
+@contextmanager
+def _malformed(path: Path) -> Generator[None]:
+    """Report a failure to parse the trace as MC307."""
+    try:
+        yield
+    except TraceParseError as error:
+        raise ConfigError(UnreadableTrace(str(path), str(error))) from error
+    except RecursionError as error:
+        raise ConfigError(UnreadableTrace(str(path), "a value is nested too deeply")) from error
+
+
+def _states(told: RawTrace, module: Module, path: Path) -> list[dict[str, Value]]:
+    fields = {each.name: each.type for each in module.fields}
+    names = {**{name: name for name in fields}, **fields_by_variable(module)}
+    original = encoding_of(module).original_names()
+    found: list[dict[str, Value]] = []
+    for number, state in enumerate(told.states):
+        known: dict[str, Value] = {}
+        for variable, raw in state.items():
+            name = _field_name(variable, names)
+            if name is None:
+                problem = f"{module.name} has no field {variable!r}"
+                raise ConfigError(InvalidTraceValue(str(path), number, problem))
+            if name in known:
+                problem = f"{variable!r} is the second variable for the field {name!r}"
+                raise ConfigError(InvalidTraceValue(str(path), number, problem))
+            try:
+                known[name] = decode_value(renamed(raw, original), fields[name])
+            except TraceParseError as error:
+                problem = f"{variable}: {error}"
+                raise ConfigError(InvalidTraceValue(str(path), number, problem)) from error
+        found.append(known)
+    return found
+
+
+def _field_name(variable: str, names: Mapping[str, str]) -> str | None:
+    """Return the field for a variable, which Quint may qualify by modules: `main::bank::total`."""
+    parts = variable.split("::")
+    suffixes = (".".join(parts[start:]) for start in range(len(parts)))
+    return next((names[each] for each in suffixes if each in names), None)

@@ -1,0 +1,129 @@
+"""Check one mutant and classify it as killed, survived or equivalent."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.commands.common.engine_options import EngineOptions
+from modelcheck.commands.common.engines import explore_with_snapshot
+from modelcheck.commands.common.exit_status import BaselineError, spec_status
+from modelcheck.commands.common.loader import program_of
+from modelcheck.commands.mutants.errors import FailingBaseline
+from modelcheck.commands.mutants.state_graph import (
+    build_state_graph,
+    find_distinguishing_path,
+    trace_from_path,
+)
+from modelcheck.explicit.limits import MemoryLimitExceeded, TimeLimitExceeded
+from modelcheck.explicit.options import Options
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.host.interrupts import current_latch
+from modelcheck.ir.digest import digest_of
+from modelcheck.report.results.mutants import Mutant, MutantStatus
+from modelcheck.semantics.results.state_constraints import relative_to_constraints
+from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.edits import apply_edit
+from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.quoting import shell_quote
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.commands.mutants.state_graph import StateGraph
+    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.report.results.mutants import Mutation
+    from modelcheck.semantics.results.verdict import Limits, Result
+
+_ENGINE_OPTIONS: Final = EngineOptions(workers=1)
+
+
+def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:
+    """Check the spec without any mutation, and return the limit that cut this short, if any.
+
+    Raises: `BaselineError` (MC395) if the spec fails.
+    """
+    result = _checked(spec, limits)
+    _, reason, exit_code = spec_status(result)
+    if exit_code in {ExitCode.HOLDS, ExitCode.INCONCLUSIVE}:
+        return None if result.cutoff is Reason.CONSTRAINT else result.cutoff
+    module, names = spec.loaded.module, _killed_by(result)
+    failure = f"fails ({reason})" if reason else "violates " + ", ".join(f"`{n}`" for n in names)
+    spans = (each.span for name, each in module.evaluated_claims().items() if name in names)
+    diagnostic = FailingBaseline(shell_quote(spec.spec), failure, span=next(spans, module.span))
+    raise BaselineError(diagnostic, exit_code)
+
+
+def _checked(spec: PreparedSpec, limits: Limits) -> Result:
+    """Check a spec; Ctrl-C ends the whole command, not only this check."""
+    result, _ = explore_with_snapshot(spec, Options(limits, is_read=False), _ENGINE_OPTIONS)
+    current_latch().heed()
+    return relative_to_constraints(result, spec.loaded.module, ())
+
+
+@dataclass(frozen=True)
+class MutantRunner:
+    """A protocol whose mutants are tried, each to these limits."""
+
+    spec: PreparedSpec
+    path: Path
+    limits: Limits
+
+    @cached_property
+    def _graph(self) -> StateGraph:
+        return build_state_graph(self.spec.program, self.limits)
+
+    @cached_property
+    def _digest(self) -> str:
+        return digest_of(self.spec.loaded.module)
+
+    def tried(self, change: Mutation) -> Mutant:
+        """Tell what becomes of the protocol with a change."""
+        loaded, name = self.spec.loaded, self.spec.loaded.module.name
+        text = f"{apply_edit(loaded.file.source, change.span, change.text)}\n{_EXTRA_IMPORT}\n"
+        try:
+            file = load_spec_file(
+                self.path, dict(self.spec.given), shown=loaded.file.path, text=text
+            )
+            mutant = lower(file, name)
+        except (SpecError, ConfigError):
+            return Mutant(change, MutantStatus.REFUSED)
+        if digest_of(mutant.module) == self._digest:
+            return Mutant(change, MutantStatus.SAME)
+        made = replace(self.spec, loaded=mutant)
+        result = _checked(made, self.limits)
+        match spec_status(result).exit_code:
+            case ExitCode.HOLDS:
+                try:
+                    return self._compared(change, program_of(mutant))
+                except (TimeLimitExceeded, MemoryLimitExceeded, MemoryError):
+                    return Mutant(change, MutantStatus.UNDECIDED)
+            case ExitCode.INCONCLUSIVE:
+                return Mutant(change, MutantStatus.UNDECIDED)
+            case _:
+                return Mutant(change, MutantStatus.NOTICED, _killed_by(result))
+
+    def _compared(self, change: Mutation, program: Program) -> Mutant:
+        """Tell a mutant that no claim notices from the protocol, if that can be."""
+        found = find_distinguishing_path(self._graph, program, self.limits)
+        if isinstance(found, list):
+            return Mutant(change, MutantStatus.UNNOTICED, run=trace_from_path(program, found))
+        run = self._graph.beyond(found)
+        if run is not None:
+            trace = trace_from_path(self.spec.program, run)
+            return Mutant(change, MutantStatus.UNNOTICED, run=trace, lacks=True)
+        return Mutant(change, MutantStatus.SAME)
+
+
+_EXTRA_IMPORT: Final = "from modelcheck.lang import oneof"
+"""What changes may need that the file does not import; at its end, where no line moves."""
+
+
+def _killed_by(result: Result) -> tuple[str, ...]:
+    """Give the claims that are violated, or else the covers that are not reached."""
+    broken = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
+    return tuple(broken or [each.name for each in result.covers if each.witness is None])

@@ -1,0 +1,234 @@
+"""Parameterized verification: prove claims for sorts of every size."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import product
+from typing import Final
+
+from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.commands.proofs.counterexample_replay import instance_at, instantiate_spec
+from modelcheck.commands.proofs.counterexample_search import find_counterexamples
+from modelcheck.commands.proofs.cross_check import search_small_models
+from modelcheck.commands.proofs.errors import ContradictoryAssumptions, NotEncodable
+from modelcheck.commands.proofs.induction import InductionProver
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.parametric.unbounded_sorts import (
+    UnboundedSorts,
+    analyse_unbounded_sorts,
+    check_size_independent,
+)
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import NormalModule
+from modelcheck.ir.printer.expressions import show_expr
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
+from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.symbolic.first_order.induction import InductionProver as Induction
+from modelcheck.symbolic.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
+from modelcheck.symbolic.first_order.queries import Conditions, verification_conditions
+from modelcheck.symbolic.first_order.signature import size_of
+from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
+from modelcheck.symbolic.first_order.values import Number
+from modelcheck.symbolic.induction.k_induction import (
+    EVALUATION,
+    Goal,
+    InductionFailure,
+    Proof,
+    Proved,
+    Refuted,
+)
+from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
+from modelcheck.symbolic.values.algebra import EncodingError
+
+_MAX_COUNTEREXAMPLE_SIZE: Final = 4
+"""Runs without an assumption are looked for at sizes up to this."""
+_TIMEOUT_PER_SIZE_S: Final = 1.0
+"""How long a run is looked for at each of these sizes."""
+_REFUTATION_TIMEOUT_S: Final = 5.0
+"""How long it is looked whether a claim is false, or what is in the way, at the sizes found."""
+
+
+@dataclass(frozen=True, eq=False)
+class ParameterizedProver:
+    """The proofs of one spec, some of whose sorts may have any size."""
+
+    spec: PreparedSpec
+    file: LoadedFile
+    names: tuple[str, ...]
+    clock: Deadline
+
+    @cached_property
+    def normal(self) -> NormalModule:
+        """The spec as guarded assignments."""
+        return normalise(self.spec.loaded.module)
+
+    def proved(self) -> frozenset[str]:
+        """Give the names of the claims that are proved.
+
+        Raises: as `proofs` does.
+        """
+        return _proved_names(self.outcomes)
+
+    @cached_property
+    def _opened(self) -> UnboundedSorts:
+        """Give what follows from the names, having made sure that nothing else does."""
+        module = self.spec.loaded.module
+        opened = analyse_unbounded_sorts(self.file, module, self.names)
+        other = instantiate_spec(
+            self.spec, {name: sort.size + 1 for name, sort in opened.sorts.items()}
+        )
+        check_size_independent(self.normal, normalise(other.loaded.module), opened.sorts)
+        return opened
+
+    @cached_property
+    def conditions(self) -> Conditions:
+        """The verification conditions of the spec."""
+        opened = self._opened
+        try:
+            spec = FirstOrderSystem.of(
+                self.normal, opened.sorts, opened.integers, opened.definitions
+            )
+            return verification_conditions(spec, self.clock.tick)
+        except EncodingError as error:
+            raise ConfigError(NotEncodable(str(error), self.spec.spec)) from None
+
+    @cached_property
+    def outcomes(self) -> Mapping[str, Outcome]:
+        """The outcome of each claim, cross-checked against the smallest models."""
+        conditions = self.conditions
+        induction = Induction(conditions, self.clock)
+        induction.check_consistency()
+        if not all(each.holds for each in check_assumptions(self.spec.program)):
+            answer = induction.check_assumptions()
+            if isinstance(answer, Unsat):
+                named = ", ".join(f"`{each}`" for each in conditions.assumptions)
+                raise ConfigError(
+                    ContradictoryAssumptions(", ".join(self.names), self.spec.spec, named)
+                )
+            if isinstance(answer, Unknown):
+                unknown = Unknown(answer.reason, "whether any size satisfies the assumptions")
+                return dict.fromkeys(conditions.queries, unknown)
+        sorts = {name: size_of(name) for name in self._opened.sorts}
+        constants = conditions.spec.constants
+        integers = {
+            name: number.value
+            for name in self._opened.integers
+            if isinstance(number := constants[name], Number)
+        }
+        models = search_small_models(self.spec, conditions.sizes, sorts, integers, self.clock)
+        outcomes = induction.outcomes()
+        models.confirm(_proved_names(outcomes))
+        return outcomes
+
+    def proofs(
+        self,
+    ) -> tuple[tuple[tuple[Goal, Proof], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
+        """Prove every claim, and say which assumptions each needs.
+
+        Raises: `ConfigError` where something depends on a size that is not followed (MC340 to
+        MC343, MC347), or is more than formulas are made of (MC356); `StoppedError`;
+        `InternalError` if the encoding is inconsistent or proves a claim that is violated.
+        """
+        told = self.outcomes
+        claims = {each.name: each for each in self.spec.loaded.module.claims}
+        goals = [
+            Goal(name, formula=True, over_steps=name != EVALUATION and claims[name].over_steps)
+            for name in told
+        ]
+        proofs = tuple((goal, self._proof(goal, told[goal.name])) for goal in goals)
+        needs = {name: self._needs(name, each, self._opened) for name, each in told.items()}
+        return proofs, needs
+
+    def _proof(self, goal: Goal, outcome: Outcome) -> Proof:
+        match outcome:
+            case ProvedForAllSizes(lemmas):
+                return Proved(1, tuple(sorted(lemmas)))
+            case NotInductive(sizes):
+                return self._in_the_way(goal, sizes)
+            case Unknown():
+                return outcome
+
+    def _in_the_way(self, goal: Goal, sizes: Mapping[str, int]) -> Proof:
+        """Say what stands in the way of a proof: a run that breaks the claim, or a step."""
+        spec = instance_at(self.spec, sizes)
+        clock = Deadline.of(min(_REFUTATION_TIMEOUT_S, self.clock.seconds))
+        if spec is None:
+            return Unknown(Reason.UNKNOWN, "")
+        found = find_counterexamples(spec, [goal.name], clock).broken.get(goal.name)
+        if found is not None and isinstance(found.verdict, Violated):
+            return Refuted(found.verdict.trace, sizes)
+        marked = [each.name for each in spec.loaded.module.claims if each.lemma]
+        ((_, proof),) = InductionProver(spec, self.file, self.clock).proofs(
+            [goal.name], marked, None, None
+        )
+        match proof:
+            case InductionFailure() | Refuted():
+                return replace(proof, values=sizes)
+            case Unknown():
+                return proof
+            case Proved():
+                shown = ", ".join(f"{name} = {size}" for name, size in sizes.items())
+                model = shown or "the declared sizes"
+                return Unknown(Reason.UNKNOWN, f"it is proved with {model}, but not for every size")
+
+    def _needs(
+        self, name: str, outcome: Outcome, opened: UnboundedSorts
+    ) -> tuple[AssumptionNecessity, ...]:
+        """Say which assumptions the proof of a claim rests on, and which runs show that."""
+        claims = {each.name: each for each in self.spec.loaded.module.claims}
+        if not isinstance(outcome, ProvedForAllSizes) or name not in claims or claims[name].lemma:
+            return ()
+        conditions = {
+            each.name: show_expr(each.condition)
+            for each in self.normal.claims
+            if each.kind is ClaimKind.ASSUME
+        }
+        return tuple(
+            AssumptionNecessity(
+                assumed,
+                text,
+                is_needed=assumed in outcome.assumptions,
+                shown_by=self._shown(name, assumed, opened)
+                if assumed in outcome.assumptions
+                else None,
+            )
+            for assumed, text in conditions.items()
+        )
+
+    def _shown(
+        self, name: str, assumed: str, opened: UnboundedSorts
+    ) -> ParameterCounterexample | None:
+        """Give a run that breaks a claim at a small size of which one assumption is false."""
+        for sizes in _small_instances(opened):
+            if self.clock.is_over:
+                return None
+            try:
+                spec = instantiate_spec(self.spec, sizes)
+            except (SpecError, ConfigError):
+                continue
+            false = [each.name for each in check_assumptions(spec.program) if not each.holds]
+            if false != [assumed]:
+                continue
+            clock = Deadline.of(min(_TIMEOUT_PER_SIZE_S, self.clock.seconds))
+            found = find_counterexamples(spec, [name], clock).broken.get(name)
+            if found is not None and isinstance(found.verdict, Violated):
+                return ParameterCounterexample(None, tuple(sizes.items()), found.verdict.trace)
+        return None
+
+
+def _proved_names(outcomes: Mapping[str, Outcome]) -> frozenset[str]:
+    return frozenset(name for name, each in outcomes.items() if isinstance(each, ProvedForAllSizes))
+
+
+def _small_instances(opened: UnboundedSorts) -> Iterator[Mapping[str, int]]:
+    """Give small sizes of sorts and values of integers, the smallest first."""
+    names = (*opened.sorts, *opened.integers)
+    ranges = [range(1, _MAX_COUNTEREXAMPLE_SIZE + 1) for _ in opened.sorts]
+    ranges += [range(_MAX_COUNTEREXAMPLE_SIZE) for _ in opened.integers]
+    for values in sorted(product(*ranges), key=lambda each: (sum(each), each)):
+        yield dict(zip(names, values, strict=True))

@@ -1,0 +1,1 @@
+"""Memory layouts and symbol names shared by generated code and its Python drivers."""

@@ -1,0 +1,217 @@
+"""Pack states into integers of the state-vector layout, and unpack them, in Python."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeAlias
+
+from modelcheck.explicit.abi.layout import Layout
+from modelcheck.explicit.abi.ranking import (
+    rank_map,
+    strides,
+    union_members_in_order,
+    unrank_map,
+)
+from modelcheck.ir.bit_width import bit_width, cardinality
+from modelcheck.ir.types import (
+    BagType,
+    BoolType,
+    EnumType,
+    IntType,
+    ListType,
+    MapType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+    UnionType,
+)
+from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
+from modelcheck.semantics.interpreter.domains import is_instance
+from modelcheck.semantics.trace import State
+
+RankFunction: TypeAlias = Callable[[Value, Type], int]
+"""Gives the number of a value among all of its type."""
+
+
+class SparseSetOverflow(Exception):  # a fact about a state
+    """A set has more members than there is room for: see `sparse`."""
+
+
+def pack_state(state: State, layout: Layout) -> int:
+    """Give the state as an integer: bit i of it is bit i of the layout.
+
+    Requires: every value is within the bounds of its field.
+    """
+    packed = 0
+    for value, slot in zip(state, layout.slots, strict=True):
+        packed |= pack(value, slot.field.type) << slot.offset
+    return packed
+
+
+def unpack_state(packed: int, layout: Layout) -> State:
+    """Give the state that an integer stands for; the inverse of `pack_state`."""
+    return tuple(
+        unpack((packed >> slot.offset) & ((1 << slot.width) - 1), slot.field.type)
+        for slot in layout.slots
+    )
+
+
+def rank(value: Value, type_: Type) -> int:
+    """Give the number of a value among all of its type."""
+    match type_, value:
+        case NoneType(), None:
+            return 0
+        case BoolType(), bool():
+            return int(value)
+        case IntType(low=int() as low), int():
+            return value - low
+        case ((EnumType() | SortType()), Atom(index=index)):
+            return index
+        case RecordType(fields=fields), Record(values=values):
+            parts = zip(fields, values, strides(fields), strict=True)
+            return sum(rank(inner, part) * stride for (_, part), inner, stride in parts)
+        case UnionType(), _:
+            before = 0
+            for option in union_members_in_order(type_):
+                if is_instance(value, option):
+                    return before + rank(value, option)
+                before += cardinality(option)
+            message = f"{value!r} is of no option of {type_!r}"
+            raise ValueError(message)
+        case SetType(element=element), frozenset():
+            members = ((rank(member, element), 0) for member in value)
+            return rank_map(members, cardinality(element), 1)
+        case MapType(key=key, value=item), MapValue(items=items):
+            held = ((rank(name, key), rank(inner, item)) for name, inner in items)
+            return rank_map(held, cardinality(key), cardinality(item))
+        case _:
+            return pack(value, type_)
+
+
+def pack(value: Value, type_: Type, number_of: RankFunction = rank) -> int:
+    """Give the bits of a value, as `layout` describes them.
+
+    `number_of` gives what `rank` does: who packs many values may remember it.
+    """
+    match type_, value:
+        case RecordType(fields=fields), Record(values=values):
+            packed = offset = 0
+            for (_, part), inner in zip(fields, values, strict=True):
+                packed |= pack(inner, part, number_of) << offset
+                offset += bit_width(part)
+            return packed
+        case UnionType(), _:
+            options = union_members_in_order(type_)
+            # `next` may not raise here: whoever maps states would take that for their end.
+            tag, *_ = [i for i, option in enumerate(options) if is_instance(value, option)]
+            return tag | pack(value, options[tag], number_of) << (len(options) - 1).bit_length()
+        case SetType(element=element), frozenset():
+            return sum(1 << number_of(member, element) for member in value)
+        case MapType(key=key, value=item), MapValue(items=items):
+            count, width = cardinality(key), bit_width(item)
+            packed = 0
+            for name, inner in items:
+                at = number_of(name, key)
+                packed |= 1 << at | pack(inner, item, number_of) << (count + at * width)
+            return packed
+        case ListType(element=element, max_length=int() as most, is_set=True), frozenset():
+            if len(value) > most:
+                raise SparseSetOverflow
+            members = sorted(value, key=lambda each: number_of(each, element))
+            return pack(tuple(members), type_, number_of)
+        case ListType(element=element, max_length=int() as most), tuple():
+            offset, width = most.bit_length(), bit_width(element)
+            packed = len(value)
+            for position, inner in enumerate(value):
+                packed |= pack(inner, element, number_of) << (offset + position * width)
+            return packed
+        case BagType(element=element, max_count=int() as most), BagValue(counts=counts):
+            width = most.bit_length()
+            return sum(count << number_of(inner, element) * width for inner, count in counts)
+        case _:
+            return number_of(value, type_)
+
+
+def unpack(packed: int, type_: Type) -> Value:
+    """Give the value that bits stand for; the inverse of `pack`."""
+    match type_:
+        case RecordType(name=name, fields=fields):
+            values: list[Value] = []
+            for _, part in fields:
+                values.append(unpack(packed & ((1 << bit_width(part)) - 1), part))
+                packed >>= bit_width(part)
+            return Record(name, tuple(field for field, _ in fields), tuple(values))
+        case UnionType():
+            options = union_members_in_order(type_)
+            tag = (len(options) - 1).bit_length()
+            option = options[packed & ((1 << tag) - 1)]
+            return unpack(packed >> tag & ((1 << bit_width(option)) - 1), option)
+        case SetType(element=element):
+            return frozenset(unrank(i, element) for i in _ones(packed))
+        case MapType(key=key, value=item):
+            count, width = cardinality(key), bit_width(item)
+            present, values_at = packed & ((1 << count) - 1), packed >> count
+            mask = (1 << width) - 1
+            return MapValue(
+                (unrank(i, key), unpack(values_at >> i * width & mask, item))
+                for i in _ones(present)
+            )
+        case ListType(element=element, max_length=int() as most):
+            width, start = bit_width(element), most.bit_length()
+            length, mask = packed & ((1 << start) - 1), (1 << width) - 1
+            items = (unpack(packed >> start + i * width & mask, element) for i in range(length))
+            return frozenset(items) if type_.is_set else tuple(items)
+        case BagType(element=element, max_count=int() as most):
+            width = most.bit_length()
+            mask = (1 << width) - 1
+            counts = ((i, packed >> i * width & mask) for i in range(cardinality(element)))
+            return BagValue((unrank(i, element), count) for i, count in counts if count)
+        case _:
+            return unrank(packed, type_)
+
+
+def unrank(index: int, type_: Type) -> Value:
+    """Give the value with this number; the inverse of `rank`."""
+    match type_:
+        case NoneType():
+            return None
+        case BoolType():
+            return bool(index)
+        case IntType(low=int() as low):
+            return low + index
+        case EnumType(name=name, members=members):
+            return Atom(name, members[index], index)
+        case SortType(name=name):
+            return Atom(name, f"{name}{index + 1}", index)
+        case RecordType(name=name, fields=fields):
+            values: list[Value] = []
+            for (_, part), stride in zip(fields, strides(fields), strict=True):
+                values.append(unrank(index // stride, part))
+                index %= stride
+            return Record(name, tuple(field for field, _ in fields), tuple(values))
+        case UnionType():
+            for option in union_members_in_order(type_):
+                if index < cardinality(option):
+                    return unrank(index, option)
+                index -= cardinality(option)
+            message = f"{type_!r} has no value {index}"
+            raise ValueError(message)
+        case SetType(element=element):
+            members = unrank_map(index, cardinality(element), 1)
+            return frozenset(unrank(member, element) for member, _ in members)
+        case MapType(key=key, value=item):
+            held = unrank_map(index, cardinality(key), cardinality(item))
+            return MapValue((unrank(at, key), unrank(inner, item)) for at, inner in held)
+        case _:
+            return unpack(index, type_)
+
+
+def encodings_by_rank(type_: Type) -> list[int]:
+    """Give the bits of every value of the type, by the value's number."""
+    return [pack(unrank(number, type_), type_) for number in range(cardinality(type_))]
+
+
+def _ones(mask: int) -> list[int]:
+    return [index for index in range(mask.bit_length()) if mask >> index & 1]

@@ -1,0 +1,1 @@
+"""Generate LLVM IR for a spec's actions, claims and initial states."""

@@ -1,0 +1,22 @@
+"""LLVM's language: functions are written with these few names, and read as text."""
+
+from modelcheck.explicit.codegen.llvm.builder import IRBuilder
+from modelcheck.explicit.codegen.llvm.module import BasicBlock, Function, FunctionType, Module
+from modelcheck.explicit.codegen.llvm.types import VOID, Type, array, integer, vector
+from modelcheck.explicit.codegen.llvm.values import Constant, Operand, Value
+
+__all__ = [
+    "VOID",
+    "BasicBlock",
+    "Constant",
+    "Function",
+    "FunctionType",
+    "IRBuilder",
+    "Module",
+    "Operand",
+    "Type",
+    "Value",
+    "array",
+    "integer",
+    "vector",
+]

@@ -1,0 +1,1 @@
+"""Lower the spec's expressions and statements to LLVM IR."""

@@ -1,0 +1,160 @@
+"""Lower structural equality, set inclusion and lexicographic ordering."""
+
+from __future__ import annotations
+
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values.containers import element_at
+from modelcheck.explicit.codegen.values.conversions import convert
+from modelcheck.explicit.codegen.values.encoding import pack
+from modelcheck.explicit.codegen.values.representation import TypedValue
+from modelcheck.ir.expr import Relation
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import (
+    BoolType,
+    EnumType,
+    IntType,
+    ListType,
+    NeverType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    UnionType,
+)
+
+
+def compare(
+    emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
+) -> Value:
+    """Give `left relation right`."""
+    match relation:
+        case Relation.EQ:
+            return equal(emitter, left, right)
+        case Relation.NE:
+            return emitter.builder.not_(equal(emitter, left, right))
+        case _ if isinstance(left.type, SetType):
+            return _inclusion(emitter, relation, left, right)
+        case Relation.GT | Relation.GE:
+            mirrored = Relation.LT if relation is Relation.GT else Relation.LE
+            return compare(emitter, mirrored, right, left)
+        case _:
+            less, same = _less_and_equal(emitter, left, right)
+            if relation is Relation.LT:
+                return less
+            return emitter.builder.or_(less, same)
+
+
+def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Value:
+    """Tell whether two values are equal, whatever their bounds."""
+    builder = emitter.builder
+    match left.type, right.type:
+        case (EnumType(name=one), EnumType(name=other)) | (
+            SortType(name=one),
+            SortType(name=other),
+        ) if one != other:
+            return emitter.false()
+        case (IntType(), IntType()) | (EnumType(), EnumType()) | (SortType(), SortType()):
+            return builder.icmp_unsigned("==", left.only, right.only)
+        case BoolType(), BoolType():
+            return builder.icmp_unsigned("==", left.only, right.only)
+        case NoneType(), NoneType():
+            return emitter.true()
+        case RecordType(), RecordType():
+            if left.type.name != right.type.name:
+                return emitter.false()
+            same = emitter.true()
+            for a, b in zip(left.parts, right.parts, strict=True):
+                same = builder.and_(same, equal(emitter, a, b))
+            return same
+        case UnionType(), _:
+            return _equal_union(emitter, left, right)
+        case _, UnionType():
+            return _equal_union(emitter, right, left)
+        case _ if type(left.type) is type(right.type):
+            both = interval_join(left.type, right.type)
+            a, b = convert(emitter, left, both), convert(emitter, right, both)
+            return builder.icmp_unsigned("==", pack(emitter, a), pack(emitter, b))
+        case _:
+            return emitter.false()
+
+
+def _equal_union(emitter: FunctionEmitter, union: TypedValue, other: TypedValue) -> Value:
+    builder = emitter.builder
+    tag, *options = union.parts
+    result = emitter.variable(I1)
+    builder.store(emitter.false(), result)
+    for number, option in enumerate(options):
+        is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
+        with emitter.where(is_it):
+            builder.store(equal(emitter, option, other), result)
+    return builder.load(result)
+
+
+def _inclusion(
+    emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
+) -> Value:
+    builder = emitter.builder
+    both = interval_join(left.type, right.type)
+    a, b = convert(emitter, left, both).only, convert(emitter, right, both).only
+    if relation in {Relation.GT, Relation.GE}:
+        a, b = b, a
+    inside = builder.icmp_unsigned("==", builder.and_(a, b), a)
+    if relation in {Relation.LE, Relation.GE}:
+        return inside
+    return builder.and_(inside, builder.icmp_unsigned("!=", a, b))
+
+
+def _less_and_equal(
+    emitter: FunctionEmitter, left: TypedValue, right: TypedValue
+) -> tuple[Value, Value]:
+    """Tell whether `left` is less than `right`, and whether they are the same."""
+    builder = emitter.builder
+    match left.type, right.type:
+        case BoolType(), BoolType():
+            less = builder.icmp_unsigned("<", left.only, right.only)
+            return less, builder.icmp_unsigned("==", left.only, right.only)
+        case (IntType(), IntType()) | (SortType(), SortType()):
+            less = builder.icmp_signed("<", left.only, right.only)
+            return less, builder.icmp_signed("==", left.only, right.only)
+        case RecordType(), RecordType():
+            less, same = emitter.false(), emitter.true()
+            for a, b in zip(left.parts, right.parts, strict=True):
+                less_here, same_here = _less_and_equal(emitter, a, b)
+                less = builder.or_(less, builder.and_(same, less_here))
+                same = builder.and_(same, same_here)
+            return less, same
+        case ListType(), ListType():
+            return _compare_lexicographic(emitter, left, right)
+        case (NeverType(), _) | (_, NeverType()):
+            return emitter.false(), emitter.true()  # of an empty list: never run
+        case _:
+            raise Unsupported((left.type, right.type))
+
+
+def _compare_lexicographic(
+    emitter: FunctionEmitter, left: TypedValue, right: TypedValue
+) -> tuple[Value, Value]:
+    builder = emitter.builder
+    less, decided = emitter.variable(I1), emitter.variable(I1)
+    builder.store(emitter.false(), decided)
+    shorter = builder.icmp_unsigned("<", left.parts[0], right.parts[0])
+    builder.store(shorter, less)
+    common = builder.select(shorter, left.parts[0], right.parts[0])
+
+    end = emitter.block("decided")
+
+    def look(at: Value) -> None:
+        less_here, same_here = _less_and_equal(
+            emitter, element_at(emitter, left, at), element_at(emitter, right, at)
+        )
+        with emitter.where(builder.not_(same_here)):
+            builder.store(less_here, less)
+            builder.store(emitter.true(), decided)
+            emitter.leave(end)
+
+    emitter.count_up(common, look)
+    emitter.go_on_in(end)
+    same_length = builder.icmp_unsigned("==", left.parts[0], right.parts[0])
+    undecided = builder.not_(builder.load(decided))
+    return builder.load(less), builder.and_(undecided, same_length)

@@ -1,0 +1,89 @@
+"""Emit loads, stores and comparisons of packed state vectors."""
+
+from __future__ import annotations
+
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.layout import WORD_BITS, FieldSlot, Layout
+from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values.bit_fields import shifted_left, shifted_right
+from modelcheck.explicit.codegen.values.encoding import pack, unpack
+from modelcheck.explicit.codegen.values.representation import TypedValue, alloca_value, load, store
+
+
+def load_state(emitter: FunctionEmitter, layout: Layout, state: Value) -> dict[str, TypedValue]:
+    """Read a state into variables, one for each field."""
+    fields: dict[str, TypedValue] = {}
+    for slot in layout.slots:
+        name, type_ = slot.field.name, slot.field.type
+        try:
+            fields[name] = alloca_value(emitter, type_, name)
+            store(emitter, unpack(emitter, _slot_bits(emitter, state, slot), type_), fields[name])
+        except Unsupported as unsupported:
+            unsupported.at(slot.field.span)
+            raise
+    return fields
+
+
+def store_state(
+    emitter: FunctionEmitter, layout: Layout, fields: dict[str, TypedValue], out: Value
+) -> None:
+    """Write the state that the variables have to an address."""
+    words: list[Value] = [emitter.number(0)] * layout.words
+    for slot in layout.slots:
+        if slot.width == 0:
+            continue
+        packed = pack(emitter, load(emitter, fields[slot.field.name]))
+        first, last = slot.offset // WORD_BITS, (slot.offset + slot.width - 1) // WORD_BITS
+        total = (last - first + 1) * WORD_BITS
+        start = emitter.number(slot.offset - first * WORD_BITS)
+        moved = shifted_left(emitter, emitter.resized(packed, total), start)
+        for word in range(first, last + 1):
+            shift = emitter.number((word - first) * WORD_BITS)
+            part = emitter.resized(shifted_right(emitter, moved, shift), WORD_BITS)
+            words[word] = emitter.builder.or_(words[word], part)
+    for word, value in enumerate(words):
+        emitter.builder.store(value, emitter.builder.gep(out, [emitter.number(word)]))
+
+
+def states_equal(emitter: FunctionEmitter, layout: Layout, one: Value, other: Value) -> Value:
+    """Tell whether the states at two addresses are the same, whatever their marks."""
+    builder, difference = emitter.builder, emitter.number(0)
+    for word in range(layout.words):
+        place = [emitter.number(word)]
+        pair = (builder.load(builder.gep(each, place)) for each in (one, other))
+        found = builder.xor(*pair)
+        if layout.is_marked and word == layout.words - 1:
+            found = builder.shl(found, emitter.number(1))
+        difference = builder.or_(difference, found)
+    return builder.icmp_unsigned("==", difference, emitter.number(0))
+
+
+def set_excluded_if(
+    emitter: FunctionEmitter, layout: Layout, condition: Value, state: Value
+) -> None:
+    """Set the mark of the state at an address where the condition is true."""
+    builder = emitter.builder
+    last = builder.gep(state, [emitter.number(layout.words - 1)])
+    mark = builder.shl(builder.zext(condition, I64), emitter.number(WORD_BITS - 1))
+    builder.store(builder.or_(builder.load(last), mark), last)
+
+
+def is_excluded(emitter: FunctionEmitter, layout: Layout, state: Value) -> Value:
+    """Tell whether the state at an address has its mark."""
+    last = emitter.builder.gep(state, [emitter.number(layout.words - 1)])
+    return emitter.builder.icmp_signed("<", emitter.builder.load(last), emitter.number(0))
+
+
+def _slot_bits(emitter: FunctionEmitter, state: Value, slot: FieldSlot) -> Value:
+    if slot.width == 0:
+        return emitter.number(0, 1)
+    first, last = slot.offset // WORD_BITS, (slot.offset + slot.width - 1) // WORD_BITS
+    total = (last - first + 1) * WORD_BITS
+    bits = emitter.number(0, total)
+    for word in range(first, last + 1):
+        loaded = emitter.builder.load(emitter.builder.gep(state, [emitter.number(word)]))
+        wide = emitter.resized(loaded, total)
+        shift = emitter.number((word - first) * WORD_BITS)
+        bits = emitter.builder.or_(bits, shifted_left(emitter, wide, shift))
+    start = emitter.number(slot.offset - first * WORD_BITS)
+    return emitter.resized(shifted_right(emitter, bits, start), slot.width)

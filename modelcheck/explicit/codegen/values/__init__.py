@@ -1,0 +1,1 @@
+"""Representations of spec values in generated code."""

@@ -1,0 +1,249 @@
+"""Emit range-checked conversions between bounded types, and into and out of unions."""
+
+from __future__ import annotations
+
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.ranking import union_members_in_order
+from modelcheck.explicit.codegen import llvm
+from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values.bit_fields import extract_field
+from modelcheck.explicit.codegen.values.containers import (
+    appended,
+    bag_count,
+    element_at,
+    for_each_set_bit,
+    map_insert,
+    set_insert,
+    with_count,
+)
+from modelcheck.explicit.codegen.values.encoding import rank, unpack, unrank
+from modelcheck.explicit.codegen.values.representation import (
+    TypedValue,
+    alloca_value,
+    checked_cardinality,
+    checked_width,
+    is_word,
+    load,
+    store,
+    zero_of,
+    zeroed_variable,
+)
+from modelcheck.ir.type_relations.bounds import same_erased_type
+from modelcheck.ir.types import (
+    BagType,
+    EnumType,
+    IntType,
+    ListType,
+    MapType,
+    NeverType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    TupleType,
+    Type,
+    UnionType,
+)
+
+
+def convert(emitter: FunctionEmitter, value: TypedValue, type_: Type) -> TypedValue:
+    """Give the value as one of another type; where it does not fit, the step is slow."""
+    fits, converted = try_convert(emitter, value, type_)
+    if not _is_constant_true(fits):
+        emitter.slow_unless(fits)
+    return converted
+
+
+def try_convert(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type
+) -> tuple[Value, TypedValue]:
+    """Tell whether a value is one of another type, and give it as such, if it is.
+
+    A collection with something in it that does not fit makes the step slow.
+    """
+    if value.type == type_:
+        return emitter.true(), value
+    match [value.type, type_]:
+        case IntType() as have, IntType() as into:
+            return _in_range(emitter, value, have, into), TypedValue(type_, value.parts)
+        case UnionType(), _:
+            return _from_union(emitter, value, type_)
+        case _, UnionType() as into:
+            return _to_union(emitter, value, into)
+        case RecordType(), RecordType(fields=fields):
+            return _convert_parts(emitter, value, type_, tuple(part for _, part in fields))
+        case TupleType(), TupleType(items=items):
+            return _convert_parts(emitter, value, type_, items)
+        case NeverType(), _:
+            return emitter.false(), zero_of(type_)
+        case _, NeverType():
+            return emitter.false(), zero_of(type_)
+        case SetType(element=element), SetType(element=other) as into:
+            return emitter.true(), _set_as(emitter, value, element, into, other)
+        case MapType() as have, MapType() as into:
+            return emitter.true(), _map_as(emitter, value, have, into)
+        case ListType() as have, ListType() as into:
+            return emitter.true(), _list_as(emitter, value, have, into)
+        case BagType() as have, BagType() as into:
+            return emitter.true(), _bag_as(emitter, value, have, into)
+        case (NoneType() | EnumType() | SortType(), _) | (_, NoneType() | EnumType() | SortType()):
+            return emitter.false(), zero_of(type_)
+        case _:
+            raise Unsupported((value.type, type_))
+
+
+def _convert_parts(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type, types: tuple[Type, ...]
+) -> tuple[Value, TypedValue]:
+    if len(value.parts) != len(types):
+        return emitter.false(), zero_of(type_)
+    fits = emitter.true()
+    parts: list[TypedValue] = []
+    for part, into in zip(value.parts, types, strict=True):
+        fits_here, converted = try_convert(emitter, part, into)
+        fits = emitter.builder.and_(fits, fits_here)
+        parts.append(converted)
+    return fits, TypedValue(type_, tuple(parts))
+
+
+def _in_range(emitter: FunctionEmitter, value: TypedValue, have: IntType, type_: IntType) -> Value:
+    within = emitter.true()
+    if type_.low is not None and (have.low is None or have.low < type_.low):
+        within = _compared(emitter, ">=", value, type_.low)
+    if type_.high is not None and (have.high is None or have.high > type_.high):
+        below = _compared(emitter, "<=", value, type_.high)
+        within = below if _is_constant_true(within) else emitter.builder.and_(within, below)
+    return within
+
+
+def _compared(emitter: FunctionEmitter, relation: str, value: TypedValue, bound: int) -> Value:
+    """Compare a number with one that may be beyond those that a word holds."""
+    if is_word(bound):
+        return emitter.builder.icmp_signed(relation, value.only, emitter.number(bound))
+    holds = (bound < 0) == (relation == ">=")
+    return emitter.true() if holds else emitter.false()
+
+
+def _from_union(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type
+) -> tuple[Value, TypedValue]:
+    builder = emitter.builder
+    tag, *options = value.parts
+    result = alloca_value(emitter, type_)
+    fits = emitter.variable(I1)
+    store(emitter, zero_of(type_), result)
+    builder.store(emitter.false(), fits)
+    for number, option in enumerate(options):
+        if not _may_convert(option.type, type_):
+            continue
+        is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
+        with emitter.where(is_it):
+            fits_here, converted = try_convert(emitter, option, type_)
+            builder.store(fits_here, fits)
+            store(emitter, converted, result)
+    return builder.load(fits), load(emitter, result)
+
+
+def _to_union(
+    emitter: FunctionEmitter, value: TypedValue, type_: UnionType
+) -> tuple[Value, TypedValue]:
+    options = union_members_in_order(type_)
+    chosen = next((i for i, o in enumerate(options) if same_erased_type(value.type, o)), None)
+    if chosen is None:
+        return emitter.false(), zero_of(type_)
+    parts = [zero_of(option) for option in options]
+    fits, parts[chosen] = try_convert(emitter, value, options[chosen])
+    return fits, TypedValue(type_, (emitter.number(chosen), *parts))
+
+
+def _set_as(
+    emitter: FunctionEmitter, value: TypedValue, element: Type, type_: SetType, other: Type
+) -> TypedValue:
+    if element == other:
+        return TypedValue(type_, value.parts)
+    result = zeroed_variable(emitter, type_)
+
+    def add(number: Value) -> None:
+        member = convert(emitter, unrank(emitter, number, element), other)
+        store(emitter, set_insert(emitter, load(emitter, result), member), result)
+
+    for_each_set_bit(emitter, value.only, add)
+    return load(emitter, result)
+
+
+def _map_as(
+    emitter: FunctionEmitter, value: TypedValue, have: MapType, type_: MapType
+) -> TypedValue:
+    if have.key == type_.key and have.value == type_.value:
+        return TypedValue(type_, value.parts)
+    result = zeroed_variable(emitter, type_)
+
+    def add(number: Value) -> None:
+        key = convert(emitter, unrank(emitter, number, have.key), type_.key)
+        inner = unpack(
+            emitter,
+            extract_field(emitter, value.parts[1], number, checked_width(have.value)),
+            have.value,
+        )
+        converted = convert(emitter, inner, type_.value)
+        store(emitter, map_insert(emitter, load(emitter, result), key, converted), result)
+
+    for_each_set_bit(emitter, value.parts[0], add)
+    return load(emitter, result)
+
+
+def _list_as(
+    emitter: FunctionEmitter, value: TypedValue, have: ListType, type_: ListType
+) -> TypedValue:
+    length, data = value.parts
+    most = type_.max_length
+    if most is None or have.max_length is None:
+        raise Unsupported(type_)
+    if have.max_length > most:
+        fits = emitter.builder.icmp_unsigned("<=", length, emitter.number(most))
+        emitter.slow_unless(fits)
+    if have.element == type_.element:
+        width = most * checked_width(type_.element)
+        return TypedValue(type_, (length, emitter.resized(data, width)))
+    result = zeroed_variable(emitter, type_)
+
+    def add(at: Value) -> None:
+        element = convert(emitter, element_at(emitter, value, at), type_.element)
+        store(emitter, appended(emitter, load(emitter, result), element), result)
+
+    emitter.count_up(length, add)
+    return load(emitter, result)
+
+
+def _bag_as(
+    emitter: FunctionEmitter, value: TypedValue, have: BagType, type_: BagType
+) -> TypedValue:
+    if have == type_:
+        return value
+    if have.max_count is None or type_.max_count is None:
+        raise Unsupported(type_)
+    result = zeroed_variable(emitter, type_)
+
+    def add(number: Value) -> None:
+        count = bag_count(emitter, value, number)
+        with emitter.where(emitter.builder.icmp_unsigned("!=", count, emitter.number(0))):
+            member = convert(emitter, unrank(emitter, number, have.element), type_.element)
+            store(
+                emitter,
+                with_count(emitter, load(emitter, result), rank(emitter, member), count),
+                result,
+            )
+
+    emitter.count_up(emitter.number(checked_cardinality(have.element)), add)
+    return load(emitter, result)
+
+
+def _may_convert(option: Type, type_: Type) -> bool:
+    """Tell whether some value of an option can be one of the type."""
+    targets = type_.options if isinstance(type_, UnionType) else (type_,)
+    return any(same_erased_type(option, target) for target in targets)
+
+
+def _is_constant_true(condition: Value) -> bool:
+    """Tell whether a condition is the constant true."""
+    return isinstance(condition, llvm.Constant) and bool(condition.constant)

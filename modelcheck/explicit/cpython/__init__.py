@@ -1,0 +1,1 @@
+"""Run a spec's class in CPython: states, successors, claims and fairness."""

@@ -1,0 +1,76 @@
+"""Collect the packed reachable states with the native engine, without checking claims."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.abi.layout import WORD_BITS, Layout
+from modelcheck.explicit.abi.scalar_fields import scalar_fields
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.engines.result_cache import search_config
+from modelcheck.explicit.jit.tiered_compilation import Source, code_from
+from modelcheck.explicit.limits import LimitMonitor
+from modelcheck.explicit.options import Options
+from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
+from modelcheck.explicit.search.initial_states import enumerate_initial_states
+from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.explicit.symmetry.group import symmetry_group
+from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
+from modelcheck.ir.digest import digest_of
+from modelcheck.semantics.packed_states import PackedStates
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.jit.options import NativeOptions
+    from modelcheck.explicit.search.interface import SearchResult
+    from modelcheck.semantics.results.verdict import Limits
+
+_NO_CLAIMS: Final = frozenset[str]()
+
+
+def native_reachable_states(
+    program: Program, limits: Limits, native: NativeOptions
+) -> PackedStates:
+    """Give the reachable states, one per orbit where `native` is symmetric, within the limits.
+
+    Raises: `Unsupported` where the spec cannot be compiled, or an initial state raises.
+    """
+    group = symmetry_group(program.module) if native.is_symmetric else TRIVIAL_GROUP
+    try:
+        return _collect(program, limits, native, group)
+    except SymmetryUnsound:
+        return _collect(program, limits, native, TRIVIAL_GROUP)
+
+
+def _collect(
+    program: Program, limits: Limits, native: NativeOptions, group: SymmetryGroup
+) -> PackedStates:
+    module, watch = program.module, LimitMonitor(limits, None)
+    most = max_budget_bytes(limits.memory_bytes)
+    source = Source(digest_of(module), lambda: module)
+    code = code_from(source, module, group, native.cache, most, native.care)
+    options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        reference = ReferenceFallback(
+            machine, code.layout, code.bits, _NO_CLAIMS, is_symmetric=group.order > 1
+        )
+        found = search(
+            code.kernel,
+            code.bits.meaning(_NO_CLAIMS),
+            enumerate_initial_states(reference, native.cache).pieces(),
+            reference,
+            search_config(module, options, native, code, 0),
+            watch,
+            code.better,
+        )
+    return _to_state_set(found, code.layout)
+
+
+def _to_state_set(found: SearchResult, layout: Layout) -> PackedStates:
+    states, size = found.arrays.packed(), layout.words * WORD_BITS // 8
+    return PackedStates(
+        len(states) // size, size, states, scalar_fields(layout), is_complete=found.stopped is None
+    )

@@ -1,0 +1,1 @@
+"""Explain a counterexample: delta debugging and the point of no return."""

@@ -1,0 +1,1 @@
+"""Generate the parallel BFS kernel and its hash table in LLVM IR."""

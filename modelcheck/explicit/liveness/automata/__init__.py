@@ -1,0 +1,1 @@
+"""Büchi automata, product graphs, SCCs and lasso search, independent of any spec."""

@@ -1,0 +1,186 @@
+"""Detect liveness claims that hold vacuously because of fairness or a constraint.
+
+The analysis is the same for all engines, which answer its questions through `Behaviours`.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, Protocol
+
+from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
+from modelcheck.explicit.cpython.temporal_claims import PropositionError
+from modelcheck.explicit.liveness.lasso_trace import trace_through
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import And, Happened, Or
+from modelcheck.ir.stmt import Return
+from modelcheck.ir.temporal import Temporal
+from modelcheck.passes.premises import ANY_BEHAVIOUR, is_safety, premises
+from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
+    from modelcheck.explicit.cpython.transition_system import TransitionSystem
+    from modelcheck.ir.expr import Expr
+    from modelcheck.ir.module import Module, Refinement
+    from modelcheck.ir.temporal import FairnessConstraint as FairSet
+    from modelcheck.semantics.results.vacuity import Vacuity
+    from modelcheck.semantics.trace import Trace
+
+_MAX_STEPS_TO_CUT: Final = 1000
+"""A longer trace to the cut is not reported: nobody would read it."""
+
+
+class Behaviours(Protocol):
+    """The behaviours within the constraints.  `premise` is an index as for `witness_claim`."""
+
+    def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
+        """Return whether a fair behaviour satisfies the premise, for any binding."""
+        ...
+
+    def witness_prefix(
+        self, claim: Temporal, premise: int | None
+    ) -> Sequence[InternedState] | None:
+        """Return a prefix of which every continuation satisfies the premise, if there is one."""
+        ...
+
+    def violating_cycle(
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
+    ) -> Sequence[InternedState] | None:
+        """Return the states that repeat in a counterexample under another fairness, if any."""
+        ...
+
+
+class VacuityCheck:
+    """Explains why claims without a counterexample say less than they seem to.
+
+    Requires: the machine's run is the current one; no limit cut the search.
+    """
+
+    def __init__(
+        self,
+        machine: TransitionSystem,
+        fairness: FairnessEvaluator,
+        behaviours: Behaviours,
+        *,
+        is_cut: bool,
+    ) -> None:
+        """`is_cut` is whether a constraint may have excluded behaviours."""
+        self._machine, self._fairness, self._behaviours = machine, fairness, behaviours
+        self._module = machine.program.module
+        constraints = self._module.of_kind(ClaimKind.CONSTRAINT) if is_cut else ()
+        self._constraints = tuple(each.name for each in constraints)
+
+    def explain(
+        self,
+        claim: Temporal | Refinement,
+        fair: Collection[str],
+        *,
+        skip_reachability: bool = False,
+    ) -> Vacuity | None:
+        """Return the first reason for vacuity; `fair` names fairness that suffices for the claim.
+
+        With `skip_reachability`, premises that only need to be reachable are not checked.
+        """
+        # These searches may evaluate conditions where the claim did not; that changes no verdict.
+        with suppress(PropositionError):
+            unexercised = self._unexercised(claim, skip_reachability=skip_reachability)
+            return unexercised or self._forced_fault(claim, fair)
+        return None
+
+    def _unexercised(
+        self, claim: Temporal | Refinement, *, skip_reachability: bool
+    ) -> NoFairBehaviour | UnsatisfiedPremise | None:
+        """Return why no behaviour exercises the claim, if none does.  Raises: `ConditionRaises`."""
+        if not isinstance(claim, Temporal):
+            return self._no_fair_behaviour
+        # Prefixes decide a safety claim, whether or not a fair continuation was explored.
+        needs_fair_behaviour = not is_safety(claim.formula)
+        for index, premise in enumerate(premises(claim.formula)):
+            if premise.is_constant or (skip_reachability and premise.is_reachability):
+                continue
+            if self._behaviours.has_fair_witness(claim, index):
+                self._no_fair_behaviour = None  # the witness is one, which saves a search
+                continue
+            if needs_fair_behaviour and self._no_fair_behaviour is not None:
+                break
+            prefix = self._behaviours.witness_prefix(claim, index) if self._constraints else None
+            if prefix is None or needs_fair_behaviour:
+                trace = self._trace_to_cut(prefix)
+                return UnsatisfiedPremise(premise.conditions[0], self._constraints, trace)
+        return self._no_fair_behaviour if needs_fair_behaviour else None
+
+    @cached_property
+    def _no_fair_behaviour(self) -> NoFairBehaviour | None:
+        # Without a cut there always is one: weak and strong fairness are machine closed.
+        if not self._constraints or self._behaviours.has_fair_witness(ANY_BEHAVIOUR, None):
+            return None
+        start = self._behaviours.witness_prefix(ANY_BEHAVIOUR, None)
+        return NoFairBehaviour(self._constraints, self._trace_to_cut(start))
+
+    def _trace_to_cut(self, prefix: Sequence[InternedState] | None) -> Trace | None:
+        """Extend a prefix with a fair scheduler until a step leaves the constraints.
+
+        The scheduler takes the enabled fairness set that has waited longest.  It is strongly fair,
+        so it gets there if no fair continuation stays within the constraints.
+        """
+        if prefix is None:
+            return None
+        states, fairness = [*prefix], self._fairness
+        judge = ClaimEvaluator(self._machine, frozenset())
+        last_taken: dict[FairnessConstraint, int] = {}
+        while not judge.leaves(states[-2] if len(states) > 1 else None, here := states[-1]):
+            enabled = fairness.beginning([here])
+            chosen = min(enabled, key=lambda each: last_taken.get(each, 0), default=None)
+            if chosen is None or len(states) > _MAX_STEPS_TO_CUT:
+                return None
+            last_taken[chosen] = len(states)
+            states.append(next(e for e in fairness.ends(here) if fairness.has(chosen, here, e)))
+        return trace_through(self._machine, states)
+
+    def _forced_fault(
+        self, claim: Temporal | Refinement, fair: Collection[str]
+    ) -> ForcedFault | None:
+        """Check the claim again with the fault steps taken out of all fairness sets."""
+        module, fairness = self._module, self._fairness
+        if _sets_with_faults(module).isdisjoint(fair):
+            return None
+        cycle = self._behaviours.violating_cycle(claim, fairness.without_faults())
+        if cycle is None:
+            return None
+        violated = fairness.objections(cycle, 0)
+        forced = {
+            name
+            for state in cycle
+            for name, steps in self._machine.ways.of(state).items()
+            for _, end in steps
+            if end != state and any(fairness.has(each, state, end) for each in violated)
+        }
+        faults = tuple(each.name for each in module.actions if each.fault and each.name in forced)
+        return ForcedFault(faults, tuple(dict.fromkeys(each.name for each in violated)))
+
+
+def _sets_with_faults(module: Module) -> set[str]:
+    """Return the actions and `@fair` methods whose fairness sets may contain a fault step."""
+    faults = {each.name for each in module.actions if each.fault}
+
+    def excludes_faults(condition: Expr | None) -> bool:
+        match condition:
+            case Happened(action=action):
+                return action is not None and action not in faults
+            case And(operands=operands):
+                return any(map(excludes_faults, operands))
+            case Or(operands=operands):
+                return all(map(excludes_faults, operands))
+            case _:
+                return False
+
+    def may_contain_fault(method: FairSet) -> bool:
+        first, *_ = method.function.body
+        return not (isinstance(first, Return) and excludes_faults(first.value))
+
+    return faults | {each.name for each in module.fair if faults and may_contain_fault(each)}

@@ -1,0 +1,89 @@
+"""Evaluate a liveness claim on one lasso or terminated trace."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from modelcheck.explicit.cpython.fairness import FairnessEvaluator
+from modelcheck.explicit.cpython.temporal_claims import PropositionError, TemporalInstance
+from modelcheck.explicit.cpython.value_conversion import to_object
+from modelcheck.explicit.liveness.bad_prefix import is_bad_prefix
+from modelcheck.explicit.liveness.fair_refinement import AbstractFairness, AbstractFairnessClaim
+from modelcheck.explicit.liveness.lasso_trace import lasso_counterexample
+from modelcheck.explicit.liveness.lasso_validation import LassoGraph
+from modelcheck.ir.module import Refinement
+from modelcheck.semantics.ltl.lasso import Lasso, Position, satisfies
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.transition_system import TransitionSystem
+    from modelcheck.ir.temporal import Temporal
+    from modelcheck.semantics.results.verdict import Violated
+    from modelcheck.semantics.trace import Binding
+
+
+class LassoEvaluator:
+    """Asks a claim for one binding of its parameters about runs whose end repeats.
+
+    Requires: the machine's run is the current one, here and below.
+    """
+
+    def __init__(
+        self, machine: TransitionSystem, claim: Temporal | Refinement, binding: Binding
+    ) -> None:
+        """Prepare to ask; `binding` has a value for each parameter.
+
+        Of a refinement it is asked whether the run is fair there, to all that there is.
+        """
+        self._machine = machine
+        self._claim = claim
+        self._binding = binding
+        self.fairness = FairnessEvaluator(machine, machine.ways)
+
+    def broken(self, states: Sequence[InternedState], loop: int) -> Violated | None:
+        """Give what a run shows that repeats its states from number `loop` on.
+
+        Of one that has ended, that is the last state.  `None` where the claim is true of it, or it
+        is not fair.
+        """
+        has_ended = loop == len(states) - 1
+        try:
+            if has_ended and self.fairness.first(states[-1]) is not None:
+                return None
+            if not has_ended and self.fairness.objections(states, loop):
+                return None
+            steps = [(states[0], states[0]), *pairwise((*states, states[loop]))]
+            for asked in self._all_asked(states):
+                moments = tuple(Position(asked.truths(*each)) for each in steps)
+                if not satisfies(asked.formula, Lasso(moments, loop + 1)):
+                    return self._told(asked, states, loop)
+        except PropositionError:
+            pass
+        return None
+
+    def bad_prefix_length(self, states: Sequence[InternedState]) -> int | None:
+        """Return the number of steps of the shortest bad prefix of a trace, if it has one."""
+        (asked,) = self._all_asked(states)
+        lengths = (n for n in range(len(states)) if is_bad_prefix(asked, states[: n + 1]))
+        return next(lengths, None)
+
+    def _all_asked(self, states: Sequence[InternedState]) -> Sequence[TemporalInstance]:
+        claim, machine = self._claim, self._machine
+        if isinstance(claim, Refinement):
+            return AbstractFairness(machine, claim).asked(LassoGraph(states))
+        pairs = zip(self._binding, claim.parameters, strict=True)
+        classes = machine.program.classes
+        arguments = tuple(to_object(value, each.type, classes) for (_, value), each in pairs)
+        return [TemporalInstance(machine, claim, arguments, states[0])]
+
+    def _told(
+        self, asked: TemporalInstance, states: Sequence[InternedState], loop: int
+    ) -> Violated:
+        is_there = isinstance(asked, AbstractFairnessClaim)
+        binding = asked.binding() if is_there else self._binding
+        found = lasso_counterexample(self._machine, self.fairness, states, loop, binding)
+        return replace(found, message=asked.told(loop) if is_there else None)

@@ -1,0 +1,1 @@
+"""The SCC-based liveness check in native code."""

@@ -1,0 +1,1 @@
+"""Drive the native BFS kernel: levels, worker threads and the slow path."""

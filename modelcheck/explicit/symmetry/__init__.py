@@ -1,0 +1,1 @@
+"""Symmetry reduction: group detection and canonical states."""

@@ -1,0 +1,1 @@
+"""Rebuild, choose, shrink, replay and validate traces."""

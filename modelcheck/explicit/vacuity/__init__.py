@@ -1,0 +1,1 @@
+"""Vacuity detection: claims that hold without being exercised, and hidden deadlocks."""

@@ -1,0 +1,1 @@
+"""Translate IR expressions to TLA+."""

@@ -1,0 +1,239 @@
+r"""Translate a nondeterministic expression to the set of its possible values.
+
+oneof(Order)                                    Order
+{p: oneof(Ballot) for p in Process}             [Process -> Ballot]
+sent - oneof(subsets(sent))                     {sent \ chosen : chosen \in SUBSET sent}
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.export.tla.expressions.comprehensions import (
+    bind_generator,
+    elements,
+    function,
+    image,
+    subset,
+)
+from modelcheck.export.tla.expressions.let_bindings import Loop, define, loop_operator
+from modelcheck.export.tla.syntax.identifiers import unique
+from modelcheck.export.tla.syntax.pretty_printer import concat
+from modelcheck.export.tla.syntax.terms import (
+    Precedence,
+    Term,
+    applied,
+    binder,
+    braces,
+    if_then_else,
+    indexed,
+    infix,
+    let_in,
+    prefixed,
+)
+from modelcheck.ir.expr import (
+    And,
+    Concat,
+    Conditional,
+    Convert,
+    Expr,
+    Fold,
+    Generator,
+    Let,
+    ListComprehension,
+    ListLiteral,
+    Literal,
+    Local,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
+    Merge,
+    Narrow,
+    OneOf,
+    Or,
+    Quantified,
+    Quantifier,
+    SetBinary,
+    SetComprehension,
+    SetLiteral,
+    SetOp,
+    Subsets,
+    TupleItem,
+)
+from modelcheck.ir.traversal import is_expr, replace_children, walk
+from modelcheck.ir.types import BOOL, ListType, SetType, TupleType
+from modelcheck.passes.expr_properties import locals_in
+from modelcheck.passes.simplify import FALSE, TRUE, conjunction, disjunction
+
+if TYPE_CHECKING:
+    from modelcheck.export.tla.expressions.comprehensions import BoundVariable
+    from modelcheck.export.tla.scope import Scope
+    from modelcheck.ir.traversal import Node
+    from modelcheck.ir.types import Type
+
+_Outcomes: TypeAlias = "Callable[[Expr, Scope], Term]"
+
+
+def contains_choice(expr: Expr) -> bool:
+    """Tell whether there is a choice in `expr`."""
+    return any(isinstance(node, OneOf) for node in walk(expr))
+
+
+def possible_values(expr: Expr, scope: Scope) -> Term:
+    """Give the set of the values that `expr` may have."""
+    match expr:
+        case OneOf(options) if not contains_choice(options):
+            return elements(options, scope)
+        case Narrow(operand) | Convert(operand, SetType()) if isinstance(operand.type, SetType):
+            return possible_values(operand, scope)
+        case MapComprehension(Local() as key, value, (generator,)) if (
+            key.name,
+        ) == generator.targets and not _chooses_who(generator):
+            return _functions(key, value, generator, scope)
+        case SetBinary() if (of := _powerset_base(expr)) is not None:
+            return prefixed("SUBSET ", elements(of, scope), Precedence.APPLIED)
+        case _ if not contains_choice(expr):
+            return braces(scope(expr).text)
+        case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
+            return possible_values(_as_loop(expr, scope), scope)
+        case Fold() if not any(map(contains_choice, (*expr.initial, expr.iterable))):
+            return loop_operator(expr, scope, None, _round_outcomes)
+        case _:
+            return _branches(expr, scope, possible_values) or _image(expr, scope, possible_values)
+
+
+def _branches(expr: Expr, scope: Scope, write: _Outcomes) -> Term | None:
+    """Return the outcomes of an expression that evaluates only some operands, or `None`.
+
+    A choice in an operand that is skipped must not be made: it could disable the step.
+    """
+    match expr:
+        case Conditional(test, then, otherwise) if not contains_choice(test):
+            return if_then_else(
+                scope(test), write(then, scope.given(test)), write(otherwise, scope)
+            )
+        case Let(name, value, body) if not contains_choice(value):
+            found, inside = define(name, value, [body], scope)
+            return let_in(found, write(body, inside))
+        case Let(name, value, body):
+            written, inside = scope.binding(name)
+            head = concat(rf"{written} \in ", possible_values(value, scope).at(Precedence.MERGE))
+            return prefixed("UNION ", image(write(body, inside), head), Precedence.APPLIED)
+        case And((first, *rest)):
+            return write(Conditional(first, conjunction(tuple(rest)), FALSE, BOOL), scope)
+        case Or((first, *rest)):
+            return write(Conditional(first, TRUE, disjunction(tuple(rest)), BOOL), scope)
+        case _:
+            return None
+
+
+def _round_outcomes(loop: Loop, step: Expr, scope: Scope) -> Term:
+    """Return the set of results that the loop may have from this round on."""
+    if not contains_choice(step):
+        return loop.step(step, scope)
+    write = partial(_round_outcomes, loop)
+    return _branches(step, scope, write) or _image(step, scope, write)
+
+
+def _as_loop(
+    expr: SetComprehension | ListComprehension | MapComprehension | Quantified, scope: Scope
+) -> Expr:
+    """Return a comprehension as a loop over its first generator, which accumulates the result."""
+    first, *rest = expr.generators
+    inner = replace(expr, generators=tuple(rest)) if rest else None
+    so_far = Local(unique("so.far", scope.names), expr.type)
+    start: Expr
+    added: Expr
+    match expr:
+        case SetComprehension(element, _, type_):
+            start = SetLiteral((), type_)
+            added = SetBinary(SetOp.UNION, so_far, inner or SetLiteral((element,), type_), type_)
+        case ListComprehension(element):
+            list_type = ListType(element.type)
+            start = ListLiteral((), list_type)
+            added = Concat(so_far, inner or ListLiteral((element,), list_type), list_type)
+        case MapComprehension(key, value, _, type_):
+            start = MapLiteral((), type_)
+            added = Merge(so_far, inner or MapLiteral(((key, value),), type_), type_)
+        case Quantified(quantifier, body):
+            is_all = quantifier is Quantifier.ALL
+            start = TRUE if is_all else FALSE
+            added = (And if is_all else Or)((so_far, inner or body))
+    if first.conditions:
+        added = Conditional(conjunction(first.conditions), added, so_far, expr.type)
+    held = TupleType((expr.type,))
+    step = MakeTuple((added,), held)
+    fold = Fold(
+        (so_far.name,),
+        (start,),
+        first.targets,
+        first.iterable,
+        step,
+        None,
+        held,
+        unpack=first.unpack,
+        span=expr.span,
+    )
+    return TupleItem(fold, 0, expr.type)
+
+
+def _chooses_who(generator: Generator) -> bool:
+    return any(map(contains_choice, (generator.iterable, *generator.conditions)))
+
+
+def _functions(key: Local, value: Expr, generator: Generator, scope: Scope) -> Term:
+    """Give the functions whose values are each chosen on their own."""
+    one = bind_generator(generator, scope)
+    inside = one.scope.given(*one.conditions)
+    of = _powerset_base(value)
+    if of is not None:
+        return _subset_valued_functions(one, of, value.type, scope)
+    options = possible_values(value, inside)
+    if any(isinstance(node, Local) and node.name == key.name for node in walk(value)):
+        return applied("Product", function(one.head, options))
+    return Term(concat("[", one.within.text, " -> ", options.text, "]"))
+
+
+def _powerset_base(value: Expr) -> Expr | None:
+    """Give the set of which a value may be any subset, if that is what it may be."""
+    match value:
+        case SetBinary(SetOp.DIFFERENCE, of, OneOf(Subsets(taken, Literal(0), None))):
+            return of if taken == of else None
+        case Narrow(operand) | Convert(operand, SetType()) if isinstance(operand.type, SetType):
+            return _powerset_base(operand)
+        case OneOf(Subsets(of, Literal(0), None)):
+            return of
+        case _:
+            return None
+
+
+def _subset_valued_functions(one: BoundVariable, of: Expr, type_: Type, scope: Scope) -> Term:
+    r"""Give `{f \in [S -> SUBSET T] : \A x \in S : f[x] \subseteq of}`."""
+    name, _ = one.scope.free("f")
+    every = concat("[", one.within.text, " -> ", scope.world.set_of(type_).text, "]")
+    part = indexed(Term(name), Term(one.name))
+    within = infix(part, r"\subseteq", elements(of, one.scope), Precedence.COMPARE)
+    head = concat(rf"\A {one.name} \in ", one.within.at(Precedence.MERGE), " :")
+    return subset(name, Term(every), binder(head, within))
+
+
+def _image(expr: Expr, scope: Scope, write: _Outcomes) -> Term:
+    """Give what `expr` is for each outcome of the first of its parts that has a choice."""
+    found: list[Expr] = []
+    name = unique("chosen", scope.names, scope.aliases, set(locals_in(expr)))
+
+    def put(node: Node) -> Node:
+        if not found and is_expr(node) and contains_choice(node):
+            found.append(node)
+            return Local(name, node.type, span=node.span)
+        return node
+
+    rest = replace_children(expr, put)
+    written, inside = scope.binding(name)
+    heads = concat(rf"{written} \in ", possible_values(found[0], scope).at(Precedence.MERGE))
+    if contains_choice(rest) or write is not possible_values:
+        return prefixed("UNION ", image(write(rest, inside), heads), Precedence.APPLIED)
+    return image(inside(rest), heads)

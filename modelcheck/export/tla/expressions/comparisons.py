@@ -1,0 +1,237 @@
+"""Translate comparisons, membership tests and `isinstance`.
+
+len(network) == 0                       network = {}
+a.priority < b.priority                 LessPriority(a.priority, b.priority)
+mine == theirs[: len(mine)]             IsPrefix(mine, theirs)
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.export.tla.expressions.comprehensions import elements
+from modelcheck.export.tla.expressions.ordering import is_numeric, less
+from modelcheck.export.tla.syntax.identifiers import string
+from modelcheck.export.tla.syntax.pretty_printer import concat
+from modelcheck.export.tla.syntax.terms import (
+    Precedence,
+    Term,
+    applied,
+    braces,
+    if_then_else,
+    indexed,
+    infix,
+    junction,
+    prefixed,
+)
+from modelcheck.export.tla.value_encoding import unsupported_error
+from modelcheck.ir.expr import (
+    Compare,
+    Expr,
+    GetOr,
+    IndexOf,
+    IsInstance,
+    Keys,
+    Literal,
+    Lookup,
+    MapValues,
+    Membership,
+    Narrow,
+    Relation,
+    Size,
+    Slice,
+)
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.bounds import same_erased_type
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import (
+    NONE,
+    EnumType,
+    IterableType,
+    ListType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+    UnionType,
+    show_type,
+)
+from modelcheck.ir.values import is_tuple
+from modelcheck.source.diagnostic import SpecError
+
+if TYPE_CHECKING:
+    from modelcheck.export.tla.scope import Scope
+
+_SIGNS: Final = {
+    Relation.EQ: "=",
+    Relation.NE: "#",
+    Relation.LT: "<",
+    Relation.LE: "<=",
+    Relation.GT: ">",
+    Relation.GE: ">=",
+}
+_MIRRORED: Final = {
+    Relation.GT: Relation.LT,
+    Relation.GE: Relation.LE,
+}
+_EMPTY: Final = {(Relation.EQ, 0), (Relation.LT, 1), (Relation.LE, 0)}
+_NONEMPTY: Final = {(Relation.NE, 0), (Relation.GT, 0), (Relation.GE, 1)}
+
+
+def translate_comparison(expr: Compare, scope: Scope) -> Term:
+    """Give a comparison."""
+    op, left, right = expr.op, expr.left, expr.right
+    match left, right:
+        case Size(operand), Literal(int() as number) if (op, number) in _EMPTY | _NONEMPTY:
+            return _empty(operand, scope, is_empty=(op, number) in _EMPTY)
+        case IndexOf(first, x), IndexOf(second, y):
+            places = [applied("Position", scope(s), scope(e)) for s, e in ((first, x), (second, y))]
+            return infix(places[0], _SIGNS[op], places[1], Precedence.COMPARE)
+        case GetOr(operand, key, Literal(None)), _ if _is_never_none(right) and op in _SAME:
+            held = scope(operand)
+            there = infix(
+                scope(key),
+                r"\in",
+                prefixed("DOMAIN ", held, Precedence.APPLIED),
+                Precedence.COMPARE,
+            )
+
+            same = infix(indexed(held, scope(key)), "=", scope(right), Precedence.COMPARE)
+            both = junction("/\\", [there, same])
+            return both if op is Relation.EQ else prefixed("~", both, Precedence.NOT)
+        case _:
+            pass
+    if op is Relation.EQ and _is_prefix_test(left, right):
+        return applied("IsPrefix", scope(left), scope(_whole(right)))
+    if op in _SAME:
+        is_view = isinstance(left.type, IterableType) or isinstance(right.type, IterableType)
+        first, second = (
+            elements(each, scope) if is_view else scope(each) for each in (left, right)
+        )
+        return infix(first, _SIGNS[op], second, Precedence.COMPARE)
+    return _ordered(expr, scope)
+
+
+_SAME: Final = (Relation.EQ, Relation.NE)
+
+
+def _is_never_none(expr: Expr) -> bool:
+    return all(not isinstance(each, NoneType) for each in union_members(expr.type))
+
+
+def _is_prefix_test(left: Expr, right: Expr) -> bool:
+    """Tell whether it is `a == b[: len(a)]`."""
+    match right:
+        case Slice(_, start, Size(measured)):
+            return measured == left and (start is None or start == Literal(0, start.type))
+        case _:
+            return False
+
+
+def _whole(right: Expr) -> Expr:
+    return right.operand if isinstance(right, Slice) else right
+
+
+def _empty(operand: Expr, scope: Scope, *, is_empty: bool) -> Term:
+    sign = "=" if is_empty else "#"
+    if isinstance(operand.type, ListType):
+        return infix(scope(operand), sign, Term("<<>>"), Precedence.COMPARE)
+    if isinstance(operand, Keys | MapValues):
+        operand = operand.operand
+    return infix(elements(operand, scope), sign, Term("{}"), Precedence.COMPARE)
+
+
+def _ordered(expr: Compare, scope: Scope) -> Term:
+    op, left, right = expr.op, expr.left, expr.right
+    match left.type:
+        case SetType() | IterableType():
+            if op in _MIRRORED:
+                op, left, right = _MIRRORED[op], right, left
+            sets = elements(left, scope), elements(right, scope)
+            within = infix(sets[0], r"\subseteq", sets[1], Precedence.COMPARE)
+            if op is Relation.LE:
+                return within
+            return junction("/\\", [within, infix(sets[0], "#", sets[1], Precedence.COMPARE)])
+        case type_ if is_numeric(type_, scope):
+            return infix(scope(left), _SIGNS[op], scope(right), Precedence.COMPARE)
+        case type_:
+            first, second = scope(left), scope(right)
+            if op in {Relation.GT, Relation.LE}:
+                first, second = second, first
+            before = less(interval_join(type_, right.type), first, second, scope, expr.span)
+            return (
+                before
+                if op in {Relation.LT, Relation.GT}
+                else prefixed("~", before, Precedence.APPLIED)
+            )
+
+
+def member(expr: Membership, scope: Scope, *, holds: bool = True) -> Term:
+    """Give `element in container`, or that it is not."""
+    sign = r"\in" if holds else r"\notin"
+    return infix(scope(expr.element), sign, elements(expr.container, scope), Precedence.COMPARE)
+
+
+def instance(expr: IsInstance, scope: Scope) -> Term:
+    """Tell of what type a value is, among those that it may be."""
+    match strip_casts(expr.operand):
+        case GetOr(operand, key, Literal(None)) if NONE not in expr.options:
+            there = member(Membership(key, operand), scope)
+            held = Lookup(operand, key, _without_none(expr.operand.type))
+            return junction("/\\", [there, instance(replace(expr, operand=held), scope)])
+        case _:
+            pass
+    value = scope(expr.operand)
+    asked = [each for option in expr.options for each in union_members(option)]
+    others = [
+        each
+        for each in union_members(expr.operand.type)
+        if not any(same_erased_type(each, one) for one in asked)
+    ]
+    if not others:
+        return Term("TRUE")
+    records = [each for each in asked if not _has_test(each)]
+    tests = [_is_simple(each, value, scope, holds=False) for each in others if _has_test(each)]
+    simple = [_is_simple(each, value, scope, holds=True) for each in asked if _has_test(each)]
+    if not records:
+        return junction("\\/", simple)
+    if all(map(_has_test, others)):
+        return junction("/\\", tests)
+    rest = [each for each in union_members(expr.operand.type) if not _has_test(each)]
+    if not all(isinstance(each, RecordType) and not is_tuple(each.name) for each in rest):
+        names = ", ".join(map(show_type, asked))
+        raise SpecError(unsupported_error(f"whether a value is of {names} here", expr.span))
+    tag = Term(concat(value.at(Precedence.APPLIED), f".{scope.world.encoding.tag}"))
+    tags = [string(each.name) for each in records if isinstance(each, RecordType)]
+    if len(tags) == 1:
+        tests.append(infix(tag, "=", Term(tags[0]), Precedence.COMPARE))
+    else:
+        tests.append(infix(tag, r"\in", braces(", ".join(tags)), Precedence.COMPARE))
+    tagged = junction("/\\", tests)
+    return if_then_else(junction("\\/", simple), Term("TRUE"), tagged) if simple else tagged
+
+
+def _without_none(type_: Type) -> Type:
+    options = tuple(each for each in union_members(type_) if each != NONE)
+    return options[0] if len(options) == 1 else UnionType(options)
+
+
+def _has_test(type_: Type) -> bool:
+    return isinstance(type_, NoneType | EnumType | SortType)
+
+
+def _is_simple(type_: Type, value: Term, scope: Scope, *, holds: bool) -> Term:
+    if isinstance(type_, NoneType):
+        return infix(value, "=" if holds else "#", applied("None"), Precedence.COMPARE)
+    return infix(
+        value, r"\in" if holds else r"\notin", scope.world.set_of(type_), Precedence.COMPARE
+    )
+
+
+def strip_casts(expr: Expr) -> Expr:
+    """Give the expression without what only its type is for."""
+    while isinstance(expr, Narrow):
+        expr = expr.operand
+    return expr

@@ -1,0 +1,108 @@
+r"""Rewrite a loop with independent iterations as a function constructor.
+
+for q in Process:                        [queues EXCEPT ![p] =
+    if q != p:                               [q \in Process |-> IF q # p
+        queues[p][q] += [MARKER]                                THEN Append(@[q], "MARKER")
+                                                                ELSE @[q]]]
+
+A loop over the entries of `queues[p]` is one over those of `queues` that has `[p]` in each round:
+where every dict has every key, what is in `queues[p]` can be said alone.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from modelcheck.export.tla.total_maps import total_depth
+from modelcheck.ir.expr import Conditional, Expr, Fold, Local, Lookup, MakeTuple, Store
+from modelcheck.ir.traversal import rewrite, walk
+from modelcheck.ir.types import MapType, TupleType
+from modelcheck.passes.expr_properties import use_count
+from modelcheck.passes.loop_idioms import folds_to_comprehensions
+from modelcheck.passes.simplify import substitute
+
+if TYPE_CHECKING:
+    from modelcheck.export.tla.scope import Scope
+
+
+def loop_as_function(fold: Fold, scope: Scope) -> Expr | None:
+    """Give the only result of a loop without a loop; `None` where rounds depend on each other."""
+    if fold.until is not None or len(fold.names) != 1:
+        return None
+    found = folds_to_comprehensions(fold)
+    return found[0] if found is not None else _within(fold, scope)
+
+
+def _within(fold: Fold, scope: Scope) -> Expr | None:
+    """Give the dict in which the loop changes what is under one key, the same in each round."""
+    (name,), (start,) = fold.names, fold.initial
+    changed = _iteration_update(fold.step, name)
+    if changed is None or not total_depth(start, scope.levels):
+        return None
+    key, type_ = changed.key, changed.value.type
+    if use_count(key, name) or any(_is_target(each, fold) for each in walk(key)):
+        return None
+    entry = Local(f"{name}[]", type_)
+
+    def rule(expr: Expr) -> Expr:
+        match expr:
+            case Lookup(Local(own), at) if own == name and at == key:
+                return entry
+            case Store(Local(own), at, value) if own == name and at == key:
+                return value
+            case _:
+                return expr
+
+    step = _replaced_own(rewrite(fold.step, rule), name, entry)
+    if use_count(step, name):
+        return None
+    held = TupleType((type_,))
+    before = Local(f"{name}[0]", type_)  # as only a name is short enough to be repeated
+    inner = replace(
+        fold,
+        names=(entry.name,),
+        initial=(before,),
+        step=replace(step, type=held) if isinstance(step, MakeTuple) else step,
+        type=held,
+    )
+    value = loop_as_function(inner, scope)
+    if value is None or not isinstance(start.type, MapType):
+        return None
+    value = substitute(value, {before.name: Lookup(start, key, type_)})
+    return Store(start, key, value, start.type, span=fold.span)
+
+
+def _is_target(node: object, fold: Fold) -> bool:
+    return isinstance(node, Local) and node.name in fold.targets
+
+
+def _iteration_update(step: Expr, name: str) -> Store | None:
+    """Give the change that a round makes, perhaps under conditions."""
+    match step:
+        case MakeTuple((item,)):
+            return _iteration_update(item, name)
+        case Conditional(_, then, otherwise):
+            return _iteration_update(then, name) or _iteration_update(otherwise, name)
+        case Store(Local(own)) if own == name:
+            return step
+        case _:
+            return None
+
+
+def _replaced_own(step: Expr, name: str, entry: Local) -> Expr:
+    """Give the step with the entry where it leaves the dict as it is."""
+    match step:
+        case MakeTuple((item,)):
+            return replace(step, items=(_replaced_own(item, name, entry),))
+        case Conditional(_, then, otherwise):
+            return replace(
+                step,
+                then=_replaced_own(then, name, entry),
+                otherwise=_replaced_own(otherwise, name, entry),
+                type=entry.type,
+            )
+        case Local(own) if own == name:
+            return entry
+        case _:
+            return step

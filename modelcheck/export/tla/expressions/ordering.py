@@ -1,0 +1,83 @@
+"""Python's `<` on numbers, booleans, ordered sorts, records, tuples and lists."""
+
+from __future__ import annotations
+
+from functools import reduce
+from typing import TYPE_CHECKING
+
+from modelcheck.export.tla.syntax.pretty_printer import concat, symbol
+from modelcheck.export.tla.syntax.terms import Precedence, Term, applied, infix, junction, prefixed
+from modelcheck.export.tla.value_encoding import unsupported_error
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import (
+    BoolType,
+    IntType,
+    ListType,
+    NeverType,
+    RecordType,
+    SortType,
+    Type,
+    show_type,
+)
+from modelcheck.ir.values import is_tuple
+from modelcheck.source.diagnostic import SpecError
+
+if TYPE_CHECKING:
+    from modelcheck.export.tla.scope import Scope
+    from modelcheck.source.span import Span
+
+
+def is_numeric(type_: Type, scope: Scope) -> bool:
+    """Check whether the values of `type_` are numbers in TLA+."""
+    if isinstance(type_, SortType):
+        return type_.name not in scope.world.encoding.model_values
+    return all(isinstance(each, IntType | NeverType) for each in union_members(type_))
+
+
+def less(type_: Type, a: Term, b: Term, scope: Scope, span: Span) -> Term:
+    """Return the condition `a < b`. Raises: `SpecError` (MC610) if the order is not total."""
+    type_ = reduce(interval_join, union_members(type_))
+    if is_numeric(type_, scope):
+        return infix(a, "<", b, Precedence.COMPARE)
+    if (operator := _named_order(type_, scope)) is not None:
+        return applied(operator, a, b)
+    match type_:
+        case BoolType():
+            return junction("/\\", [prefixed("~", a, Precedence.APPLIED), b])
+        case RecordType() if is_tuple(type_.name):
+            return lexicographic(type_, a, b, scope, span)
+        case ListType(element):
+            return applied("Precedes", a, b, comparator(element, scope, span))
+        case _:
+            raise SpecError(unsupported_error(f"which {show_type(type_)} comes first", span))
+
+
+def comparator(type_: Type, scope: Scope, span: Span, *, descending: bool = False) -> Term:
+    """Return the order of `type_` as an operator argument."""
+    if not descending and (operator := _named_order(type_, scope)) is not None:
+        return Term(symbol(operator))
+    a, scope = scope.free("a")
+    b, scope = scope.free("b")
+    first, second = (b, a) if descending else (a, b)
+    body = less(type_, Term(first), Term(second), scope, span)
+    return Term(concat(f"LAMBDA {a}, {b} : ", body.text), Precedence.OPEN)
+
+
+def lexicographic(type_: RecordType, a: Term, b: Term, scope: Scope, span: Span) -> Term:
+    """Return the condition `a < b` for records or tuples: the first differing field decides."""
+    found: Term | None = None
+    for name, part in reversed(type_.fields):
+        one, other = (scope.world.attribute(each, name) for each in (a, b))
+        before = less(part, one, other, scope, span)
+        if found is not None:
+            same = infix(one, "=", other, Precedence.COMPARE)
+            before = junction("\\/", [before, junction("/\\", [same, found])])
+        found = before
+    return found or Term("FALSE")
+
+
+def _named_order(type_: Type, scope: Scope) -> str | None:
+    if isinstance(type_, SortType | RecordType) and not is_numeric(type_, scope):
+        return scope.world.orders.get(type_.name)
+    return None

@@ -1,0 +1,309 @@
+"""Translate temporal claims and fairness conditions to TLA+ formulas.
+
+A condition that reads the previous step (`happened`, `old`) becomes an action. TLA+ formulas are
+invariant under stuttering, and TLC takes actions only as `[]<><<A>>_vars`, `<>[][A]_vars` and,
+in a top-level conjunct, `[][A]_vars`. Other uses are refused.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from itertools import groupby
+from typing import TYPE_CHECKING, Final, assert_never
+
+from modelcheck.export.tla.expressions.comprehensions import BoundVariable, bind_generator, elements
+from modelcheck.export.tla.syntax.pretty_printer import concat, one_line
+from modelcheck.export.tla.syntax.terms import Precedence, Term, binder, infix, junction
+from modelcheck.export.tla.value_encoding import unsupported_error
+from modelcheck.ir.expr import Expr, Happened, Quantifier
+from modelcheck.ir.free_variables import free_variables
+from modelcheck.ir.temporal import (
+    Formula,
+    FormulaCall,
+    Implies,
+    Junction,
+    QuantifiedFormula,
+    StatePredicate,
+    Temporal,
+    TemporalOp,
+)
+from modelcheck.ir.traversal import rewrite
+from modelcheck.passes.atomic_propositions import abstract_free_variables
+from modelcheck.passes.normal_form import function_as_expression
+from modelcheck.passes.simplify import FALSE, TRUE, negation, simplify
+from modelcheck.passes.stuttering import is_step_dependent, reads_state, specialise_to_stutter
+from modelcheck.source.diagnostic import SpecError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from modelcheck.export.tla.scope import Scope
+    from modelcheck.export.tla.syntax.pretty_printer import Doc
+    from modelcheck.ir.module import Typed
+    from modelcheck.ir.stmt import Function, Parameter
+
+_TRUE: Final = Term("TRUE")
+_ENDS: Final = Term("<>[][FALSE]_vars", Precedence.NOT)
+_NEVER_ENDS: Final = Term("[]<><<TRUE>>_vars", Precedence.NOT)
+
+
+def temporal_property(claim: Temporal, module: Typed, scope: Scope) -> Term:
+    """Return `claim` for all values of its parameters, which `scope` binds.
+
+    Raises: `SpecError` (MC610) for a step condition that TLC cannot check in its position.
+    """
+    actions: list[Term] = []
+    body = _formula(claim.formula, module, scope, actions)
+    rows = (
+        []
+        if body is _TRUE and actions
+        else [quantify_parameters(r"\A", claim.parameters, scope, body)]
+    )
+    for action in actions:
+        every = quantify_parameters(r"\A", claim.parameters, scope, action)
+        rows.append(Term(concat("[][", every.text, "]_vars"), Precedence.NOT))
+    return junction("/\\", rows)
+
+
+def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Term] | None) -> Term:
+    """Return `of` in TLA+.
+
+    If it is a conjunct of the whole claim, its parts `[][A]_vars` are left out and each `A` is
+    appended to `actions`, since TLC does not take them under a quantifier. Else that is `None`.
+    """
+
+    def operand(each: Formula) -> Term:
+        return _formula(each, module, scope, None)
+
+    match of:
+        case StatePredicate(condition):
+            return _state_predicate(_without_step(condition, module), scope)
+        case TemporalOp(outer, TemporalOp(inner, StatePredicate(condition) as now)) if (
+            outer is not inner and _is_about_steps(now)
+        ):
+            limit = _infinitely_often if outer is Quantifier.ALL else _eventually_always
+            return limit(condition, module, scope)
+        case TemporalOp(outer, TemporalOp(inner) as rest) if _is_about_steps(rest) and (
+            outer is inner or _is_prefix_independent(rest)
+        ):
+            return _formula(rest, module, scope, actions)
+        case TemporalOp(Quantifier.ALL, StatePredicate(condition) as now) if (
+            actions is not None and _is_about_steps(now)
+        ):
+            actions.append(Term(_action(condition, module, scope), Precedence.OPEN))
+            return _at_both_ends(_without_step(condition, module), scope)
+        case TemporalOp() if _is_about_steps(of):
+            what = "a condition on steps at this place in a temporal claim"
+            advice = "record the step in a `Ghost` field, and state the claim about that field"
+            raise SpecError(
+                unsupported_error(what, next(filter(_reads_step, _conditions(of))).span, advice)
+            )
+        case TemporalOp(Quantifier.ALL, Implies(first, TemporalOp(Quantifier.ANY, then))):
+            return infix(operand(_normal_form(first)), "~>", operand(then), Precedence.IMPLIES)
+        case TemporalOp(quantifier, inner):
+            return _temporal("[]" if quantifier is Quantifier.ALL else "<>", operand(inner))
+        case Implies(first, then):
+            return infix(operand(_normal_form(first)), "=>", operand(then), Precedence.IMPLIES)
+        case Junction(Quantifier.ALL, parts):
+            pieces = [_formula(each, module, scope, actions) for each in parts]
+            return junction("/\\", pieces) if pieces else _TRUE
+        case Junction(_, parts):
+            return junction("\\/", map(operand, parts)) if parts else Term("FALSE")
+        case QuantifiedFormula(quantifier, generators, inner):
+            rounds: list[BoundVariable] = []
+            for each in generators:
+                rounds.append(bind_generator(each, rounds[-1].scope if rounds else scope))
+            sign = r"\A " if quantifier is Quantifier.ALL else r"\E "
+            inner_actions = (
+                None if actions is None or quantifier is Quantifier.ANY else list[Term]()
+            )
+            pieces = [
+                _formula(inner, module, rounds[-1].scope, inner_actions),
+                *(inner_actions or ()),
+            ]
+            for each in reversed(rounds):
+                pieces = [binder(concat(sign, each.head, " :"), piece) for piece in pieces]
+            if actions is not None:
+                actions += pieces[1:]
+            return pieces[0]
+        case FormulaCall(_, parameters, arguments, inner):
+            inside = scope
+            for parameter, argument in zip(parameters, arguments, strict=True):
+                inside = inside.aliasing(parameter.name, partial(scope.write, argument), scope)
+            return _formula(inner, module, inside, actions)
+        case _:
+            assert_never(of)
+
+
+def _normal_form(of: Formula, *, is_negated: bool = False) -> Formula:
+    """Return `of`, or its negation, in negation normal form: without implications.
+
+    TLC 2.15 reports false violations if a premise has an implication between temporal formulas.
+    """
+    part = partial(_normal_form, is_negated=is_negated)
+
+    def dual(quantifier: Quantifier) -> Quantifier:
+        return Quantifier.ALL if (quantifier is Quantifier.ALL) != is_negated else Quantifier.ANY
+
+    match of:
+        case StatePredicate(condition):
+            return StatePredicate(negation(condition)) if is_negated else of
+        case Implies(first, then):
+            premise = _normal_form(first, is_negated=not is_negated)
+            return Junction(dual(Quantifier.ANY), (premise, part(then)))
+        case Junction(quantifier, parts):
+            return Junction(dual(quantifier), tuple(map(part, parts)))
+        case TemporalOp() | QuantifiedFormula():
+            return replace(of, quantifier=dual(of.quantifier), of=part(of.of))
+        case FormulaCall():
+            return replace(of, of=part(of.of))
+        case _:
+            assert_never(of)
+
+
+def expressions_in(of: Formula, module: Typed) -> Iterator[Expr]:
+    """Yield the normalised expressions that `temporal_property` may write for `of`."""
+    for each in _subformulas(of):
+        match each:
+            case StatePredicate(condition):
+                yield _without_step(condition, module)
+                if _reads_step(condition):
+                    yield _after_step(condition, module)
+            case QuantifiedFormula(generators=generators):
+                yield from (x for one in generators for x in (one.iterable, *one.conditions))
+            case FormulaCall(arguments=arguments):
+                yield from arguments
+            case _:
+                pass
+
+
+def _subformulas(of: Formula) -> Iterator[Formula]:
+    yield of
+    match of:
+        case StatePredicate():
+            parts = ()
+        case Implies(first, then):
+            parts = (first, then)
+        case Junction():
+            parts = of.of
+        case TemporalOp() | QuantifiedFormula() | FormulaCall():
+            parts = (of.of,)
+    for each in parts:
+        yield from _subformulas(each)
+
+
+def _conditions(of: Formula) -> Iterator[Expr]:
+    return (each.condition for each in _subformulas(of) if isinstance(each, StatePredicate))
+
+
+def _function(condition: Expr) -> Function:
+    return abstract_free_variables(condition, {each.name for each in free_variables(condition)})
+
+
+def _reads_step(condition: Expr) -> bool:
+    return is_step_dependent(_function(condition))
+
+
+def _is_about_steps(of: Formula) -> bool:
+    return any(map(_reads_step, _conditions(of)))
+
+
+def _is_prefix_independent(of: Formula) -> bool:
+    """Check whether `of` is `[]<>f` or `<>[]f`, which is true at all moments or at none."""
+    return (
+        isinstance(of, TemporalOp)
+        and isinstance(of.of, TemporalOp)
+        and of.quantifier is not of.of.quantifier
+    )
+
+
+def _without_step(condition: Expr, module: Typed) -> Expr:
+    """Return the condition as it is at the first moment, and after a behaviour has ended."""
+    function = _function(condition)
+    return simplify(
+        function_as_expression(
+            module, specialise_to_stutter(function) if is_step_dependent(function) else function
+        )
+    )
+
+
+def _after_step(condition: Expr, module: Typed) -> Expr:
+    return function_as_expression(module, _function(condition))
+
+
+def _state_predicate(condition: Expr, scope: Scope) -> Term:
+    """Return `condition` so that it mentions the state.
+
+    TLC 2.15 reports false violations of some temporal formulas with a constant operand.
+    """
+    if reads_state(condition):
+        return scope(condition)
+    return junction("/\\", [scope(condition), Term("vars = vars", Precedence.COMPARE)])
+
+
+def _action(condition: Expr, module: Typed, scope: Scope) -> Doc:
+    """Return the condition as an action on the steps that change the state."""
+
+    def rule(expr: Expr) -> Expr:
+        return TRUE if isinstance(expr, Happened) and expr.action is None else expr
+
+    return replace(scope, primed=True)(simplify(rewrite(_after_step(condition, module), rule))).text
+
+
+def _infinitely_often(condition: Expr, module: Typed, scope: Scope) -> Term:
+    steps = Term(concat("[]<><<", _action(condition, module, scope), ">>_vars"), Precedence.NOT)
+    at_end = _without_step(condition, module)
+    if at_end == FALSE:
+        return steps
+    final = [] if at_end == TRUE else [_temporal("<>[]", _state_predicate(at_end, scope))]
+    return junction("\\/", [steps, junction("/\\", [_ENDS, *final])])
+
+
+def _eventually_always(condition: Expr, module: Typed, scope: Scope) -> Term:
+    steps = Term(concat("<>[][", _action(condition, module, scope), "]_vars"), Precedence.NOT)
+    return junction("/\\", [steps, *_if_it_ends(_without_step(condition, module), scope)])
+
+
+def _at_both_ends(condition: Expr, scope: Scope) -> Term:
+    """Return that `condition` holds in the first state, and in the last if there is one."""
+    if condition == TRUE:
+        return _TRUE
+    return junction("/\\", [_state_predicate(condition, scope), *_if_it_ends(condition, scope)])
+
+
+def _if_it_ends(at_end: Expr, scope: Scope) -> list[Term]:
+    """Return the conjuncts for: a finite behaviour ends in a state where `at_end` holds."""
+    if at_end == TRUE:
+        return []
+    final = [] if at_end == FALSE else [_temporal("<>[]", _state_predicate(at_end, scope))]
+    return [junction("\\/", [_NEVER_ENDS, *final])]
+
+
+def _temporal(sign: str, operand: Term) -> Term:
+    text = operand.text if operand.level is Precedence.NOT else operand.at(Precedence.APPLIED)
+    return Term(concat(sign, text), Precedence.NOT)
+
+
+def quantify_parameters(
+    sign: str, parameters: Iterable[Parameter], scope: Scope, body: Term
+) -> Term:
+    r"""Return `body` under `\A` or `\E` over `parameters`, which `scope` binds."""
+    heads: list[Doc] = []
+    for type_, same in groupby(parameters, key=lambda each: each.type):
+        group = list(same)
+        names = ", ".join(scope.names[each.name].shown for each in group)
+        of = scope.world.set_of(type_, group[0].span)
+        heads.append(concat(", " if heads else "", rf"{names} \in ", one_line(of.text)))
+    return binder(concat(f"{sign} ", *heads, " :"), body) if heads else body
+
+
+def for_some_step(parameters: tuple[Parameter, ...], scope: Scope, body: Term) -> Term:
+    """Return `body` for some values of an action's parameters, taken from their containers."""
+    for number, one in enumerate(parameters):
+        if one.domain is not None:
+            of = elements(one.domain, scope).at(Precedence.MERGE)
+            head = concat(r"\E ", scope.names[one.name].text, r" \in ", of, " :")
+            inner = binder(head, for_some_step(parameters[number + 1 :], scope, body))
+            return quantify_parameters(r"\E", parameters[:number], scope, inner)
+    return quantify_parameters(r"\E", parameters, scope, body)

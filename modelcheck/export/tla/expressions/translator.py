@@ -1,0 +1,396 @@
+"""Translate IR expressions to TLA+, dispatching on the node type."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, assert_never
+
+from modelcheck.export.tla.expressions.boolean_ops import conjunction, disjunction
+from modelcheck.export.tla.expressions.collection_ops import (
+    convert_collection,
+    count,
+    index_into,
+    min_or_max,
+    set_operation,
+    size,
+    slice_of,
+    sorted_sequence,
+)
+from modelcheck.export.tla.expressions.comparisons import instance, member, translate_comparison
+from modelcheck.export.tla.expressions.comprehensions import (
+    as_sequence,
+    comprehension,
+    elements,
+    image,
+    one_based_index,
+    quantified,
+    translate_sum,
+)
+from modelcheck.export.tla.expressions.let_bindings import let, loop_operator, loop_result
+from modelcheck.export.tla.expressions.temporal import quantify_parameters
+from modelcheck.export.tla.expressions.updates import (
+    is_known_member,
+    translate_merge,
+    translate_removal,
+    translate_update,
+)
+from modelcheck.export.tla.syntax.pretty_printer import concat, listed
+from modelcheck.export.tla.syntax.terms import (
+    EMPTY_SET,
+    Precedence,
+    Term,
+    applied,
+    braces,
+    if_then_else,
+    indexed,
+    infix,
+    junction,
+    prefixed,
+)
+from modelcheck.export.tla.value_encoding import function_literal, sequence, unsupported_error
+from modelcheck.ir.expr import (
+    And,
+    Arith,
+    ArithOp,
+    Attribute,
+    BagBinary,
+    BagOp,
+    Call,
+    Compare,
+    Concat,
+    Conditional,
+    Constant,
+    Convert,
+    CountOf,
+    CoverageProbe,
+    Domain,
+    Expr,
+    FieldRead,
+    Fold,
+    GetOr,
+    Happened,
+    Index,
+    IndexOf,
+    IsInstance,
+    Items,
+    Keys,
+    Let,
+    ListComprehension,
+    ListLiteral,
+    Literal,
+    Local,
+    Lookup,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
+    MapValues,
+    Membership,
+    Merge,
+    MinMax,
+    Narrow,
+    Negate,
+    Not,
+    OneOf,
+    Or,
+    Possible,
+    Quantified,
+    Quantifier,
+    Range,
+    Removed,
+    Reversed,
+    SetBinary,
+    SetComprehension,
+    SetLiteral,
+    Size,
+    Slice,
+    Sorted,
+    Store,
+    Subsets,
+    Sum,
+    Total,
+    TupleItem,
+    UniqueElement,
+)
+from modelcheck.ir.free_variables import free_variables
+from modelcheck.ir.traversal import walk
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import RecordType, SetType
+from modelcheck.passes.inline_policy import transitive_nodes
+from modelcheck.passes.range_analysis import bounds_of
+from modelcheck.passes.simplify import negation
+from modelcheck.source.diagnostic import SpecError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from modelcheck.export.tla.scope import Scope
+    from modelcheck.export.tla.syntax.pretty_printer import Doc
+    from modelcheck.ir.types import Type
+
+_BAGS: Final = {BagOp.SUM: "(+)", BagOp.UPDATE: "(+)", BagOp.DIFFERENCE: "(-)"}
+
+
+def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per node
+    """Give an expression.
+
+    Raises: `SpecError` (MC610) where TLA+ has no words for it.
+    """
+    if scope.held is not None and expr == scope.held:
+        return Term("@")
+    match expr:
+        # Names and parts
+        case Literal(value):
+            if value == () and isinstance(expr.type, SetType):
+                return EMPTY_SET
+            return scope.world.literal(value, expr.span)
+        case Constant(name):
+            return scope.world.reference(name)
+        case FieldRead(name, old):
+            prime = "'" if scope.primed and not old else ""
+            return Term(scope.world.names[name] + prime)
+        case Local(name):
+            return scope.lookup(name)
+        case MakeRecord(values, RecordType(name, fields)):
+            names = [each for each, _ in fields]
+            return scope.world.record(name, names, [scope(each) for each in values])
+        case Attribute(operand, name):
+            return scope.world.attribute(scope(operand), name)
+        case Narrow(operand) | CoverageProbe(operand):
+            return scope(operand)
+        case MakeTuple(items):
+            return sequence([scope(each) for each in items])
+        case TupleItem():
+            return loop_result(expr, scope)
+        case Let():
+            return let(expr, scope)
+        case Fold():
+            return loop_operator(expr, scope)
+        # Conditions
+        case Not(Membership() as inner):
+            return member(inner, scope, holds=False)
+        case Not(Quantified(Quantifier.ANY, body, generators)):
+            return quantified(Quantifier.ALL, negation(body), generators, scope)
+        case Not(operand):
+            return prefixed("~", scope(operand), Precedence.APPLIED)
+        case And(operands):
+            return conjunction(operands, scope)
+        case Or(operands):
+            return disjunction(operands, scope)
+        case Conditional(test, then, otherwise):
+            return if_then_else(
+                scope(test), scope.given(test)(then), scope.given(negation(test))(otherwise)
+            )
+        case Compare():
+            return translate_comparison(expr, scope)
+        case Membership():
+            return member(expr, scope)
+        case IsInstance():
+            return instance(expr, scope)
+        case Quantified() | SetComprehension() | ListComprehension() | MapComprehension():
+            return comprehension(expr, scope)
+        # Numbers
+        case Arith():
+            return _arith(expr, scope)
+        case Negate(operand):
+            return prefixed("-", scope(operand), Precedence.SUM)
+        case Size(operand):
+            return size(operand, scope)
+        case Total(operand):
+            return applied("BagCardinality", scope(operand))
+        case Sum(operand):
+            return translate_sum(operand, scope)
+        case CountOf(operand, element):
+            return count(operand, element, scope)
+        case IndexOf():
+            return infix(one_based_index(expr.operand, expr, scope), "-", Term("1"), Precedence.SUM)
+        case MinMax():
+            return min_or_max(expr, scope)
+        case UniqueElement(operand, default):
+            found = elements(operand, scope)
+            if default is None:
+                return applied("The", found)
+            return applied("TheOr", found, scope(default))
+        # Parts of collections
+        case Lookup(operand, key):
+            return indexed(scope(operand), scope(key))
+        case GetOr(operand, key) if is_known_member(key, operand, scope):
+            return indexed(scope(operand), scope(key))
+        case GetOr(operand, key, default):
+            return applied("Given", scope(operand), scope(key), scope(default))
+        case Index(operand, index):
+            return index_into(operand, index, scope)
+        case Slice():
+            return slice_of(expr, scope)
+        # Collections
+        case SetBinary(op, left, right):
+            return set_operation(op, left, right, scope)
+        case BagBinary(op, left, right):
+            if op not in _BAGS:
+                name = "BagMax" if op is BagOp.MAXIMUM else "BagMin"
+                return applied(name, scope(left), scope(right))
+            return infix(scope(left), _BAGS[op], scope(right), Precedence.SET, chains=True)
+        case Merge():
+            return translate_merge(expr, scope)
+        case Concat(left, ListLiteral((item,))):
+            return applied("Append", scope(left), scope(item))
+        case Concat(left, right):
+            return infix(scope(left), r"\o", scope(right), Precedence.PRODUCT, chains=True)
+        case SetLiteral(items):
+            parts = [scope(each).text for each in items]
+            return Term(listed("{", parts, "}")) if parts else EMPTY_SET
+        case ListLiteral(items):
+            return sequence([scope(each) for each in items])
+        case MapLiteral(items):
+            # Of equal keys, Python keeps the last and `@@` the first.
+            literals = {key.value for key, _ in items if isinstance(key, Literal)}
+            pairs = items if len(literals) == len(items) else items[::-1]
+            return function_literal([(scope(key), scope(value)) for key, value in pairs])
+        case Store():
+            return translate_update(expr, scope)
+        case Removed():
+            return translate_removal(expr, scope)
+        case Domain() | Keys() | MapValues() | Items() | Range() | Subsets() | Reversed():
+            return as_sequence(expr, scope)
+        case Convert(operand, type_):
+            return convert_collection(operand, type_, scope)
+        case Sorted():
+            return sorted_sequence(expr, scope)
+        # Helpers and choices
+        case Call():
+            return _call(expr, scope)
+        case OneOf():
+            raise SpecError(
+                unsupported_error("a choice in this place", expr.span, "give it a name first")
+            )
+        case Happened():
+            return _happened(expr, scope)
+        case Possible():
+            return _possible(expr, scope)
+        case _:
+            assert_never(expr)
+
+
+def _happened(expr: Happened, scope: Scope) -> Term:
+    if expr.action is None:
+        return applied("Next")
+    return _some_step(expr.action, expr.arguments, scope, lambda step: step)
+
+
+def _possible(expr: Possible, scope: Scope) -> Term:
+    def enabled(step: Term) -> Term:
+        return Term(concat("ENABLED <<", step.text, ">>_vars"), Precedence.NOT)
+
+    def write_(arguments: tuple[Expr, ...], at: Scope) -> Term:
+        return _some_step(expr.action, arguments, at, enabled)
+
+    if not scope.primed:
+        return write_(expr.arguments, scope)
+    return _in_one_state(write_, expr.arguments, scope, is_next=not expr.old)
+
+
+def _some_step(
+    action: str, arguments: tuple[Expr, ...], scope: Scope, wrap: Callable[[Term], Term]
+) -> Term:
+    """Return `wrap` of the action on `arguments`, for some values of its other parameters."""
+    parameters = scope.actions[action]
+    rest = parameters[len(arguments) :]
+    # The action's parameter names may hide names that the arguments read.
+    inside = scope.with_parameters(rest)
+    outer = replace(scope, taken=inside.taken)
+    given = [outer(each) for each in arguments]
+    step = applied(scope.world.names[action], *given, *(inside.names[each.name] for each in rest))
+    in_range = [
+        infix(
+            scope(argument),
+            r"\in",
+            scope.world.set_of(each.type, argument.span),
+            Precedence.COMPARE,
+        )
+        for each, argument in zip(parameters, arguments, strict=False)
+        if not _is_within(argument, each.type, scope)
+    ]
+    return junction("/\\", [*in_range, quantify_parameters(r"\E", rest, inside, wrap(step))])
+
+
+def _is_within(argument: Expr, type_: Type, scope: Scope) -> bool:
+    """Check whether every value of `argument` is evidently of `type_`."""
+    return interval_join(type_, bounds_of(argument, scope.bounds)) == type_
+
+
+def _in_one_state(
+    write_: Callable[[tuple[Expr, ...], Scope], Term],
+    arguments: tuple[Expr, ...],
+    scope: Scope,
+    *,
+    is_next: bool,
+) -> Term:
+    """Return a state function inside an action, in the next state if `is_next`.
+
+    TLA+ substitutes arguments, so a prime would apply to them too. One that does not belong to
+    the same state is bound to its value first.
+    """
+    heads: list[Doc] = []
+    given: list[Expr] = []
+    inside = scope
+    for number, each in enumerate(arguments):
+        if _is_of_state(each, scope, is_next=is_next):
+            given.append(each)
+            continue
+        local = Local(f"argument.{number + 1}", each.type)
+        value = braces(inside(each).text)
+        name, inside = inside.binding(local.name)
+        heads.append(concat(rf"{name} \in ", value.text))
+        given.append(local)
+    piece = write_(tuple(given), replace(inside, primed=False, held=None))
+    if is_next:
+        piece = Term(concat(piece.at(Precedence.APPLIED), "'"))
+    return applied("The", image(piece, *heads)) if heads else piece
+
+
+def _is_of_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
+    """Check whether `expr` reads nothing but rigid names and the next (or the current) state."""
+    return all(each.name in scope.rigid for each in free_variables(expr)) and not any(
+        isinstance(node, Happened)
+        or (isinstance(node, FieldRead | Call | Possible) and node.old == is_next)
+        for node in walk(expr)
+    )
+
+
+def _arith(expr: Arith, scope: Scope) -> Term:
+    left, right = scope(expr.left), scope(expr.right)
+    match expr.op:
+        case ArithOp.ADD:
+            return infix(left, "+", right, Precedence.SUM, chains=True)
+        case ArithOp.SUB:
+            return infix(left, "-", right, Precedence.SUM, chains=True)
+        case ArithOp.MUL:
+            return infix(left, "*", right, Precedence.PRODUCT, chains=True)
+        case ArithOp.FLOORDIV:
+            if scope.is_from(1, expr.right):
+                return infix(left, r"\div", right, Precedence.PRODUCT)
+            return applied("Quotient", left, right)
+        case ArithOp.MOD:
+            if scope.is_from(1, expr.right):
+                return infix(left, "%", right, Precedence.SUM)  # no tighter than `+`
+            return applied("Remainder", left, right)
+        case _:
+            assert_never(expr.op)
+
+
+def _call(expr: Call, scope: Scope) -> Term:
+    """Give a helper on its arguments; of the state after a step it has a prime."""
+    name = scope.helper(expr.function)
+    if scope.primed and not expr.old and _reads_state(expr):
+        return _in_one_state(
+            lambda arguments, at: applied(name, *map(at, arguments)),
+            expr.arguments,
+            scope,
+            is_next=True,
+        )
+    return applied(name, *map(scope, expr.arguments))
+
+
+def _reads_state(call: Call) -> bool:
+    """Tell whether a helper asks the state, or its arguments do."""
+    return any(isinstance(node, FieldRead) for node in transitive_nodes(call.function))

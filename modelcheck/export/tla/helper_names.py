@@ -1,0 +1,97 @@
+"""Assign a unique operator name to each helper method."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from modelcheck.export.tla.expressions.temporal import expressions_in
+from modelcheck.export.tla.refinement import mapped_fields
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import Call
+from modelcheck.ir.traversal import walk
+from modelcheck.passes.normal_form import function_as_expression
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.ir.module import NormalModule, Typed
+    from modelcheck.ir.stmt import Function
+    from modelcheck.ir.traversal import Node
+
+
+class HelperNames:
+    """The helpers whose calls stay, and their names."""
+
+    def __init__(self, module: Typed, normal: NormalModule) -> None:
+        """Find them in what is written of a spec."""
+        self._claims = {each.name: each.function for each in module.claims}
+        self._predicates = {
+            each.name
+            for each in module.claims
+            if not (each.function.parameters or each.over_steps)
+            and each.kind is not ClaimKind.STEP_INVARIANT
+        }
+        self._named: dict[str, Function] = {}
+        self._by_identity: dict[int, str] = {}
+        self._kept: list[Function] = []
+        taken = {each.name for each in (*module.actions, *module.fields, *module.temporal)}
+        for function in _callees(module, normal):
+            self._name(function, taken)
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names."""
+        return tuple(self._named)
+
+    def own(self) -> Iterator[tuple[str, Function]]:
+        """Give the helpers that are not claims as well, with their names."""
+        for name, function in self._named.items():
+            if self._claims.get(name) is None:
+                yield name, function
+
+    def name_of(self, function: Function) -> str:
+        """Give the name of a helper."""
+        found = self._by_identity.get(id(function))
+        if found is not None:
+            return found
+        return next(name for name, other in self._named.items() if other == function)
+
+    def _name(self, function: Function, taken: set[str]) -> None:
+        if id(function) in self._by_identity:
+            return
+        self._kept.append(function)  # so that its identity stays its own
+        name, number = function.name, 1
+        while not self._fits(name, function, taken):
+            number += 1
+            name = f"{function.name}_{number}"
+        self._named.setdefault(name, function)
+        self._by_identity[id(function)] = name
+
+    def _fits(self, name: str, function: Function, taken: set[str]) -> bool:
+        if name in taken:
+            return False
+        claim = self._claims.get(name)
+        if claim is not None:
+            return name in self._predicates and claim.body == function.body
+        return name not in self._named or self._named[name] == function
+
+
+def _callees(module: Typed, normal: NormalModule) -> Iterator[Function]:
+    """Give what is called, each before what it calls itself, with repeats."""
+    roots: list[Node] = []
+    for step in (normal.init, *normal.actions):
+        roots += [*step.clauses, *(value for _, value in step.updates)]
+        roots += [each.domain for each in step.parameters if each.domain is not None]
+    roots += [each.condition for each in normal.claims]
+    roots += [x for each in module.temporal for x in expressions_in(each.formula, module)]
+    roots += [function_as_expression(module, each.function) for each in module.fair]
+    roots += [value for each in module.refinements for _, value in mapped_fields(each, module)]
+    seen: set[int] = set()
+    pending = list(reversed(roots))
+    while pending:
+        for node in walk(pending.pop()):
+            if isinstance(node, Call):
+                yield node.function
+                if id(node.function) not in seen:
+                    seen.add(id(node.function))
+                    pending.append(function_as_expression(module, node.function))

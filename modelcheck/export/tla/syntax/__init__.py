@@ -1,0 +1,1 @@
+"""TLA+ syntax: terms, definitions and layout."""

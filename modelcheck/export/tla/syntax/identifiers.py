@@ -1,0 +1,59 @@
+"""Escaping of user text for TLA+: identifiers, module names, strings and comments."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.export.tla.syntax.prelude import KEYWORDS
+
+if TYPE_CHECKING:
+    from collections.abc import Container
+
+_STANDARD_MODULES: Final = frozenset(
+    {"Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "RealTime"}
+    | {"TLC", "TLCExt", "Toolbox", "Randomization", "Json"}
+)
+# TLC's lexer mistakes a backquote in a string for the start of a character literal.
+_STRING_ESCAPES: Final = {"`": "'", "\\": "\\\\", '"': '\\"', "\n": "\\n", "\t": "\\t", "\r": "\\r"}
+
+
+def identifier(name: str) -> str:
+    """Return `name` in the ASCII syntax of TLA+ identifiers. The result may be a keyword."""
+    plain = re.sub(r"\W", "_", ascii_text(name)).lstrip("_")
+    # The lexer reads `WF_x` as the operator `WF_` applied to `x`.
+    is_valid = plain[:1].isalpha() and not plain.startswith(("WF_", "SF_"))
+    return plain if is_valid else f"x{plain}"
+
+
+def unique(name: str, *taken: Container[str]) -> str:
+    """Return `name`, or the first of `name_2`, `name_3`, ... that none of `taken` contains."""
+    found, number = name, 1
+    while any(found in each for each in taken):
+        number += 1
+        found = identifier(f"{name}_{number}")
+    return found
+
+
+def module_name(class_name: str) -> str:
+    """Return the name of the module for a class, which does not shadow a standard module."""
+    name = identifier(class_name)
+    # TLC finds modules by file name, and file systems may ignore case.
+    is_standard = name.lower() in {each.lower() for each in _STANDARD_MODULES}
+    return f"{name}_2" if is_standard else unique(name, KEYWORDS)
+
+
+def string(text: str) -> str:
+    """Return a TLA+ string literal for `text`."""
+    escaped = (_STRING_ESCAPES.get(each, each if each.isprintable() else " ") for each in text)
+    return f'"{ascii_text("".join(escaped))}"'
+
+
+def comment_text(text: str) -> str:
+    """Return `text` with a space inside each comment delimiter, since comments nest in TLA+."""
+    return re.sub(r"(?<=\()(?=\*)|(?<=\*)(?=\))", " ", text)
+
+
+def ascii_text(text: str) -> str:
+    """Return `text` with other characters as code points: `u00E4` for `ä`."""
+    return "".join(each if each.isascii() else f"u{ord(each):04X}" for each in text)

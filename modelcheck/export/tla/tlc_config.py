@@ -1,0 +1,59 @@
+"""The TLC `.cfg` file: constants, invariants, properties and constraints."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from modelcheck.export.tla.constants import Constant
+
+GENERATED_MARKER: Final = "Written by `mc export`, which replaces this file."
+"""Stands in every file, after the end of a module."""
+
+
+@dataclass(frozen=True, slots=True)
+class TlcConfig:
+    """Constants and claims, by the names that they have in the module."""
+
+    constants: tuple[Constant, ...]
+    invariants: tuple[str, ...]
+    properties: tuple[str, ...]
+    constraints: tuple[str, ...] = ()
+    step_constraints: tuple[str, ...] = ()
+    has_symmetry: bool = False
+
+    def only(self, claims: Collection[str]) -> TlcConfig:
+        """Give the configuration that checks these claims, and no other."""
+        return replace(
+            self,
+            invariants=tuple(each for each in self.invariants if each in claims),
+            properties=tuple(each for each in self.properties if each in claims),
+        )
+
+    @property
+    def text(self) -> str:
+        """The text of the file."""
+        blocks = [
+            ["SPECIFICATION Spec"],
+            _block("CONSTANTS", [f"{each.name} = {each.text}" for each in self.constants]),
+            _block("INVARIANTS", self.invariants),
+            _block("PROPERTIES", self.properties),
+            _block("CONSTRAINTS", self.constraints),
+            _block("ACTION_CONSTRAINTS", self.step_constraints),
+        ]
+        if "NoDeadlock" in (*self.invariants, *self.properties):
+            blocks.insert(0, [r"\* Run TLC with -deadlock: NoDeadlock says where a run may end."])
+        if self.has_symmetry and self.properties:
+            why = r"\* Only without the properties above: TLC may miss a run that breaks one."
+            blocks.append([why, r"\* SYMMETRY Symmetry"])
+        elif self.has_symmetry:
+            blocks.append(["SYMMETRY Symmetry"])
+        blocks.append([rf"\* {GENERATED_MARKER}"])
+        return "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
+
+
+def _block(word: str, rows: Iterable[str]) -> list[str]:
+    found = [f"    {each}" for each in rows]
+    return [word, *found] if found else []

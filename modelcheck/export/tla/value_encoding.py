@@ -1,0 +1,273 @@
+"""Map a spec's names, types and values to their TLA+ representation.
+
+a symmetric sort     a set of model values, which the configuration gives
+an ordered sort      the numbers from 1; model values where other kinds of values stand beside them
+an enum              strings; model values where other kinds of values stand beside them
+None                 a model value
+a record             a record, with a `type` where another kind of record stands beside it
+set, dict, list      a set, a function, a sequence
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from modelcheck.export.tla.encoding import Encoding, encoding_of
+from modelcheck.export.tla.errors import UnsupportedInTla
+from modelcheck.export.tla.syntax.identifiers import identifier, string, unique
+from modelcheck.export.tla.syntax.prelude import RESERVED
+from modelcheck.export.tla.syntax.pretty_printer import concat, listed
+from modelcheck.export.tla.syntax.terms import (
+    EMPTY_SET,
+    Precedence,
+    Term,
+    applied,
+    indexed,
+    infix,
+    prefixed,
+)
+from modelcheck.ir.type_relations.ordering import unorderable_component
+from modelcheck.ir.types import (
+    BoolType,
+    EnumType,
+    IntType,
+    ListType,
+    MapType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+    UnionType,
+    show_type,
+)
+from modelcheck.ir.values import (
+    Atom,
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    is_tuple,
+    sorted_canonically,
+)
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import NO_SPAN, Span
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from modelcheck.ir.module import Module
+
+NONE = applied("None")
+
+
+@dataclass(frozen=True, slots=True)
+class ValueEncoding:
+    """The names and kinds of values of one spec."""
+
+    names: Mapping[str, str]
+    """What the names of the whole spec are in TLA+: types, constants, fields, methods."""
+    orders: Mapping[str, str]
+    """The name of the `<` operator of each totally ordered record or sort."""
+    taken: frozenset[str]
+    """All names that are reserved or in use at the top level of the module."""
+    encoding: Encoding
+
+    def reference(self, name: str) -> Term:
+        """Return a reference to a type, constant, field or method of the spec."""
+        return applied(self.names[name])
+
+    def local(self, name: str) -> str:
+        """Give the name of a parameter or bound variable: no other one of the module's."""
+        plain = identifier(name)
+        return unique(f"the_{plain}", self.taken) if plain in self.taken else plain
+
+    def member(self, type_name: str, name: str) -> Term:
+        """Return a member of an enum, or an element of a sort of model values."""
+        spelling = self.encoding.atoms.get((type_name, name), name)
+        is_model_value = type_name in self.encoding.model_values
+        return applied(spelling) if is_model_value else Term(string(spelling))
+
+    def attribute(self, value: Term, name: str) -> Term:
+        """Return the field `name` of a record or tuple."""
+        if name.isdecimal():
+            return indexed(value, Term(str(int(name) + 1)))
+        return Term(concat(value.at(Precedence.APPLIED), f".{self.encoding.fields[name]}"))
+
+    def literal(self, value: Value, span: Span = NO_SPAN) -> Term:
+        """Give a value that is written out."""
+        match value:
+            case None:
+                return NONE
+            case bool():
+                return Term("TRUE" if value else "FALSE")
+            case int():
+                return Term(str(value), Precedence.ATOM if value >= 0 else Precedence.SUM)
+            case Atom(type_name, name, index):
+                is_sort = isinstance(self.encoding.types.get(type_name), SortType)
+                if is_sort and type_name not in self.encoding.model_values:
+                    return Term(str(index + 1))
+                return self.member(type_name, name)
+            case Record(type_name, names, values):
+                parts = [self.literal(each, span) for each in values]
+                return self.record(type_name, names, parts)
+            case frozenset():
+                return _braced([self.literal(each, span) for each in sorted_canonically(value)])
+            case tuple():
+                return sequence([self.literal(each, span) for each in value])
+            case MapValue(items):
+                pairs = [(self.literal(k, span), self.literal(v, span)) for k, v in items]
+                return function_literal(pairs)
+            case BagValue(counts):
+                pairs = [(self.literal(k, span), Term(str(n))) for k, n in counts]
+                return function_literal(pairs)
+
+    def record(self, type_name: str, names: Iterable[str], values: Iterable[Term]) -> Term:
+        """Give a record, or a tuple, of these parts."""
+        if is_tuple(type_name):
+            return sequence(list(values))
+        encoding = self.encoding
+        parts = [f"{encoding.tag} |-> {string(type_name)}"] if type_name in encoding.tagged else []
+        pairs = zip(names, values, strict=True)
+        rows = [concat(f"{encoding.fields[name]} |-> ", value.text) for name, value in pairs]
+        return Term(listed("[", [*parts, *rows], "]"))
+
+    # Types as sets
+
+    def set_of(self, type_: Type, span: Span = NO_SPAN) -> Term:
+        """Give the set of all values of a type."""
+        match type_:
+            case BoolType():
+                return Term("BOOLEAN")
+            case NoneType():
+                return Term(concat("{", NONE.text, "}"))
+            case IntType(low=int() as low, high=int() as high):
+                return infix(self.literal(low), "..", self.literal(high), Precedence.RANGE)
+            case IntType(low):
+                return Term("Int" if low is None or low < 0 else "Nat")
+            case EnumType(name) | SortType(name):
+                return self.reference(name)
+            case RecordType(name) if not is_tuple(name):
+                return self.reference(name)
+            case RecordType(fields=fields):
+                sets = [self.set_of(each, span) for _, each in fields]
+                texts = [
+                    concat(r"\X " if n else "", each.at(Precedence.ATOM))
+                    for n, each in enumerate(sets)
+                ]
+                return Term(
+                    concat(*(concat(" " if n else "", t) for n, t in enumerate(texts))),
+                    Precedence.PRODUCT,
+                )
+            case UnionType(options):
+                return union([self.set_of(each, span) for each in options])
+            case SetType(element):
+                return prefixed("SUBSET ", self.set_of(element, span), Precedence.APPLIED)
+            case MapType(key, value):
+                keys, values = self.set_of(key, span), self.set_of(value, span)
+                d = self.local("d" * _nesting(type_))
+                inner = concat(f"[{d} -> ", values.text, "]")
+                return Term(
+                    concat(
+                        "UNION {", inner, rf" : {d} \in SUBSET ", keys.at(Precedence.APPLIED), "}"
+                    ),
+                    Precedence.APPLIED,
+                )
+            case ListType(element, max_length):
+                if max_length is None:
+                    return applied("Seq", self.set_of(element, span))
+                n = self.local("n" * _nesting(type_))
+                inner = concat(f"[1..{n} -> ", self.set_of(element, span).text, "]")
+                return Term(
+                    concat("UNION {", inner, rf" : {n} \in 0..{max_length}", "}"),
+                    Precedence.APPLIED,
+                )
+            case _:
+                raise SpecError(
+                    unsupported_error(f"the set of all values of {show_type(type_)}", span)
+                )
+
+    def fields_of(self, type_: RecordType) -> Term:
+        """Give the set of all records of a type, by their fields."""
+        encoding, name = self.encoding, type_.name
+        parts = [f"{encoding.tag} : {{{string(name)}}}"] if name in encoding.tagged else []
+        rows = [
+            concat(f"{encoding.fields[field]} : ", self.set_of(each).text)
+            for field, each in type_.fields
+        ]
+        return Term(listed("[", [*parts, *rows], "]"))
+
+
+def build_encoding(module: Module, others: Iterable[str], encoding: Encoding) -> ValueEncoding:
+    """Give the world of a module, which has `others`, names that no type or field has."""
+    atoms = encoding.atoms.items()
+    taken = {*RESERVED, *(each for (of, _), each in atoms if of in encoding.model_values)}
+
+    def fresh(name: str) -> str:
+        found = unique(identifier(name), taken)
+        taken.add(found)
+        return found
+
+    named = [each.type.name for each in module.named]
+    named += [each.name for each in (*module.constants, *module.fields)]
+    names = {name: fresh(name) for name in dict.fromkeys([*named, *others])}
+    ordered_types = (each.type for each in module.named if unorderable_component(each.type) is None)
+    orders = {each.name: fresh(f"Less{names[each.name]}") for each in ordered_types}
+    return ValueEncoding(names, orders, frozenset(taken), encoding)
+
+
+def fields_by_variable(module: Module) -> dict[str, str]:
+    """Give the fields of a spec by the names of their variables in its module."""
+    names = build_encoding(module, (), encoding_of(module)).names
+    return {names[each.name]: each.name for each in module.fields}
+
+
+def _nesting(type_: Type) -> int:
+    """Return how deeply dicts and lists nest in `type_`: each level binds its own name."""
+    match type_:
+        case MapType(key, value):
+            return 1 + max(_nesting(key), _nesting(value))
+        case ListType(element):
+            return 1 + _nesting(element)
+        case SetType(element):
+            return _nesting(element)
+        case UnionType(options):
+            return max(map(_nesting, options))
+        case RecordType(name, fields) if is_tuple(name):
+            return max(_nesting(each) for _, each in fields)
+        case _:
+            return 0
+
+
+def union(sets: list[Term]) -> Term:
+    """Give the union of sets."""
+    found = sets[0]
+    for each in sets[1:]:
+        found = infix(found, r"\union", each, Precedence.SET, chains=True)
+    return found
+
+
+def sequence(items: list[Term]) -> Term:
+    """Give a sequence or tuple of these items."""
+    return Term(listed("<<", [each.text for each in items], ">>")) if items else Term("<<>>")
+
+
+def function_literal(pairs: list[tuple[Term, Term]]) -> Term:
+    """Give the function that has these values; without any it is the empty sequence."""
+    found: Term | None = None
+    for key, value in reversed(pairs):
+        one = infix(key, ":>", value, Precedence.SET)
+        found = one if found is None else infix(one, "@@", found, Precedence.MERGE, chains=True)
+    return found or Term("<<>>")
+
+
+def _braced(items: list[Term]) -> Term:
+    return Term(listed("{", [each.text for each in items], "}")) if items else EMPTY_SET
+
+
+def unsupported_error(
+    what: str, span: Span, advice: str = "write it another way, or keep it out"
+) -> UnsupportedInTla:
+    """Give the finding of a construct that TLA+ cannot say."""
+    return UnsupportedInTla(what, advice, span=span)

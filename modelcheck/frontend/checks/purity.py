@@ -1,0 +1,104 @@
+"""Check that claims are pure and deterministic, and that actions have an effect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from modelcheck.frontend.checks.call_graph import CallGraph
+from modelcheck.frontend.errors.checks import (
+    ActionChangesNothing,
+    ActionIntrinsicInClaim,
+    AssumptionReadsState,
+    ClaimChangesState,
+)
+from modelcheck.frontend.errors.statements import AssertStatement
+from modelcheck.frontend.errors.temporal import MisplacedActionPredicate
+from modelcheck.frontend.lowering.core.effects import root_of
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import Call, FieldRead, Literal, OneOf, Possible
+from modelcheck.ir.module import Claim, Module
+from modelcheck.ir.stmt import Assign, CallStmt, Fail, FieldPlace, Function, Require
+from modelcheck.ir.traversal import Node
+from modelcheck.source.diagnostic import Diagnostic
+
+_HINTS: Final = {
+    "require": "return the condition, as `return not (...) or ...`",
+    "oneof": "write `any(... for x in ...)`, or `all`",
+    "fail": "return `False`",
+}
+
+
+def check_purity(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
+    """Find claims that act as steps (MC196, MC198, MC199) and actions that do nothing (MC197)."""
+    findings: list[Diagnostic] = []
+    for action in module.actions:
+        function = action.function
+        if not any(
+            _has_effect(node) for each in bodies.reachable(function) for node in bodies.nodes(each)
+        ):
+            findings.append(ActionChangesNothing(function.name, span=function.span))
+    for function in (module.init, *(each.function for each in module.actions)):
+        findings.extend(_possible_calls_in_action(function, bodies))
+    for claim in module.claims:
+        findings.extend(_in_claim(claim, bodies))
+    return tuple(dict.fromkeys(findings))
+
+
+def _has_effect(node: Node) -> bool:
+    """Tell whether a node gives its action a point: a change, a failure, or `require(False)`."""
+    match node:
+        case Assign(place) | CallStmt(_, place) if place is not None:
+            return isinstance(root_of(place), FieldPlace)
+        case Fail() | Require(Literal(False)):
+            return True
+        case _:
+            return False
+
+
+def _possible_calls_in_action(function: Function, bodies: CallGraph) -> Iterator[Diagnostic]:
+    """Find the calls by which a step asks what is possible; by itself it cannot (MC244)."""
+    for node in bodies.nodes(function):
+        if isinstance(node, Call) and any(
+            isinstance(inner, Possible)
+            for each in bodies.reachable(node.function)
+            for inner in bodies.nodes(each)
+        ):
+            instead = "only claims may ask it: write what the other action requires"
+            where = f"a helper that `{function.name}` calls"
+            yield MisplacedActionPredicate("possible", where, instead, span=node.span)
+
+
+def _in_claim(claim: Claim, bodies: CallGraph) -> Iterator[Diagnostic]:
+    """Find what a claim must not have; what a helper does is found where the claim calls it."""
+    for node in bodies.nodes(claim.function):
+        if isinstance(node, Call):
+            for function in bodies.reachable(node.function):
+                for inner in bodies.nodes(function):
+                    yield from _at(claim, inner, node)
+        else:
+            yield from _at(claim, node, node)
+
+
+def _at(claim: Claim, node: Node, where: Node) -> Iterator[Diagnostic]:
+    span = where.span
+    match node:
+        case Assign(place) | CallStmt(_, place) if place is not None:
+            root = root_of(place)
+            if isinstance(root, FieldPlace):
+                yield ClaimChangesState(claim.name, root.name, span=span)
+        case Require():
+            yield ActionIntrinsicInClaim("require", claim.name, _HINTS["require"], span=span)
+        case Fail(asserted=True):
+            yield AssertStatement(claim.name, span=span)
+        case Fail():
+            yield ActionIntrinsicInClaim("fail", claim.name, _HINTS["fail"], span=span)
+        case OneOf():
+            yield ActionIntrinsicInClaim("oneof", claim.name, _HINTS["oneof"], span=span)
+        case FieldRead(name) if claim.kind is ClaimKind.ASSUME:
+            yield AssumptionReadsState(claim.name, name, span=span)
+        case Possible() if claim.kind is ClaimKind.ASSUME:
+            asked, instead = "an @assume, which is about no state", "ask it in an @invariant"
+            yield MisplacedActionPredicate("possible", asked, instead, span=span)
+        case _:
+            pass

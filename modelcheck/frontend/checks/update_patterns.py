@@ -1,0 +1,124 @@
+"""Classify assignments as insertions, removals, increments or single-key updates."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import cast
+
+from modelcheck.ir.expr import (
+    Arith,
+    ArithOp,
+    BagBinary,
+    BagOp,
+    Conditional,
+    CountOf,
+    Expr,
+    FieldRead,
+    Index,
+    Local,
+    Lookup,
+    Narrow,
+    Removed,
+    SetBinary,
+    SetLiteral,
+    SetOp,
+    Store,
+)
+from modelcheck.ir.stmt import FieldPlace, KeyPlace, LocalPlace, Place
+from modelcheck.ir.traversal import Node, children
+
+
+def key_path(place: Place) -> tuple[Expr, ...]:
+    """Give the keys that lead to a place from the field or local that it is in."""
+    return (*key_path(place.base), place.key) if isinstance(place, KeyPlace) else ()
+
+
+def _is_place(expr: Expr, place: Place) -> bool:
+    """Tell whether `expr` reads what is at `place`."""
+    match [expr, place]:
+        case Narrow(operand), _:
+            return _is_place(operand, place)
+        case FieldRead(name, False), FieldPlace(other):
+            return name == other
+        case Local(name), LocalPlace(other):
+            return name == other
+        case (
+            (Lookup(operand, key) | Index(operand, key) | CountOf(operand, key)),
+            KeyPlace(base, at),
+        ):
+            return key == at and _is_place(operand, base)
+        case _:
+            return False
+
+
+def is_insertion(place: Place, value: Expr) -> bool:
+    """Tell whether the value is what is at the place, and more: for sets, bags and counts."""
+    match value:
+        case SetBinary(SetOp.UNION, left, right) | BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):
+            return any(
+                _is_place(each, place) or is_insertion(place, each) for each in (left, right)
+            )
+        case Arith(ArithOp.ADD, CountOf() as count, _):
+            return _is_place(count, place)
+        case _:
+            return False
+
+
+def is_removal(place: Place, value: Expr) -> bool:
+    """Tell whether the value is the set at the place, without some members."""
+    match value:
+        case SetBinary(SetOp.DIFFERENCE, left, _):
+            return _is_place(left, place)
+        case _:
+            return False
+
+
+def is_increment(place: Place, value: Expr) -> bool:
+    """Tell whether the value is the number that a local has, and more."""
+    match [place, value]:
+        case LocalPlace(), Arith(ArithOp.ADD, left, right):
+            return _is_place(left, place) or _is_place(right, place)
+        case _:
+            return False
+
+
+def changed_key(place: Place, value: Expr) -> Expr | None:
+    """Give the only key or member of what is at the place that differs in the value."""
+    match value:
+        case Removed(operand, key) | Store(operand, key) if _is_place(operand, place):
+            return key
+        case SetBinary(SetOp.UNION | SetOp.DIFFERENCE, left, SetLiteral((member,))):
+            return member if _is_place(left, place) else None
+        case Conditional(_, then, otherwise):  # `pop` and `setdefault`, which may do nothing
+            if _is_place(then, place):
+                return changed_key(place, otherwise)
+            return changed_key(place, then) if _is_place(otherwise, place) else None
+        case _:
+            return None
+
+
+def is_incremental_update(place: Place, value: Expr | None) -> bool:
+    """Tell whether the value is what is at the place, with a change that adds or has one key."""
+    return value is not None and (
+        is_insertion(place, value) or changed_key(place, value) is not None
+    )
+
+
+def other_operands(place: Place, value: Expr) -> Iterator[Node]:
+    """Give what an assignment reads besides the place itself, where it updates that."""
+    yield from key_path(place)
+    if not is_incremental_update(place, value):
+        yield value
+        return
+    is_updated = False
+    for each in children(value):
+        operand = cast("Expr", each)  # an update has no generators
+        if is_updated and not isinstance(value, Conditional):
+            yield operand  # in `n += n` the second is read
+        elif is_incremental_update(place, operand):
+            yield from other_operands(place, operand)
+            is_updated = True
+        elif _is_place(operand, place):
+            is_updated = True
+        else:
+            yield operand

@@ -1,0 +1,1 @@
+"""Execute a spec file and find its spec classes."""

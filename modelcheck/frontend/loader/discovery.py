@@ -1,0 +1,71 @@
+"""Spec discovery: decide statically whether a file defines a spec, else import it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TypeAlias
+
+from modelcheck.frontend.errors.loading import NoSpec
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.syntax.base_classes import (
+    BaseClassResolver,
+    Classification,
+    UnresolvedBase,
+)
+from modelcheck.frontend.syntax.parser import read_source
+from modelcheck.frontend.syntax.symbol_table import imports_language
+from modelcheck.source.diagnostic import ConfigError, SpecError
+
+
+@dataclass(frozen=True)
+class Undetermined:
+    """A file may be a spec, and nothing of it points to that."""
+
+    why: str
+
+
+Answer: TypeAlias = bool | Undetermined
+
+
+def defines_spec(path: Path, ancestry: BaseClassResolver) -> Answer:
+    """Tell whether the file at `path` defines a class that derives from `Spec`.
+
+    One that cannot be read is taken for a spec: to check it says what is wrong.  A file is run
+    only if it imports the language, and a base of a class is made in a way that its text hides.
+    """
+    try:
+        kind = ancestry.of_file(path)
+    except ConfigError:
+        return True
+    except SpecError:
+        return _imports_language(path) or Undetermined(
+            "no Python, and `modelcheck` is not imported"
+        )
+    if isinstance(kind, UnresolvedBase):
+        return Undetermined(
+            f"a class derives from something of `{kind.module}`, which is not found"
+        )
+    if kind is Classification.UNKNOWN:
+        return _imports_language(path) and _probe_by_import(path)
+    return kind is Classification.SPEC
+
+
+def _imports_language(path: Path) -> bool:
+    """Tell whether a file imports the language; one whose bytes are not text may do so."""
+    try:
+        source = read_source(path, str(path))
+    except (ConfigError, SpecError):
+        return True
+    return imports_language(path.resolve(), source.text, set())
+
+
+def _probe_by_import(path: Path) -> bool:
+    """Run the file to see; what goes wrong then is for its check to say."""
+    try:
+        load_spec_file(path, {})
+    except SpecError as error:
+        return not any(isinstance(each, NoSpec) for each in error.diagnostics)
+    except ConfigError:
+        return True
+    return True

@@ -1,0 +1,211 @@
+"""Execute a spec module and report its exceptions as diagnostics."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import os
+import sys
+import traceback
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+from types import CodeType, FrameType, ModuleType
+from typing import Final
+
+from modelcheck.frontend.anew import LIBRARY, is_library
+from modelcheck.frontend.errors.loading import (
+    ImportTimeout,
+    InvalidSortSize,
+    ReplacesBuiltin,
+    WrongLength,
+)
+from modelcheck.frontend.loader.import_hooks import ParameterOverrides, run_module
+from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
+from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length
+from modelcheck.frontend.loader.tracebacks import diagnose_exception, innermost_line, top_level_span
+from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
+from modelcheck.frontend.syntax.parameters import (
+    Computed,
+    Declarations,
+    LiteralValue,
+    ParameterDeclaration,
+    substitute_parameters,
+)
+from modelcheck.frontend.syntax.parsed_module import cached_ast, cached_code
+from modelcheck.frontend.syntax.parser import compile_tree, parse, read_source
+from modelcheck.host.endings import flush_and_exit
+from modelcheck.host.restoring import ReplacedBuiltin
+from modelcheck.host.watchdog import LimitExceeded
+from modelcheck.lang.sorts import MAX_SIZE, SizeError
+from modelcheck.lang.values import LengthError
+from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.render import render
+from modelcheck.source.span import SourceFile, Span
+
+_REJECTED: Final = 150
+"""The exit code of a spec that is refused."""
+
+_UNHEARD: Final = (
+    "it cannot be interrupted, so that `mc` ends here: leave out what waits for the system"
+)
+
+
+@dataclass(frozen=True, eq=False)
+class UserModule:
+    """A module of the author: its name as classes and functions know it (`__module__`)."""
+
+    name: str
+    source: SourceFile
+    namespace: Mapping[str, object] = field(repr=False)
+
+    @cached_property
+    def tree(self) -> ast.Module:
+        """The syntax tree of the text as written."""
+        return cached_ast(self.source)
+
+
+@dataclass(frozen=True, eq=False)
+class ExecutedModule:
+    """The globals of an executed file, and the author's modules that it has imported, by name.
+
+    `imported` are those in its folder, and the components, which are read as the file itself is;
+    of those `outside`, only constants and types are known.
+    """
+
+    namespace: Mapping[str, object] = field(repr=False)
+    imported: Mapping[str, UserModule]
+    outside: Mapping[str, Mapping[str, object]] = field(repr=False)
+
+    def user_modules(self, name: str) -> UserModule | None:
+        """Give an imported module that is not a component; `None` if there is none to be read."""
+        if name in self.imported and not is_library(name):
+            return self.imported[name]
+        file = self.outside.get(name, {}).get("__file__")
+        if not isinstance(file, str):
+            return None
+        try:
+            source = read_source(Path(file), os.path.relpath(file))
+            return UserModule(name, source, self.outside[name])
+        except (ConfigError, SpecError):
+            return None
+
+
+@dataclass(frozen=True)
+class ModuleRunner:
+    """One execution of a file; `path` is the real one, which debuggers and tracebacks read.
+
+    `given` tells whether the call set parameters: sizes and lengths that do not fit are then
+    the call's fault, not the file's.  `shared` has values for the parameters of modules
+    that the file imports.
+    """
+
+    path: Path
+    source: SourceFile
+    declarations: Declarations
+    given: bool
+    shared: ParameterOverrides = field(default_factory=dict[str, Mapping[str, LiteralValue]])
+
+    @property
+    def name(self) -> str:
+        """The module's name: the file's, as an import would have it; never `__main__`."""
+        return self.path.stem if self.path.stem != "__main__" else "spec"
+
+    def run(self, values: Mapping[str, LiteralValue] | None, limit_s: float) -> ExecutedModule:
+        """Execute the file, with `values` for its parameters, or as it is written.
+
+        Raises: `SpecError` when that fails or takes longer than `limit_s` seconds.
+        """
+        code = self._code(values)
+        module = ModuleType(self.name)
+        vars(module).update(INJECTED_GLOBALS)
+        module.__file__ = str(self.path)
+        module.__package__ = ""
+        linecache.checkcache(str(self.path))
+        try:
+            modules = run_module(
+                code,
+                module,
+                self.path.parent,
+                self.shared,
+                limit_s,
+                lambda frame: self._give_up(frame, limit_s),
+            )
+        except (KeyboardInterrupt, LimitExceeded):
+            raise
+        except BaseException as error:  # noqa: BLE001  # whatever the author's module raises
+            raise self._rejected(error, limit_s) from None
+        imported = {
+            name: UserModule(name, local, vars(each))
+            for name, each in sorted(modules.items())
+            if (local := self._source_of(vars(each).get("__file__"))) is not None
+        }
+        outside = {name: vars(each) for name, each in modules.items() if name not in imported}
+        authored = {name: each.namespace for name, each in imported.items() if not is_library(name)}
+        qualify_colliding_names(vars(module), authored)
+        return ExecutedModule(vars(module), imported, outside)
+
+    def _code(self, values: Mapping[str, LiteralValue] | None) -> CodeType:
+        if values is None:
+            return cached_code(self.source, str(self.path))
+        placed = substitute_parameters(parse(self.source), self.source, values)
+        return compile_tree(canonicalise_iteration(placed), str(self.path), self.source)
+
+    def _rejected(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
+        findings = self._misfits(error) or diagnose_exception(error, self._source_of, limit_s)
+        if self.given and all(isinstance(each, InvalidSortSize | WrongLength) for each in findings):
+            return ConfigError(*findings)
+        return SpecError(*findings)
+
+    def _misfits(self, error: BaseException) -> list[Diagnostic]:
+        """Find the sizes and lengths in the file itself that `error` is about."""
+        line = innermost_line(error, str(self.path))
+        sizes: dict[str, Computed | ParameterDeclaration] = {
+            **self.declarations.computed,
+            **self.declarations.parameters,
+        }
+        match error:
+            case SizeError(args=(str() as name, int() as size)) if name in sizes:
+                return [InvalidSortSize(name, format_int(size), MAX_SIZE, span=sizes[name].span)]
+            case ReplacedBuiltin(args=(str() as name,)):
+                return [ReplacesBuiltin(name, span=self._change_of(name))]
+            case LengthError(args=(_, int() as size, int() as count)):
+                return [
+                    wrong_length(declared, count, size)
+                    for declared in self.declarations.parameters.values()
+                    if declared.of == "each" and declared.line == line
+                ]
+            case _:
+                return []
+
+    def _change_of(self, name: str) -> Span:
+        """Give the place where the file sets an attribute of this name, or the file."""
+        for node in ast.walk(parse(self.source)):
+            if isinstance(node, ast.Attribute) and node.attr == name:
+                return self.source.span(node)
+        return Span(self.source.path, 0, 0, 0, 0)
+
+    def _give_up(self, frame: FrameType | None, limit_s: float) -> None:
+        """Say that nothing ends the module but the end of the process, and end that."""
+        place = top_level_span(traceback.extract_stack(frame), self._source_of)
+        finding = ImportTimeout(f"{limit_s:g}", _UNHEARD, span=place)
+        print(render((finding,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
+        flush_and_exit(_REJECTED)
+
+    def _source_of(self, filename: object) -> SourceFile | None:
+        """Give the source of a file in the spec's folder, its path shown beside the spec's."""
+        if filename == str(self.path):
+            return self.source
+        if not isinstance(filename, str) or not filename.endswith(".py"):
+            return None
+        if Path(filename).is_relative_to(LIBRARY):
+            shown = Path(filename).relative_to(LIBRARY.parents[1])
+            return read_source(Path(filename), shown.as_posix())
+        if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
+            return None
+        beside = Path(self.source.path).parent / Path(filename).relative_to(self.path.parent)
+        try:
+            return read_source(Path(filename), str(beside))
+        except (ConfigError, SpecError):
+            return None

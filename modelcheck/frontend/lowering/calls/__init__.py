@@ -1,0 +1,1 @@
+"""Lower calls of helpers, constructors and intrinsics."""

@@ -1,0 +1,185 @@
+"""Resolve the callee of a call expression and dispatch to its lowering."""
+
+from __future__ import annotations
+
+import ast
+from typing import Final
+
+from modelcheck.frontend.errors.calls import (
+    ImpureCallInExpression,
+    NotAFunction,
+    StarredArgument,
+    UnsupportedBuiltin,
+    UnsupportedCall,
+)
+from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
+from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
+from modelcheck.frontend.lowering.calls import helper_calls
+from modelcheck.frontend.lowering.calls.method_calls import lower_method
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import has_effect, may_mutate
+from modelcheck.frontend.lowering.core.instances import Instance
+from modelcheck.frontend.lowering.core.messages import element_by_number
+from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.expressions.records import lower_constructor
+from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
+from modelcheck.frontend.lowering.primitives.intrinsics import INTRINSICS
+from modelcheck.frontend.lowering.primitives.iterator_builtins import lower_fromkeys
+from modelcheck.frontend.lowering.resolution.name_resolution import (
+    MISSING,
+    is_domain,
+    lookup_qualified,
+    lower_domain,
+    suggest_self_member,
+    suggestion,
+    to_import,
+)
+from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_record
+from modelcheck.frontend.syntax.api_names import REPLACEMENTS
+from modelcheck.ir.expr import Call, Expr
+from modelcheck.ir.types import Type
+from modelcheck.lang.marks import MARK
+
+_STDLIB_HINTS: Final = {
+    "random": "write `oneof(options)`: every choice is explored",
+    "copy": "write `x.copy()` for a set, dict, list or Counter; other values are never changed",
+    "typing": "import `Counter` from `collections`",
+}
+"""What to write instead of calling functions of some of Python's modules."""
+
+
+def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    """Give the value of a call.
+
+    Raises: `LoweringError` when the call is outside of the language, or has an effect: those are
+    statements.
+    """
+    result = lower_call_or_helper(node, scope, expected)
+    if isinstance(result, Call):
+        check_result(result, node, scope)
+        if has_effect(result.function):
+            does = "changes the state" if may_mutate(result.function) else "has a `require`"
+            raise LoweringError(
+                ImpureCallInExpression(ast.unparse(node.func), does, span=scope.span(node))
+            )
+    return result
+
+
+def check_result(call: Call, node: ast.Call, scope: Scope) -> None:
+    """Check that a helper whose value is used gives one.
+
+    Raises: `LoweringError` with MC228 when it gives none: an action, or a helper annotated `->
+    None`.
+    """
+    if call.function.result is not None:
+        return
+    name = ast.unparse(node.func)
+    marked = getattr(call_target(node, scope), MARK, None) is not None
+    what = "an action" if marked else "a helper annotated `-> None`"
+    instead = f"{what} is called in a statement of its own: `{name}(...)`"
+    if marked and scope.body in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
+        word = "happened" if scope.over_steps else "possible"
+        instead = f"a claim takes no step: ask `{word}({name}, ...)`"
+    raise LoweringError(VoidResultUsed(name, instead, span=scope.span(node)))
+
+
+def call_target(node: ast.Call, scope: Scope) -> object:
+    """Give the method of the spec that a call names, if it names one."""
+    part = scope.instance_of(node.func.value) if isinstance(node.func, ast.Attribute) else None
+    return getattr((part or scope.part).cls, getattr(node.func, "attr", ""), None)
+
+
+def lower_call_or_helper(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    """Give the value of a call; of a helper also where it has an effect (see `Perform`)."""
+    for argument in node.args:
+        if isinstance(argument, ast.Starred):
+            raise LoweringError(StarredArgument(span=scope.span(argument)))
+    for keyword in node.keywords:
+        if keyword.arg is None:
+            raise LoweringError(StarredArgument(span=scope.span(keyword)))
+    if isinstance(node.func, ast.Attribute):
+        part = scope.instance_of(node.func.value)
+        if part is not None:
+            _check_method(node.func, part, scope)
+    helper = helper_calls.resolve_helper(node, scope)
+    if helper is not None:
+        return helper_calls.call_helper(helper, node, scope)
+    thing = lookup_qualified(node.func, scope)
+    return (
+        _call_on_value(node, scope, expected)
+        if thing is MISSING
+        else _call_on_global(node, thing, scope, expected)
+    )
+
+
+def _not_a_record_error(cls: type, node: ast.Call, scope: Scope) -> LoweringError:
+    """Give the finding that a class of the author's is not a record, if no field has had it."""
+    try:
+        analyse_annotation(cls, scope.context, scope.span(node.func), bounded=False)
+    except LoweringError as found:
+        said = [each for each in scope.context.findings if isinstance(each, UnsupportedType)]
+        return LoweringError(None) if any(each.type == cls.__name__ for each in said) else found
+    return LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
+
+
+def _check_method(function: ast.Attribute, part: Instance, scope: Scope) -> None:
+    spec = part.cls
+    if function.attr in part.broken:
+        raise LoweringError(None)
+    if hasattr(spec, function.attr) or function.attr in {*part.fields, *part.given, *part.parts}:
+        return
+    advice = suggestion(function.attr, [name for name in dir(spec) if not name.startswith("_")])
+    if not advice.startswith("did you"):
+        advice = f"define it in the class: `def {function.attr}(self, ...)`"
+    span = scope.attribute_span(function)
+    raise LoweringError(UnknownField(function.attr, spec.__name__, advice, span=span))
+
+
+def _call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    match node.func:
+        case ast.Attribute(value=value) if isinstance(
+            lookup_qualified(value, scope), type
+        ) and not is_domain(lookup_qualified(value, scope)):
+            if lookup_qualified(value, scope) is dict and node.func.attr == "fromkeys":
+                return lower_fromkeys(node, scope, expected)
+            raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
+        case ast.Attribute():
+            return lower_method(node, node.func, scope, expected)
+        case ast.Name(id=name) if name not in scope.locals:
+            advice = suggestion(name, [each for each in scope.unit.namespace if each[0] != "_"])
+            meant = suggest_self_member(name, scope)
+            if meant is not None:
+                advice = f"write `{meant}`"
+            elif word := to_import(name):
+                advice = word
+            elif not advice.startswith("did you"):
+                advice = f"define it as a method, or as a function of the module: `def {name}(...)`"
+                advice = REPLACEMENTS.get(name, advice)
+            raise LoweringError(UnknownName(name, advice, span=scope.span(node.func)))
+        case _:
+            raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
+
+
+def _call_on_global(node: ast.Call, thing: object, scope: Scope, expected: Type | None) -> Expr:
+    name = ast.unparse(node.func)
+    for known, lower in (*INTRINSICS, *BUILTINS):
+        if thing is known:
+            return lower(node, scope, expected)
+    if is_domain(thing):
+        of = lower_domain(thing, scope, scope.span(node.func)).of
+        raise LoweringError(element_by_number(of, scope.span(node)))
+    if is_record(thing):
+        return lower_constructor(thing, node, scope)
+    for builtin, instead in UNSUPPORTED_BUILTINS:
+        if thing is builtin:
+            raise LoweringError(UnsupportedBuiltin(name, instead, span=scope.span(node)))
+    if scope.context.loaded.source_of(getattr(thing, "__module__", "")):
+        if isinstance(thing, type):
+            raise _not_a_record_error(thing, node, scope)
+        raise LoweringError(NotAFunction(name, span=scope.span(node)))
+    library = getattr(thing, "__module__", None) or getattr(
+        getattr(thing, "__self__", None), "__module__", ""
+    )
+    if library in _STDLIB_HINTS:
+        raise LoweringError(UnsupportedCall(name, _STDLIB_HINTS[library], span=scope.span(node)))
+    raise LoweringError(UnsupportedCall(name, span=scope.span(node)))

@@ -1,0 +1,77 @@
+"""Lower a function definition to an IR function."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+
+from modelcheck.frontend.errors.statements import MissingReturn, ShadowedConstant
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.assigned_names import first_bindings, function_locals
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.resolution.name_resolution import constant_meaning
+from modelcheck.frontend.lowering.resolution.source_lookup import docstring_of
+from modelcheck.ir.expr import Expr
+from modelcheck.ir.stmt import Function, Parameter
+from modelcheck.ir.types import Type
+from modelcheck.lang import Component
+
+
+def _shadowed_globals(definition: ast.FunctionDef, scope: Scope) -> Iterator[ShadowedConstant]:
+    """Find the first local of each name that means a value in the whole module (MC283)."""
+    for name, node in first_bindings(definition):
+        meaning = constant_meaning(name, scope)
+        if meaning is not None:
+            yield ShadowedConstant(name, meaning, definition.name, span=scope.span(node))
+
+
+def _has_diagnostic(node: ast.stmt, scope: Scope) -> bool:
+    span = scope.span(node)
+    return any(
+        span.path == each.span.path and span.line <= each.span.line <= span.end_line
+        for each in scope.context.findings
+    )
+
+
+def _qualified_name(definition: ast.FunctionDef, scope: Scope) -> str:
+    """Give the name by which the spec knows a body: `links.send` for one of a component."""
+    of_component = scope.owner is not None and issubclass(scope.owner, Component)
+    return scope.part.path(definition.name) if of_component else definition.name
+
+
+def lower_function(
+    definition: ast.FunctionDef,
+    parameters: tuple[tuple[str, Type], ...],
+    result: Type | None,
+    scope: Scope,
+    domains: dict[str, Expr] | None = None,
+) -> Function:
+    """Give the function, its body lowered in `scope`; findings go to the scope's context.
+
+    `result` is what it returns, `None` for nothing; `domains` bounds record parameters.
+    """
+    scope.parameters = frozenset(name for name, _ in parameters)
+    scope.result = result
+    scope.own = function_locals(definition) - scope.parameters
+    scope.statements = definition.body
+    for finding in _shadowed_globals(definition, scope):
+        scope.report(finding)
+    for name, type_ in parameters:
+        scope.declare(name, type_)
+    body, falls_through = dispatch.lower_block(definition.body, scope)
+    if result is not None and falls_through and not _has_diagnostic(definition.body[-1], scope):
+        span = scope.unit.source.name_span(definition)
+        scope.report(MissingReturn(definition.name, span=span))
+    spans = {each.arg: scope.span(each) for each in definition.args.args}
+    bounded = domains or {}
+    return Function(
+        _qualified_name(definition, scope),
+        tuple(
+            Parameter(name, type_, bounded.get(name), span=spans[name])
+            for name, type_ in parameters
+        ),
+        body,
+        result,
+        doc=docstring_of(definition),
+        span=scope.unit.source.name_span(definition),
+    )

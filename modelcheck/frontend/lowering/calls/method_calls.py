@@ -1,0 +1,159 @@
+"""Resolve and lower method calls by the type of the receiver."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from typing import Final
+
+from modelcheck.frontend.errors.calls import MutationInExpression, UnknownMethod
+from modelcheck.frontend.errors.typing import NotNarrowed
+from modelcheck.frontend.lowering.calls import helper_calls
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.messages import (
+    collection_name,
+    format_type,
+    format_type_with_article,
+)
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.records import lower_record_update
+from modelcheck.frontend.lowering.primitives import counters, dicts, lists, sets
+from modelcheck.frontend.lowering.resolution.name_resolution import suggestion
+from modelcheck.ir.expr import Expr
+from modelcheck.ir.types import BagType, ListType, MapType, RecordType, SetType, Type, UnionType
+from modelcheck.ir.values import is_tuple
+
+
+def lower_method(
+    node: ast.Call, function: ast.Attribute, scope: Scope, expected: Type | None
+) -> Expr:
+    """Give the value of `operand.method(...)`.
+
+    Raises: `LoweringError` when the operand's type has no such method, or the method changes it.
+    """
+    del expected
+    operand = dispatch.lower_expr(function.value, scope)
+    name = function.attr
+    if isinstance(operand.type, RecordType) and not is_tuple(operand.type.name):
+        if name == "_replace" and not operand.type.by_class:
+            return lower_record_update(operand, operand.type, node, scope)
+        cls = scope.context.classes[operand.type.name]
+        helper = helper_calls.record_helper(operand, cls, name, scope)
+        if helper is not None:
+            return helper_calls.call_helper(helper, node, scope)
+    value = _value(name, operand, node, scope)
+    if value is not None:
+        return value
+    if name in mutating_methods(operand.type):
+        raise mutation_in_expression_error(node, scope)
+    raise unknown_method(operand.type, function, scope)
+
+
+def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
+    """Give the finding that a call changes its operand where a value is needed."""
+    function = node.func
+    if not isinstance(function, ast.Attribute):
+        return LoweringError(None)
+    text = ast.unparse(node)
+    instead = f"write it as a statement of its own, `{text}`"
+    if function.attr == "pop":
+        instead = f"take the value in a statement of its own before: `x = {text}`"
+    if function.attr == "setdefault":
+        instead = f"write `{text}` as a statement of its own before, and then read the key"
+    what = ast.unparse(function.value)
+    span = scope.attribute_span(function)
+    return LoweringError(MutationInExpression(function.attr, what, instead, span=span))
+
+
+def mutating_methods(type_: Type) -> tuple[str, ...]:
+    """Give the names of the methods that change a value of this type in place."""
+    match type_:
+        case SetType(frozen=False):
+            return tuple(sets.MUTATING_METHODS)
+        case MapType(frozen=False):
+            return tuple(dicts.MUTATING_METHODS)
+        case ListType():
+            return tuple(lists.MUTATING_METHODS)
+        case BagType():
+            return tuple(counters.MUTATING_METHODS)
+        case _:
+            return ()
+
+
+def _pure_methods(type_: Type) -> tuple[str, ...]:
+    """Give the names of the methods that give a value."""
+    match type_:
+        case SetType():
+            return tuple(sets.PURE_METHODS)
+        case MapType():
+            return tuple(dicts.PURE_METHODS)
+        case ListType():
+            return tuple(lists.PURE_METHODS)
+        case BagType():
+            return tuple(counters.PURE_METHODS)
+        case _:
+            return ()
+
+
+def unknown_method(type_: Type, function: ast.Attribute, scope: Scope) -> LoweringError:
+    """Give the finding that values of this type have no such method."""
+    span = scope.attribute_span(function)
+    if isinstance(type_, UnionType):
+        what = f"a method `{function.attr}`"
+        return LoweringError(NotNarrowed(format_type(type_), what, span=scope.span(function.value)))
+    known = [*_pure_methods(type_), *mutating_methods(type_)]
+    advice = _SPECIAL.get((collection_name(type_), function.attr))
+    if advice is None:
+        advice = suggestion(function.attr, known)
+        if not advice.startswith("did you"):
+            advice = f"it has {', '.join(known)}" if known else "it has no methods"
+    return LoweringError(
+        UnknownMethod(format_type_with_article(type_), function.attr, advice, span=span)
+    )
+
+
+_SPECIAL: Final[Mapping[tuple[str, str], str]] = {
+    ("set", "pop"): "sets have no order: choose with `oneof(...)`, then `remove` it",
+    ("dict", "popitem"): "dicts have no order: choose a key with `oneof(...)`, then `pop` it",
+    ("Counter", "elements"): "loop over the elements, and count with `bag[x]`",
+    ("Counter", "most_common"): "compare the counts: `bag[x]`",
+    ("Counter", "subtract"): "write `bag[x] -= n`, which is checked, or `bag - other`",
+    ("set", "append"): "sets have no order: write `add`",
+    ("list", "add"): "write `append`, or declare a `set`",
+    ("list", "push"): "write `append`",
+    ("list", "reverse"): "assign `list(reversed(items))`",
+}
+
+
+def _value(name: str, operand: Expr, node: ast.Call, scope: Scope) -> Expr | None:
+    """Give what the reading method `name` gives; `None` if the type has no such method."""
+    match operand.type:
+        case SetType() as type_ if name in sets.PURE_METHODS:
+            return sets.PURE_METHODS[name](operand, type_, node, scope)
+        case MapType() as type_ if name in dicts.PURE_METHODS:
+            return dicts.PURE_METHODS[name](operand, type_, node, scope)
+        case ListType() as type_ if name in lists.PURE_METHODS:
+            return lists.PURE_METHODS[name](operand, type_, node, scope)
+        case BagType() as type_ if name in counters.PURE_METHODS:
+            return counters.PURE_METHODS[name](operand, type_, node, scope)
+        case _:
+            return None
+
+
+def lower_mutating_method(name: str, now: Expr, node: ast.Call, scope: Scope) -> Expr | None:
+    """Give the value after the change that the method `name` makes; `None` if it makes none.
+
+    Raises: `LoweringError` when its arguments do not fit.
+    """
+    match now.type:
+        case SetType(frozen=False) as type_ if name in sets.MUTATING_METHODS:
+            return sets.MUTATING_METHODS[name](now, type_, node, scope)
+        case MapType(frozen=False) as type_ if name in dicts.MUTATING_METHODS:
+            return dicts.MUTATING_METHODS[name](now, type_, node, scope)
+        case ListType() as type_ if name in lists.MUTATING_METHODS:
+            return lists.MUTATING_METHODS[name](now, type_, node, scope)
+        case BagType() as type_ if name in counters.MUTATING_METHODS:
+            return counters.MUTATING_METHODS[name](now, type_, node, scope)
+        case _:
+            return None

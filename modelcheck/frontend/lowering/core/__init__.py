@@ -1,0 +1,1 @@
+"""Contexts, scopes and type narrowing shared by all lowering code."""

@@ -1,0 +1,69 @@
+"""Effect queries on IR: nondeterministic choice, mutation and guards."""
+
+from __future__ import annotations
+
+from modelcheck.ir.expr import Call, Expr, OneOf
+from modelcheck.ir.stmt import (
+    Assign,
+    CallStmt,
+    FieldPlace,
+    For,
+    Function,
+    If,
+    KeyPlace,
+    LocalPlace,
+    Place,
+    Require,
+    Stmt,
+)
+from modelcheck.ir.traversal import walk
+
+
+def is_nondeterministic(node: Expr | Stmt) -> bool:
+    """Tell whether evaluating the node may make a choice."""
+    for each in walk(node):
+        if isinstance(each, OneOf):
+            return True
+        if isinstance(each, Call) and any(
+            is_nondeterministic(inner) for inner in each.function.body
+        ):
+            return True
+    return False
+
+
+def root_of(place: Place) -> FieldPlace | LocalPlace:
+    """Give the field or local that a place is in."""
+    return root_of(place.base) if isinstance(place, KeyPlace) else place
+
+
+def has_effect(function: Function) -> bool:
+    """Tell whether the helper may change the state or its arguments, or disable the step."""
+    return _any_statement(function, guards=True)
+
+
+def may_mutate(function: Function) -> bool:
+    """Tell whether the helper, or one that it runs, may change the state or its arguments."""
+    return _any_statement(function, guards=False)
+
+
+def _any_statement(function: Function, *, guards: bool) -> bool:
+    parameters = {parameter.name for parameter in function.parameters}
+    return any(_effect(statement, parameters, guards=guards) for statement in function.body)
+
+
+def _effect(statement: Stmt, parameters: set[str], *, guards: bool) -> bool:
+    match statement:
+        case Assign(place=place, in_place=in_place):
+            root = root_of(place)
+            changed = in_place or isinstance(place, KeyPlace)
+            return isinstance(root, FieldPlace) or (changed and root.name in parameters)
+        case Require():
+            return guards
+        case CallStmt(call=call):
+            return guards or may_mutate(call.function)
+        case If(then=then, otherwise=otherwise):
+            return any(_effect(each, parameters, guards=guards) for each in (*then, *otherwise))
+        case For(body=body):
+            return any(_effect(each, parameters, guards=guards) for each in body)
+        case _:
+            return False

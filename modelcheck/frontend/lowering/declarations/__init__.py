@@ -1,0 +1,1 @@
+"""Lower the declarations of a spec class: fields, actions and claims."""

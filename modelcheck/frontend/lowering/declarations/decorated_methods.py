@@ -1,0 +1,353 @@
+"""Lower `@init`, actions and claims, and infer the domains of their parameters."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterable, Iterator
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from functools import wraps
+from operator import attrgetter
+from types import CodeType
+from typing import Final, cast
+
+from modelcheck.frontend.errors.classes import (
+    ReservedMethod,
+    UnboundedParameter,
+    UnknownActor,
+    WrongSignature,
+)
+from modelcheck.frontend.errors.loading import InvalidDecoratorArguments
+from modelcheck.frontend.errors.typing import UnsupportedParameter
+from modelcheck.frontend.lowering.calls import functions
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.messages import format_type, mismatch
+from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import annotations_of
+from modelcheck.frontend.lowering.resolution.class_members import Method
+from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.frontend.lowering.resolution.source_lookup import (
+    check_positional_parameters,
+    decorator_argument_span,
+    qualified_name,
+)
+from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
+from modelcheck.ir.bit_width import cardinality
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
+from modelcheck.ir.expr import Expr
+from modelcheck.ir.module import Action, Claim
+from modelcheck.ir.stmt import Function
+from modelcheck.ir.type_relations.accessors import try_element_type, union_members
+from modelcheck.ir.types import (
+    BOOL,
+    NEVER,
+    BoolType,
+    EnumType,
+    IntType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+)
+from modelcheck.lang import require
+from modelcheck.lang.marks import Mark
+from modelcheck.passes.stuttering import is_step_dependent
+
+PyDomain = Callable[..., Iterable[object]]
+"""The container of a record parameter, as a function of the instance and earlier arguments."""
+
+_MAX_POWERSET_BASE: Final = 12
+"""Of how many elements all subsets are tried, as values of a parameter."""
+
+_WITHOUT_PARAMETERS: Final = {ClaimKind.FINAL, ClaimKind.ASSUME, ClaimKind.CONSTRAINT}
+
+
+@dataclass(frozen=True)
+class LoweredAction:
+    """An action, and the containers of its record parameters as CPython evaluates them."""
+
+    action: Action
+    domains: dict[tuple[str, str], PyDomain]
+
+
+def scope_of(
+    method: Method, context: LoweringContext, body: FunctionKind, *, over_steps: bool = False
+) -> Scope:
+    """Give the scope in which a marked method's body is lowered.
+
+    Raises: `LoweringError` when the method does not take `self`, or takes more than plain
+    parameters.
+    """
+    given = check_positional_parameters(method.definition, method.unit, is_method=True)
+    if given.defaults:
+        problem = f"`{method.name}` has a parameter with a default"
+        instead = "leave the default out: every value of the parameter is tried"
+        raise LoweringError(
+            WrongSignature(problem, instead, span=method.unit.span(given.defaults[0]))
+        )
+    return Scope(
+        context,
+        method.part,
+        method.unit,
+        body,
+        method.owner,
+        given.args[0].arg,
+        over_steps=over_steps,
+        calls=(method.part.path(qualified_name(method.function)),),
+    )
+
+
+def lower_init(method: Method, context: LoweringContext) -> Function:
+    """Give the body that makes the initial states.
+
+    Raises: `LoweringError` when it takes parameters.
+    """
+    scope = scope_of(method, context, FunctionKind.INIT)
+    parameters = parameters_of(method, context, None)
+    if parameters:
+        problem = f"`{method.name}` is marked @init and takes parameters"
+        instead = "choose inside of it: `x = oneof(...)`"
+        raise LoweringError(WrongSignature(problem, instead, span=method.span))
+    return functions.lower_function(method.definition, (), None, scope)
+
+
+def lower_action(method: Method, mark: Mark, context: LoweringContext) -> LoweredAction:
+    """Give an action.
+
+    Raises: `LoweringError` when its parameters are not bounded.
+    """
+    scope = scope_of(method, context, FunctionKind.STEP)
+    parameters = parameters_of(method, context, None)
+    leading = _domains_from_guards(method, dict(parameters), scope)
+    for name, type_ in parameters:
+        if name not in leading:
+            check_enumerable(name, type_, method, records=True)
+    domains = {name: expr for name, (_, expr) in leading.items()}
+    function = functions.lower_function(method.definition, parameters, None, scope, domains)
+    sorts = [name for name, type_ in parameters if isinstance(type_, SortType)]
+    by = mark.by
+    actor = by if by is not None and " " in by else None
+    if by is not None and actor is None and not _is_parameter_path(by, dict(parameters)):
+        decorators = method.definition.decorator_list
+        span = decorator_argument_span(decorators, by, method.unit.source) or method.span
+        context.report(UnknownActor(by, method.name, span=span))
+    _check_fairness(mark.fair, method, context)
+    named = replace(function, name=method.path)
+    acting = None if actor else by or (sorts[0] if sorts else None)
+    action = Action(named, mark.fair, acting, mark.fault, actor, mark.hears)
+    return LoweredAction(action, _compiled(method, leading))
+
+
+def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:
+    """Check that `path` is a parameter, or a field that each of its values has: `m.node`."""
+    parameter, *fields = path.split(".")
+    types = [parameters.get(parameter)]
+    for name in fields:
+        types = [
+            option.field_type(name) if isinstance(option, RecordType) else None
+            for type_ in types
+            for option in union_members(type_ or NEVER)
+        ]
+    return None not in types and all(name.isidentifier() for name in fields)
+
+
+def _check_fairness(fair: object, method: Method, context: LoweringContext) -> None:
+    """Report a fairness that there is not; type checkers would, but nobody has to run them."""
+    if fair not in {None, "weak", "strong"}:
+        span = decorator_argument_span(
+            method.definition.decorator_list, str(fair), method.unit.source
+        )
+        problem = f"`fair` is `{fair}`, and an action is fair in no such way"
+        instead = 'write `fair="weak"` or `fair="strong"`, or leave it out'
+        context.report(InvalidDecoratorArguments(problem, instead, span=span or method.span))
+
+
+def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Claim:
+    """Give a claim.
+
+    Raises: `LoweringError` when its parameters cannot be enumerated, or it is called as what every
+    spec is asked (MC165): results tell claims by name.
+    """
+    if method.path in IMPLICIT_CLAIMS:
+        problem = "what results call something that every spec is asked"
+        instead = "give the claim another name: `mc` tells claims by theirs"
+        raise LoweringError(ReservedMethod(method.name, problem, instead, span=method.span))
+    may_look_back = kind in {ClaimKind.STEP_INVARIANT, ClaimKind.COVER, ClaimKind.CONSTRAINT}
+    body = FunctionKind.STEP_CLAIM if kind is ClaimKind.STEP_INVARIANT else FunctionKind.CLAIM
+    scope = scope_of(method, context, body, over_steps=may_look_back)
+    parameters = parameters_of(method, context, bool)
+    if parameters and kind in _WITHOUT_PARAMETERS:
+        problem = f"`{method.name}` is marked @{kind.value} and takes parameters"
+        instead = "quantify inside of it: `all(... for p in Process)`"
+        raise LoweringError(WrongSignature(problem, instead, span=method.span))
+    for name, type_ in parameters:
+        check_enumerable(name, type_, method, records=False)
+    function = functions.lower_function(method.definition, parameters, BOOL, scope)
+    over_steps = kind is ClaimKind.STEP_INVARIANT or is_step_dependent(function)
+    lemma = method.mark is not None and method.mark.lemma
+    within = method.mark is not None and method.mark.within
+    return Claim(kind, replace(function, name=method.path), over_steps, lemma, within)
+
+
+def parameters_of(
+    method: Method, context: LoweringContext, returns: type | None
+) -> tuple[tuple[str, Type], ...]:
+    """Give the parameters of a marked method, which must be annotated to return `returns`.
+
+    Raises: `LoweringError` when it is not, or a parameter has no type.
+    """
+    annotations = annotations_of(method.function, context)
+    if annotations.get("return", ...) is not returns:
+        result = "None" if returns is None else returns.__name__
+        problem = f"`{method.name}` must be annotated to return `{result}`"
+        instead = f"write `def {method.name}(self, ...) -> {result}:`"
+        raise LoweringError(WrongSignature(problem, instead, span=method.span))
+    found: list[tuple[str, Type]] = []
+    for each in method.definition.args.args[1:]:
+        span = method.unit.span(each)
+        if each.annotation is None:
+            problem = f"the parameter `{each.arg}` of `{method.name}` has no type"
+            instead = f"write `{each.arg}: Type`: its values are all that the type has"
+            raise LoweringError(WrongSignature(problem, instead, span=span))
+        where = method.unit.span(each.annotation)
+        annotation, known = annotations[each.arg], method.part.variables
+        type_ = analyse_annotation(annotation, context, where, bounded=True, variables=known)
+        found.append((each.arg, type_))
+    return tuple(found)
+
+
+def check_enumerable(name: str, type_: Type, method: Method, *, records: bool) -> None:
+    """Make sure that a parameter has values to try; of a record only where `records` says so.
+
+    Raises: `LoweringError` when it has not.
+    """
+    span = next(method.unit.span(each) for each in method.definition.args.args if each.arg == name)
+    for option in union_members(type_):
+        match option:
+            case BoolType() | EnumType() | SortType() | IntType() | NoneType():
+                pass
+            case SetType(element, frozen=True) if _is_powerset_enumerable(element):
+                pass
+            case RecordType() if records:
+                raise LoweringError(UnboundedParameter(name, format_type(type_), span=span))
+            case RecordType():
+                instead = (
+                    "only actions have records as parameters: in a claim, write "
+                    f"`all(... for {name} in ... if ...)`, or `any(...)`"
+                )
+                raise LoweringError(
+                    UnsupportedParameter(name, format_type(type_), instead, span=span)
+                )
+            case SetType(element=element, frozen=False) if _is_powerset_enumerable(element):
+                instead = (
+                    f"write `{name}: frozenset[{format_type(element)}]`: every subset is tried"
+                )
+                raise LoweringError(
+                    UnsupportedParameter(name, format_type(type_), instead, span=span)
+                )
+            case _:
+                instead = (
+                    "parameters are sorts, enums, `bool`, bounded integers, unions of these, "
+                    f"sets of up to {_MAX_POWERSET_BASE} of them, and, in actions, records"
+                )
+                raise LoweringError(
+                    UnsupportedParameter(name, format_type(type_), instead, span=span)
+                )
+
+
+def _is_powerset_enumerable(element: Type) -> bool:
+    """Tell whether every set of such elements can be tried."""
+    kinds = BoolType, EnumType, SortType, IntType, NoneType
+    is_listed = all(isinstance(each, kinds) for each in union_members(element))
+    return is_listed and cardinality(element) <= _MAX_POWERSET_BASE
+
+
+def _domains_from_guards(
+    method: Method, parameters: dict[str, Type], scope: Scope
+) -> dict[str, tuple[ast.expr, Expr]]:
+    """Give, for record parameters, the container that a leading `require(m in ...)` names."""
+    with scope.bound({}):
+        found: dict[str, tuple[ast.expr, Expr]] = {}
+        names = list(parameters)
+        for member, container in _membership_guards(method.definition.body, scope):
+            name = member.id
+            if name not in parameters or name in found:
+                continue
+            if not any(
+                isinstance(option, RecordType) for option in union_members(parameters[name])
+            ):
+                continue
+            earlier = {each: parameters[each] for each in names[: names.index(name)]}
+            scope.locals = dict(earlier)
+            scope.assigned = set(earlier)
+            lowered = lower_iterable(container, scope)
+            element = try_element_type(lowered.type) or NEVER
+            if not set(union_members(parameters[name])) <= set(union_members(element)):
+                where = scope.span(member)
+                raise LoweringError(mismatch(element, parameters[name], where))
+            # What is chosen inside of a step bounds nothing outside of it.
+            if not is_nondeterministic(lowered):
+                found[name] = (container, lowered)
+        return found
+
+
+def _membership_guards(body: list[ast.stmt], scope: Scope) -> Iterator[tuple[ast.Name, ast.expr]]:
+    """Give the tests `name in container` that the guards at the start of a body begin with."""
+    for statement in body:
+        match statement:
+            case ast.Expr(value=ast.Constant()):
+                continue
+            case ast.Expr(value=ast.Call(func=function, args=[condition])):
+                if lookup_qualified(function, scope) is not require:
+                    return
+                tests = condition.values if isinstance(condition, ast.BoolOp) else [condition]
+                if isinstance(condition, ast.BoolOp) and isinstance(condition.op, ast.Or):
+                    return
+                for test in tests:
+                    match test:
+                        case ast.Compare(
+                            left=ast.Name() as member, ops=[ast.In()], comparators=[container]
+                        ):
+                            yield member, container
+                        case _:
+                            pass
+            case _:
+                return
+
+
+def _compiled(
+    method: Method, leading: dict[str, tuple[ast.expr, Expr]]
+) -> dict[tuple[str, str], PyDomain]:
+    names = [each.arg for each in method.definition.args.args]
+    domains: dict[tuple[str, str], PyDomain] = {}
+    for name, (container, _) in leading.items():
+        earlier = [ast.arg(each) for each in names[: names.index(name)]]
+        arguments = ast.arguments([], earlier, None, [], [], None, [])
+        function = canonicalise_iteration(
+            ast.Expression(ast.Lambda(arguments, deepcopy(container)))
+        )
+        code = compile(ast.fix_missing_locations(function), f"<domain of {name}>", "eval")
+        domains[method.path, name] = _function(code, method)
+    return domains
+
+
+def _function(code: CodeType, method: Method) -> PyDomain:
+    namespace = dict(method.unit.namespace)
+    function = cast("PyDomain", eval(code, namespace))  # noqa: S307  # the author's own expression
+    wiring = method.part.wiring
+    return function if wiring is None else _of_component(wiring.path, function)
+
+
+def _of_component(path: str, function: PyDomain) -> PyDomain:
+    """Give the function of the spec's instance, for one of the component's."""
+    component = attrgetter(path)
+
+    @wraps(function)
+    def domain(instance: object, *arguments: object) -> Iterable[object]:
+        return function(component(instance), *arguments)
+
+    return domain

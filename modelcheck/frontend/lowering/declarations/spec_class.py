@@ -1,0 +1,119 @@
+"""Lower each method of a spec class by its decorator, recovering from errors.
+
+What is wrong in one method is kept, and the next is read.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from modelcheck.frontend.errors.classes import NoActions, NoInit, SeveralInits
+from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.frontend.lowering.calls import helper_calls
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.declarations.decorated_methods import (
+    PyDomain,
+    lower_action,
+    lower_claim,
+    lower_init,
+)
+from modelcheck.frontend.lowering.declarations.temporal_claims import (
+    check_formula_helper,
+    lower_fairness,
+    lower_temporal,
+)
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import returns_formula
+from modelcheck.frontend.lowering.resolution.class_members import Members
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Action, Claim
+from modelcheck.ir.stmt import Function
+from modelcheck.ir.temporal import FairnessConstraint, Temporal
+from modelcheck.lang.marks import Mark, Role
+
+_KINDS: Final = {Role(each.value): each for each in ClaimKind if each.has_decorator}
+
+
+def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext) -> Function | None:
+    """Give what sets the fields of the spec; without it, or with several, there is a finding."""
+    inits = members.with_role(Role.INIT)
+    if not inits:
+        if not context.root.broken:
+            context.report(NoInit(spec.name, span=spec.span))
+        return None
+    (first, _), *others = inits
+    if others:
+        names = ", ".join(f"`{each.name}`" for each, _ in inits)
+        context.report(SeveralInits(spec.name, names, span=others[0][0].span))
+    try:
+        return lower_init(first, context)
+    except LoweringError as found:
+        context.keep(found)
+        return None
+
+
+def lower_actions(
+    members: Members, spec: SpecClass, context: LoweringContext
+) -> tuple[tuple[Action, ...], dict[tuple[str, str], PyDomain]]:
+    """Give the actions of the spec, and the domains of their parameters, by both names."""
+    actions: list[Action] = []
+    domains: dict[tuple[str, str], PyDomain] = {}
+    marked = members.with_role(Role.ACTION)
+    if not marked and not context.root.broken:
+        context.report(NoActions(spec.name, span=spec.span))
+    for method, mark in marked:
+        try:
+            lowered = lower_action(method, mark, context)
+        except LoweringError as found:
+            context.keep(found)
+            continue
+        actions.append(lowered.action)
+        domains |= lowered.domains
+    return tuple(actions), domains
+
+
+def lower_claims(members: Members, context: LoweringContext) -> tuple[Claim, ...]:
+    """Give the claims of the spec, in the order of the source."""
+    claims: list[Claim] = []
+    for method in members.methods:
+        kind = _KINDS.get(method.mark.role) if method.mark else None
+        if kind is None:
+            continue
+        try:
+            claims.append(lower_claim(method, kind, context))
+        except LoweringError as found:
+            context.keep(found)
+    return tuple(claims)
+
+
+def lower_temporal_claims(
+    members: Members, context: LoweringContext
+) -> tuple[tuple[Temporal, ...], tuple[FairnessConstraint, ...]]:
+    """Give the claims about whole runs, and the sets of steps that runs are fair to."""
+    claims: list[Temporal] = []
+    sets: list[FairnessConstraint] = []
+    for method in members.methods:
+        try:
+            match method.mark:
+                case Mark(role=Role.TEMPORAL):
+                    claims.append(lower_temporal(method, context))
+                case Mark(role=Role.FAIR) as mark:
+                    sets.append(lower_fairness(method, mark, context))
+                case _:
+                    pass
+        except LoweringError as found:
+            context.keep(found)
+    return tuple(claims), tuple(sets)
+
+
+def check_unused_helpers(members: Members, context: LoweringContext) -> None:
+    """Read helpers that nothing calls as well: what is wrong in them is wrong."""
+    called = {key[0] for key in context.functions}
+    for method in members.methods:
+        if method.mark is None and method.function not in called:
+            try:
+                if returns_formula(method.function, context):
+                    check_formula_helper(method, context)
+                else:
+                    helper_calls.lower_uncalled(method, context)
+            except LoweringError as found:
+                context.keep(found)

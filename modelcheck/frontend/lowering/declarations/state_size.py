@@ -1,0 +1,35 @@
+"""Reject specs whose state vector exceeds the size limit."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from modelcheck.frontend.errors.typing import StateTooLarge
+from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.frontend.lowering.core.context import LoweringContext
+from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width
+from modelcheck.ir.module import Field
+
+STATE_LIMIT_BITS: Final = 8 << 20
+"""A state of 1 MiB would fill any memory after some thousands."""
+
+
+def check_state_size(fields: Sequence[Field], spec: SpecClass, context: LoweringContext) -> None:
+    """Report a state that is larger than the limit, at its largest field."""
+    sizes = [(bit_width(each.type), each) for each in fields]
+    total = min(sum(size for size, _ in sizes), SATURATION_LIMIT)
+    if total > STATE_LIMIT_BITS:
+        share, largest = max(sizes, key=lambda pair: pair[0])
+        words = (_size(total), largest.name, _size(share), _size(STATE_LIMIT_BITS))
+        context.report(StateTooLarge(spec.name, *words, span=largest.span))
+
+
+def _size(count: int) -> str:
+    if count >= SATURATION_LIMIT:
+        return f"more than {SATURATION_LIMIT:,} bits"
+    units = [("GiB", 33), ("MiB", 23), ("KiB", 13)]
+    for unit, shift in units:
+        if count >> shift:
+            return f"{count:,} bits ({count / (1 << shift):,.1f} {unit})"
+    return f"{count:,} bits"

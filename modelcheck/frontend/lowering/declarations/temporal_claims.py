@@ -1,0 +1,107 @@
+"""Lower `@temporal` claims and `@fair` fairness constraints."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from modelcheck.frontend.errors.classes import ReservedMethod
+from modelcheck.frontend.errors.loading import InvalidDecoratorArguments
+from modelcheck.frontend.lowering.calls import functions
+from modelcheck.frontend.lowering.calls.helper_calls import standalone_signature
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.core.scope import FunctionKind
+from modelcheck.frontend.lowering.declarations.decorated_methods import (
+    check_enumerable,
+    parameters_of,
+    scope_of,
+)
+from modelcheck.frontend.lowering.declarations.temporal_formulas import lower_formula
+from modelcheck.frontend.lowering.resolution.class_members import Method
+from modelcheck.frontend.lowering.resolution.source_lookup import (
+    decorator_argument_span,
+    docstring_of,
+)
+from modelcheck.ir.claims import IMPLICIT_CLAIMS
+from modelcheck.ir.stmt import Function, Parameter
+from modelcheck.ir.temporal import FairnessConstraint, Temporal
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.types import BOOL, RecordType, Type
+from modelcheck.lang.formulas import Formula
+from modelcheck.lang.marks import Mark
+
+_KINDS: Final = ("weak", "strong")
+
+
+def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
+    """Give a claim about whole runs.
+
+    Raises: `LoweringError` when its parameters cannot be enumerated, or it does not return a
+    formula.
+    """
+    if method.path in IMPLICIT_CLAIMS:
+        problem = "what results call something that every spec is asked"
+        instead = "give the claim another name: `mc` tells claims by theirs"
+        raise LoweringError(ReservedMethod(method.name, problem, instead, span=method.span))
+    scope = scope_of(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
+    parameters = parameters_of(method, context, Formula)
+    for name, type_ in parameters:
+        check_enumerable(name, type_, method, records=False)
+        scope.declare(name, type_)
+    conditions: list[Function] = []
+    formula = lower_formula(method.definition, scope, conditions.append)
+    return Temporal(
+        method.path,
+        tuple(Parameter(name, type_) for name, type_ in parameters),
+        formula,
+        tuple(conditions),
+        doc=docstring_of(method.definition),
+        span=method.span,
+    )
+
+
+def check_formula_helper(method: Method, context: LoweringContext) -> None:
+    """Read a method that returns a formula and is not a claim, for its findings.
+
+    Raises: `LoweringError` when there is one.
+    """
+    read = standalone_signature(method, context)
+    if read is not None:
+        parameters, _, scope = read
+        for name, type_ in parameters:
+            scope.declare(name, type_)
+        lower_formula(method.definition, scope, lambda _: None)
+
+
+def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> FairnessConstraint:
+    """Give the sets of steps that a method tells, one for each value of its parameters.
+
+    Raises: `LoweringError` when these cannot be enumerated, or there is no fairness of its kind.
+    """
+    kind = mark.fair
+    if kind is None or kind not in _KINDS:
+        span = decorator_argument_span(
+            method.definition.decorator_list, str(kind), method.unit.source
+        )
+        problem = f"`@fair` takes `{kind}`, and a run is fair to nothing in such a way"
+        instead = 'write `@fair("weak")` or `@fair("strong")`'
+        raise LoweringError(InvalidDecoratorArguments(problem, instead, span=span or method.span))
+    scope = scope_of(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
+    parameters = parameters_of(method, context, bool)
+    for name, type_ in parameters:
+        _check_enumerable(name, type_, method)
+    function = functions.lower_function(method.definition, parameters, BOOL, scope)
+    return FairnessConstraint(kind, replace(function, name=method.path))
+
+
+def _check_enumerable(name: str, type_: Type, method: Method) -> None:
+    """Make sure that a parameter has values to try, a record one for each of its parts' values.
+
+    Raises: `LoweringError` when it has not.
+    """
+    for option in union_members(type_):
+        if isinstance(option, RecordType):
+            for _, part in option.fields:
+                _check_enumerable(name, part, method)
+        else:
+            check_enumerable(name, option, method, records=False)

@@ -1,0 +1,33 @@
+"""Check that the `breaks` list of a variant names existing claims."""
+
+from __future__ import annotations
+
+from modelcheck.frontend.errors.classes import UnknownClaim
+from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.frontend.lowering.core.context import LoweringContext
+from modelcheck.frontend.lowering.resolution.class_members import Members
+from modelcheck.frontend.lowering.resolution.source_lookup import decorator_argument_span
+from modelcheck.ir.claims import IMPLICIT_CLAIMS
+from modelcheck.lang.marks import Role
+from modelcheck.source.spelling import did_you_mean
+
+
+def check_variant(spec: SpecClass, members: Members, context: LoweringContext) -> None:
+    """Report each name in `breaks` that no claim of the variant has."""
+    if spec.variant is None:
+        return
+    known = [each.path for each, _ in members.with_role(Role.INVARIANT)]
+    known += [each.name for each, _ in members.with_role(Role.STEP_INVARIANT)]
+    known += [each.name for each, _ in members.with_role(Role.TEMPORAL)]
+    known += [each.name for each, _ in members.with_role(Role.REFINES)]
+    for name in spec.variant.breaks:
+        if name in known or name in IMPLICIT_CLAIMS:
+            continue
+        listed = ", ".join(f"`{each}`" for each in [*known, *IMPLICIT_CLAIMS])
+        advice = (
+            did_you_mean(name, known, any_case=False)
+            or f"`breaks` names claims that a run can break; there are {listed}"
+        )
+        decorators = spec.node.decorator_list
+        span = decorator_argument_span(decorators, name, context.loaded.source) or spec.span
+        context.report(UnknownClaim(name, spec.name, advice, span=span))

@@ -1,0 +1,133 @@
+"""Type-check and lower an expression by dispatching on its AST node."""
+
+from __future__ import annotations
+
+import ast
+from typing import Final
+
+from modelcheck.frontend.errors.calls import StarredArgument
+from modelcheck.frontend.errors.expressions import (
+    LambdaExpression,
+    SelfAsValue,
+    StringValue,
+    UnsupportedLiteral,
+    UnsupportedOperator,
+    WalrusExpression,
+)
+from modelcheck.frontend.errors.statements import AsynchronousCode
+from modelcheck.frontend.lowering.calls.call_expressions import lower_call
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.dispatch import (
+    apply_narrowing,
+    lower_bool_op,
+    lower_condition,
+    lower_expr,
+)
+from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.collection_literals import (
+    desugar_star_unpacking,
+    lower_collection_literal,
+)
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_comprehension
+from modelcheck.frontend.lowering.expressions.member_access import lower_attribute, lower_subscript
+from modelcheck.frontend.lowering.expressions.operators import (
+    lower_binary,
+    lower_compare,
+    lower_negation,
+)
+from modelcheck.frontend.lowering.resolution.name_resolution import lower_name
+from modelcheck.ir.expr import Conditional, Expr, Literal, Not
+from modelcheck.ir.type_relations.joins import assignable_join
+from modelcheck.ir.types import (
+    BOOL,
+    NONE,
+    IntType,
+    Type,
+)
+
+_WORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom: "yield from"}
+
+
+def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
+    """Give the expression with its type: see `dispatch.lower_expr`."""
+    span = scope.span(node)
+    match node:
+        case ast.Constant(value=value):
+            return _literal(value, node, scope)
+        case ast.Name():
+            if scope.is_self(node):
+                raise LoweringError(SelfAsValue(node.id, span=span))
+            return apply_narrowing(lower_name(node, scope, expected), scope)
+        case ast.Attribute():
+            return apply_narrowing(lower_attribute(node, scope), scope)
+        case ast.Subscript():
+            return apply_narrowing(lower_subscript(node, scope), scope)
+        case ast.BoolOp():
+            return lower_bool_op(node, scope, is_test=False)
+        case ast.UnaryOp(op=ast.Not(), operand=operand):
+            return Not(lower_condition(operand, scope), span=span)
+        case ast.UnaryOp():
+            return lower_negation(node, scope)
+        case ast.BinOp():
+            return lower_binary(node, scope, expected)
+        case ast.Compare():
+            return lower_compare(node, scope)
+        case ast.IfExp(test=test, body=body, orelse=orelse):
+            return _conditional(node, test, body, orelse, scope, expected)
+        case ast.Call():
+            return lower_call(node, scope, expected)
+        case ast.Set() | ast.List() | ast.Dict() if joined := desugar_star_unpacking(node):
+            return lower_expression(joined, scope, expected)
+        case ast.Set() | ast.List() | ast.Dict() | ast.Tuple():
+            return lower_collection_literal(node, scope, expected)
+        case ast.SetComp() | ast.ListComp() | ast.DictComp() | ast.GeneratorExp():
+            return lower_comprehension(node, scope, expected)
+        case ast.Lambda():
+            raise LoweringError(LambdaExpression(span=span))
+        case ast.NamedExpr():
+            raise LoweringError(WalrusExpression(span=span))
+        case ast.JoinedStr():
+            raise LoweringError(StringValue(span=span))
+        case ast.Starred():
+            raise LoweringError(StarredArgument(span=span))
+        case ast.Await() | ast.Yield() | ast.YieldFrom():
+            raise LoweringError(AsynchronousCode(_WORDS[type(node)], span=span))
+        case _:
+            raise LoweringError(
+                UnsupportedOperator(ast.unparse(node), "write it in other words", span=span)
+            )
+
+
+def _literal(value: object, node: ast.Constant, scope: Scope) -> Expr:
+    span = scope.span(node)
+    match value:
+        case None:
+            return Literal(None, NONE, span=span)
+        case bool():
+            return Literal(value, BOOL, span=span)
+        case int():
+            return Literal(value, IntType(value, value), span=span)
+        case str():
+            raise LoweringError(StringValue(span=span))
+        case _:
+            text = ast.get_source_segment(scope.unit.source.text, node) or ast.unparse(node)
+            raise LoweringError(UnsupportedLiteral(text, span=span))
+
+
+def _conditional(
+    node: ast.IfExp,
+    test: ast.expr,
+    body: ast.expr,
+    orelse: ast.expr,
+    scope: Scope,
+    expected: Type | None,
+) -> Expr:
+    condition = lower_condition(test, scope)
+    when_true, when_false = narrowing_maps(condition)
+    with scope.bound({}, when_true):
+        then = lower_expr(body, scope, expected)
+    with scope.bound({}, when_false):
+        otherwise = lower_expr(orelse, scope, expected or then.type)
+    type_ = assignable_join(then.type, otherwise.type)
+    return Conditional(condition, then, otherwise, type_, span=scope.span(node))

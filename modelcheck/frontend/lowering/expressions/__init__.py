@@ -1,0 +1,1 @@
+"""Lower Python expressions to the IR."""

@@ -1,0 +1,272 @@
+"""Lower comprehensions, generator expressions and iterables."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import TypeVar
+
+from modelcheck.frontend.errors.calls import StarredArgument
+from modelcheck.frontend.errors.statements import (
+    AsynchronousCode,
+    InvalidAssignmentTarget,
+    ParameterReassigned,
+    UnpackMismatch,
+)
+from modelcheck.frontend.errors.typing import NotIterable, NotNarrowed
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.messages import format_type
+from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.expressions.collection_literals import (
+    check_hashable,
+    expected_list,
+    expected_map,
+    expected_set,
+    infer_element_type,
+)
+from modelcheck.frontend.lowering.expressions.lvalues import fresh
+from modelcheck.ir.expr import (
+    Attribute,
+    Expr,
+    Generator,
+    Keys,
+    ListComprehension,
+    ListLiteral,
+    Local,
+    MapComprehension,
+    SetComprehension,
+)
+from modelcheck.ir.type_relations.accessors import item_types, try_element_type
+from modelcheck.ir.type_relations.ordering import has_iteration_order
+from modelcheck.ir.types import (
+    NEVER,
+    IterableType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    Type,
+    UnionType,
+)
+from modelcheck.ir.values import is_tuple
+
+_T = TypeVar("_T")
+
+
+def lower_comprehension(
+    node: ast.SetComp | ast.ListComp | ast.DictComp | ast.GeneratorExp,
+    scope: Scope,
+    expected: Type | None,
+) -> Expr:
+    """Give a comprehension; a generator gives a stream, for another expression to take in."""
+    span = scope.span(node)
+    match node:
+        case ast.SetComp(elt=element):
+            hint = expected_set(expected)
+            generators, lowered = lower_generators(
+                node.generators,
+                scope,
+                lambda: _item(element, scope, hint.element if hint else None),
+            )
+            type_ = SetType(infer_element_type((lowered,), hint.element if hint else None))
+            check_hashable(type_.element, "a member of a set", lowered)
+            return SetComprehension(lowered, generators, type_, span=span)
+        case ast.ListComp(elt=element):
+            wanted = expected_list(expected)
+            generators, lowered = lower_generators(
+                node.generators,
+                scope,
+                lambda: _item(element, scope, wanted.element if wanted else None),
+            )
+            items = ListType(infer_element_type((lowered,), wanted.element if wanted else None))
+            return ListComprehension(lowered, generators, items, span=span)
+        case ast.GeneratorExp(elt=element):
+            generators, lowered = lower_generators(
+                node.generators,
+                scope,
+                lambda: _item(element, scope, _inner(expected)),
+            )
+            in_order = all(has_iteration_order(each.iterable.type) for each in generators)
+            stream = IterableType(lowered.type, ordered=in_order)
+            return ListComprehension(lowered, generators, stream, span=span)
+        case ast.DictComp():
+            return _map(node, scope, expected_map(expected))
+
+
+def _item(node: ast.expr, scope: Scope, hint: Type | None) -> Expr:
+    return reject_tuple_constant(dispatch.lower_expr(node, scope, hint))
+
+
+def _inner(expected: Type | None) -> Type | None:
+    return expected.element if isinstance(expected, IterableType) else None
+
+
+def _map(node: ast.DictComp, scope: Scope, hint: MapType | None) -> Expr:
+    def item() -> tuple[Expr, Expr]:
+        return (
+            dispatch.lower_expr(node.key, scope, hint.key if hint else None),
+            _item(node.value, scope, hint.value if hint else None),
+        )
+
+    generators, (key, value) = lower_generators(node.generators, scope, item)
+    key_type = infer_element_type((key,), hint.key if hint else None)
+    value_type = infer_element_type((value,), hint.value if hint else None)
+    check_hashable(key_type, "a key", key)
+    return MapComprehension(
+        key, value, generators, MapType(key_type, value_type), span=scope.span(node)
+    )
+
+
+def lower_generators(
+    nodes: list[ast.comprehension], scope: Scope, inner: Callable[[], _T]
+) -> tuple[tuple[Generator, ...], _T]:
+    """Give the generators, and what `inner` gives where their variables are bound.
+
+    Raises: `LoweringError` when something is iterated that has no elements.
+    """
+    with scope.bound({}):
+        generators: list[Generator] = []
+        for index, node in enumerate(nodes):
+            if node.is_async:
+                raise LoweringError(AsynchronousCode("async for", span=scope.span(node.target)))
+            iterable = lower_iterable(node.iter, scope)
+            if index == 0:
+                _shadow_targets(nodes, scope)
+            names, inside = loop_targets(node.target, iterable, scope)
+            _bind(names, scope)
+            generators.append(_generator(node.target, names, iterable, scope))
+            for part, name in inside:
+                one = Local(name, names[name], span=scope.span(part))
+                generators += _nested_target_bindings(part, one, scope)
+            conditions: list[Expr] = []
+            for test in node.ifs:
+                condition = dispatch.lower_condition(test, scope)
+                conditions.append(condition)
+                scope.facts = {**scope.facts, **narrowing_maps(condition)[0]}
+            generators[-1] = replace(generators[-1], conditions=tuple(conditions))
+        return tuple(generators), inner()
+
+
+def _generator(target: ast.expr, names: dict[str, Type], iterable: Expr, scope: Scope) -> Generator:
+    unpack = isinstance(target, ast.Tuple | ast.List)
+    return Generator(tuple(names), unpack, iterable, (), span=scope.span(target))
+
+
+def _nested_target_bindings(target: ast.expr, one: Expr, scope: Scope) -> Iterator[Generator]:
+    """Yield what binds the names of a target inside of another, each a round over `one`."""
+    only = ListLiteral((one,), ListType(one.type), span=one.span)
+    names, inside = loop_targets(target, only, scope)
+    _bind(names, scope)
+    yield _generator(target, names, only, scope)
+    for part, name in inside:
+        yield from _nested_target_bindings(
+            part, Local(name, names[name], span=scope.span(part)), scope
+        )
+
+
+def _shadow_targets(nodes: list[ast.comprehension], scope: Scope) -> None:
+    """Hide what the variables' names mean outside: only the first iterable is evaluated there."""
+    stored = (each for node in nodes for each in ast.walk(node.target))
+    names = {each.id: NEVER for each in stored if isinstance(each, ast.Name)}
+    scope.locals = {**scope.locals, **names}
+    scope.assigned = scope.assigned - names.keys()
+
+
+def _bind(names: dict[str, Type], scope: Scope) -> None:
+    """Bind names for the rest of a `scope.bound` block."""
+    scope.locals = {**scope.locals, **names}
+    scope.assigned = scope.assigned | names.keys()
+    scope.poisoned = scope.poisoned - names.keys()
+    for name in names:
+        scope.invalidate("local", name)
+
+
+def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
+    """Give what a loop or comprehension runs over; a dict gives its keys.
+
+    Raises: `LoweringError` with MC213 when it has no elements.
+    """
+    iterable = dispatch.lower_expr(as_list(node), scope)
+    iterable = tuple_as_iterable(iterable)
+    if isinstance(iterable.type, UnionType):
+        raise LoweringError(NotNarrowed(format_type(iterable.type), "elements", span=iterable.span))
+    element = try_element_type(iterable.type)
+    if element is None:
+        raise LoweringError(NotIterable(format_type(iterable.type), span=iterable.span))
+    if isinstance(iterable.type, MapType):
+        return Keys(iterable, IterableType(element, ordered=False), span=iterable.span)
+    return iterable
+
+
+def tuple_as_iterable(operand: Expr) -> Expr:
+    """Give a tuple as the list of its parts, to be looked through, and all else as it is."""
+    type_ = operand.type
+    if not (isinstance(type_, RecordType) and is_tuple(type_.name)):
+        return operand
+    parts = tuple(Attribute(operand, name, of, span=operand.span) for name, of in type_.fields)
+    return ListLiteral(parts, ListType(infer_element_type(parts, None)), span=operand.span)
+
+
+def as_list(node: ast.expr) -> ast.expr:
+    """Give a tuple that is only looked through, as in `x in (a, b)`, as the list that it is."""
+    if isinstance(node, ast.Tuple):
+        return ast.copy_location(ast.List(node.elts, ast.Load()), node)
+    return node
+
+
+def loop_targets(
+    target: ast.expr, iterable: Expr, scope: Scope
+) -> tuple[dict[str, Type], list[tuple[ast.expr, str]]]:
+    """Give the names that a round binds with their types, and the targets inside of the target.
+
+    Each of these, as `(a, b)` in `k, (a, b)`, stands beside the name that its value has got.  Of
+    parts with one name, as in `_, _, c`, the last has it.
+
+    Raises: `LoweringError` when the target is not a name, or the wrong number of names.
+    """
+    element = try_element_type(iterable.type) or NEVER
+    match target:
+        case ast.Name(id=name) if name == scope.self_name:
+            raise LoweringError(ParameterReassigned(name, span=scope.span(target)))
+        case ast.Name(id=name):
+            return {name: element}, []
+        case ast.Tuple(elts=elements) | ast.List(elts=elements):
+            for each in elements:
+                if isinstance(each, ast.Starred):
+                    raise LoweringError(StarredArgument(span=scope.span(each)))
+                if not isinstance(each, ast.Name | ast.Tuple | ast.List):
+                    raise LoweringError(
+                        InvalidAssignmentTarget("taken apart into", span=scope.span(each))
+                    )
+            parts = item_types(element)
+            if parts is None or len(parts) != len(elements):
+                what = f"a value of type {format_type(element)}"
+                raise LoweringError(
+                    UnpackMismatch(str(len(elements)), what, span=scope.span(target))
+                )
+            return _names_of(elements, parts, scope)
+        case _:
+            raise LoweringError(
+                InvalidAssignmentTarget("a loop's variable", span=scope.span(target))
+            )
+
+
+def _names_of(
+    elements: list[ast.expr], parts: tuple[Type, ...], scope: Scope
+) -> tuple[dict[str, Type], list[tuple[ast.expr, str]]]:
+    written = [each.id if isinstance(each, ast.Name) else "" for each in elements]
+    names: dict[str, Type] = {}
+    inside: list[tuple[ast.expr, str]] = []
+    for place, (each, type_) in enumerate(zip(elements, parts, strict=True)):
+        name = written[place]
+        if not name or name in written[place + 1 :]:
+            name = fresh("part", scope)
+            scope.declare(name, type_)
+        if not isinstance(each, ast.Name):
+            inside.append((each, name))
+        names[name] = type_
+    return names, inside

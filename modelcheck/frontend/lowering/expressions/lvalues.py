@@ -1,0 +1,269 @@
+"""Lower assignment targets to IR places and invalidate their narrowed types."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final
+
+from modelcheck.frontend.errors.components import EncapsulationViolation
+from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
+from modelcheck.frontend.errors.refinements import AbstractStateRead
+from modelcheck.frontend.errors.statements import InvalidAssignmentTarget, ParameterReassigned
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_of
+from modelcheck.frontend.lowering.core.messages import not_indexable
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.member_access import field_type
+from modelcheck.frontend.lowering.expressions.record_updates import record_update_advice
+from modelcheck.frontend.lowering.resolution.name_resolution import (
+    MISSING,
+    lookup_qualified,
+    suggestion,
+    undefined_local_error,
+)
+from modelcheck.ir.expr import CountOf, Expr, FieldRead, Index, Local, Lookup
+from modelcheck.ir.stmt import (
+    Assign,
+    FieldPlace,
+    KeyPlace,
+    LocalPlace,
+    Place,
+    Stmt,
+)
+from modelcheck.ir.type_relations.compatibility import is_assignable
+from modelcheck.ir.types import INT, BagType, ListType, MapType, RecordType, Type, UnionType
+
+_GIVEN: Final = "components, and what they are given, are set where they are made, and stay"
+
+
+def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Place:
+    """Give the place that an expression names, for something to be put there, or changed.
+
+    Raises: `LoweringError` when it is not a place, or one that cannot be changed.
+    """
+    span = scope.span(node)
+    match node:
+        case ast.Name(id=name) if name in scope.poisoned:
+            raise LoweringError(None)
+        case ast.Name(id=name) if name in scope.locals:
+            if name not in scope.assigned:
+                raise LoweringError(undefined_local_error(name, scope, span))
+            return LocalPlace(name, scope.locals[name], span=span)
+        case ast.Attribute(value=ast.Name(id=name) as value) if scope.is_abstract_state(value):
+            raise LoweringError(AbstractStateRead(name, span=span))
+        case ast.Attribute(value=value, attr=name) if scope.is_self(value) and not scope.old:
+            if name in scope.part.given or name in scope.part.parts:
+                raise LoweringError(
+                    EncapsulationViolation(ast.unparse(node), verb, _GIVEN, span=span)
+                )
+            path = scope.part.path(name)
+            return FieldPlace(path, field_type(node, scope.part, scope), span=span)
+        case ast.Subscript(value=value, slice=key) if not isinstance(key, ast.Slice):
+            base = lower_place(value, scope, verb)
+            key_type, item = _keyed(base, scope, value)
+            return KeyPlace(base, dispatch.lower_as(key, scope, key_type), item, span=span)
+        case _:
+            raise _no_place(node, scope, verb)
+
+
+def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
+    """Give the place of `abstract.field`, which a mapping sets; `None` for everything else.
+
+    Raises: `LoweringError` when the abstract spec has no such field.
+    """
+    if scope.mapped is None or not (
+        isinstance(node, ast.Attribute) and scope.is_abstract_state(node.value)
+    ):
+        return None
+    fields = scope.mapped.fields
+    if node.attr not in fields:
+        advice = suggestion(node.attr, [*fields])
+        if not advice.startswith("did you"):
+            advice = f"its fields are {', '.join(fields)}"
+        span = scope.attribute_span(node)
+        raise LoweringError(UnknownField(node.attr, scope.mapped.spec, advice, span=span))
+    name = scope.mapped.local(node.attr)
+    return LocalPlace(name, fields[node.attr], span=scope.span(node))
+
+
+def _no_place(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
+    """Give the finding that an expression is not a place, with what to write if that is clear."""
+    if (foreign := encapsulation_error(node, scope, verb)) is not None:
+        return LoweringError(foreign)
+    span = scope.span(node)
+    match node:
+        case ast.Attribute(value=value) if not scope.is_self(value):
+            try:
+                owner = dispatch.lower_expr(value, scope)
+            except LoweringError as found:
+                return (
+                    found
+                    if _is_unknown(found)
+                    else LoweringError(InvalidAssignmentTarget(verb, span=span))
+                )
+            if isinstance(owner.type, RecordType):
+                instead = f"records are values: {record_update_advice(node, scope)}"
+                return LoweringError(InvalidAssignmentTarget(verb, instead, span=span))
+        case ast.Name():
+            try:
+                dispatch.lower_expr(node, scope)
+            except LoweringError as found:
+                return (
+                    found
+                    if _is_unknown(found)
+                    else LoweringError(InvalidAssignmentTarget(verb, span=span))
+                )
+        case ast.Subscript(value=value):
+            text = ast.unparse(value)
+            instead = f"make the list anew, as `{text} = {text}[:i] + [x] + {text}[j:]`"
+            return LoweringError(InvalidAssignmentTarget(verb, instead, span=span))
+        case _:
+            pass
+    return LoweringError(InvalidAssignmentTarget(verb, span=span))
+
+
+def encapsulation_error(node: ast.expr, scope: Scope, verb: str) -> EncapsulationViolation | None:
+    """Give the finding that an expression names state of a component that is not `self`."""
+    while isinstance(node, ast.Subscript):
+        node = node.value
+    part = scope.instance_of(node.value) if isinstance(node, ast.Attribute) else None
+    if part is None or part is scope.part or not isinstance(node, ast.Attribute):
+        return None
+    instead = f"call a method of it that does: `{ast.unparse(node.value)}.request(...)`"
+    return EncapsulationViolation(ast.unparse(node), verb, instead, span=scope.span(node))
+
+
+def _is_unknown(found: LoweringError) -> bool:
+    """Tell whether a finding says more than that its expression is not a place."""
+    return found.diagnostic is None or isinstance(found.diagnostic, UnknownName | UnknownField)
+
+
+def _keyed(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
+    match place_type(base, scope):
+        case MapType(key=key, value=value, frozen=False):
+            return key, value
+        case ListType(element=element):
+            return INT, element
+        case BagType(element=element):
+            return element, INT
+        case MapType():
+            raise LoweringError(
+                InvalidAssignmentTarget("changed: a Map is frozen", span=scope.span(node))
+            )
+        case other:
+            raise LoweringError(not_indexable(other, ast.unparse(node), scope.span(node)))
+
+
+def place_type(place: Place, scope: Scope) -> Type:
+    """Give the type of what is at a place now: narrowed where tests have shown it."""
+    return scope.facts.get(read_of(place), place.type)
+
+
+def read_of(place: Place) -> Expr:
+    """Give the expression that reads a place.
+
+    Requires: keys make no choice (see `hoist_choices`).
+    """
+    match place:
+        case FieldPlace(name=name, type=type_):
+            return FieldRead(name, old=False, type=type_, span=place.span)
+        case LocalPlace(name=name, type=type_):
+            return Local(name, type_, span=place.span)
+        case KeyPlace(base=base, key=key, type=type_):
+            match base.type:
+                case ListType():
+                    return Index(read_of(base), key, type_, span=place.span)
+                case BagType():
+                    return CountOf(read_of(base), key, span=place.span)
+                case _:
+                    return Lookup(read_of(base), key, type_, span=place.span)
+
+
+def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
+    """Give statements that make the choices in a place's keys, and the place without them.
+
+    A place that is read and then written names its keys twice: a choice is made once.
+    """
+    if not isinstance(place, KeyPlace):
+        return [], place
+    before, base = hoist_choices(place.base, scope)
+    if not is_nondeterministic(place.key):
+        return before, replace(place, base=base)
+    if isinstance(base, KeyPlace):
+        before.append(_held(base, scope))
+    name = fresh("chosen", scope)
+    scope.declare(name, place.key.type)
+    chosen = LocalPlace(name, place.key.type, span=place.key.span)
+    before.append(Assign(chosen, place.key, span=place.key.span))
+    key = Local(name, place.key.type, span=place.key.span)
+    return before, replace(place, base=base, key=key)
+
+
+def _held(place: KeyPlace, scope: Scope) -> Assign:
+    """Read a place before what comes next: CPython finds out first whether it is there."""
+    name = fresh("held", scope)
+    scope.declare(name, place.type)
+    held = LocalPlace(name, place.type, span=place.span)
+    return Assign(held, read_of(place), span=place.span)
+
+
+def fresh(name: str, scope: Scope) -> str:
+    """Give a name like `name` that the body does not use."""
+    index = 1
+    while (
+        name in scope.locals
+        or name in scope.own
+        or name in scope.poisoned
+        or lookup_qualified(ast.Name(name), scope) is not MISSING
+    ):
+        index += 1
+        name = f"{name.rstrip('0123456789_')}_{index}"
+    return name
+
+
+def local_name_for(name: str, type_: Type, scope: Scope) -> str:
+    """Give the name of the local that a value assigned to `name` gets.
+
+    `_` is a name for what nobody reads: where that is so, it may be of a type after the other.
+    """
+    known = scope.locals.get(name)
+    if name != "_" or known is None or is_assignable(type_, known):
+        return name
+    inner = (each for statement in scope.statements for each in ast.walk(statement))
+    is_read = any(isinstance(each, ast.Name) and each.id == name for each in inner if _reads(each))
+    return name if is_read else fresh("unread", scope)
+
+
+def _reads(node: ast.AST) -> bool:
+    return isinstance(getattr(node, "ctx", None), ast.Load)
+
+
+def record_assignment(place: Place, value: Expr, scope: Scope) -> None:
+    """Note what an assignment does to what is known: earlier tests no longer hold of the place."""
+    root = root_of(place)
+    scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
+    if isinstance(place.type, UnionType) and not isinstance(place, KeyPlace):
+        scope.facts = {**scope.facts, read_of(place): value.type}
+
+
+def invalidate_mutated(changes: Iterable[Stmt], scope: Scope) -> None:
+    """Note that places were changed in place: earlier tests no longer hold of what is in them."""
+    for change in changes:
+        if isinstance(change, Assign):
+            root = root_of(change.place)
+            scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
+
+
+def local_target(name: str, scope: Scope, node: ast.expr | ast.pattern) -> None:
+    """Check that a name may be assigned to.
+
+    Raises: `LoweringError` with MC147 when it is a parameter, or the body's `self`; with MC273 when
+    it is the state that a mapping sets.
+    """
+    if scope.mapped is not None and name == scope.mapped.name:
+        raise LoweringError(AbstractStateRead(name, span=scope.span(node)))
+    if name in scope.parameters or name in scope.given or name == scope.self_name:
+        raise LoweringError(ParameterReassigned(name, span=scope.span(node)))

@@ -1,0 +1,293 @@
+"""Lower attribute, subscript and slice expressions."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable
+from typing import Final
+
+from modelcheck.frontend.errors.calls import InvalidOldArgument, OldOutsideStep
+from modelcheck.frontend.errors.components import ComponentAsValue
+from modelcheck.frontend.errors.expressions import SliceStep, UnknownField
+from modelcheck.frontend.errors.typing import (
+    NotNarrowed,
+    UnknownAttribute,
+    UnknownMember,
+)
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.instances import Callback, Instance
+from modelcheck.frontend.lowering.core.messages import element_by_number, format_type, not_indexable
+from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.resolution.name_resolution import (
+    MISSING,
+    is_domain,
+    lookup_qualified,
+    lower_component_argument,
+    lower_domain,
+    lower_global,
+    suggestion,
+)
+from modelcheck.ir.expr import (
+    Attribute,
+    CountOf,
+    Domain,
+    Expr,
+    FieldRead,
+    Index,
+    ListLiteral,
+    Literal,
+    Lookup,
+    Slice,
+)
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.compatibility import is_assignable
+from modelcheck.ir.type_relations.joins import assignable_join
+from modelcheck.ir.types import (
+    NEVER,
+    BagType,
+    EnumType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+    UnionType,
+)
+from modelcheck.ir.values import Atom
+from modelcheck.lang import old as old_word
+from modelcheck.source.span import Span
+
+_LENGTH_ALIASES: Final = frozenset({"size", "length", "len"})
+"""What other languages call the number of elements."""
+
+
+def lower_attribute(node: ast.Attribute, scope: Scope) -> Expr:
+    """Give the value of `operand.name`.
+
+    Raises: `LoweringError` when the operand has no such field.
+    """
+    seen = resolve_instance(node.value, scope)
+    if seen is not None:
+        return _read(node, *seen, scope)
+    owner = lookup_qualified(node.value, scope)
+    if is_domain(owner):
+        return _member(node, owner, scope)
+    thing = lookup_qualified(node, scope)
+    if thing is not MISSING:
+        return lower_global(node, ast.unparse(node), thing, scope)
+    return _attribute(dispatch.lower_expr(node.value, scope), node, scope)
+
+
+def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | None:
+    """Give the part that an expression names, and whether it is as before the step.
+
+    Raises: `LoweringError` when `old` is misused.
+    """
+    part = scope.instance_of(node)
+    if part is not None:
+        return part, scope.old
+    if is_old(node, scope):
+        return scope.part, True
+    match node:
+        case ast.Attribute(value=value, attr=name):
+            owner = resolve_instance(value, scope)
+            if owner is not None and name in owner[0].parts:
+                return owner[0].parts[name], owner[1]
+        case _:
+            pass
+    return None
+
+
+def _read(node: ast.Attribute, part: Instance, old: bool, scope: Scope) -> Expr:  # one of a pair
+    if node.attr in part.given and not isinstance(part.given[node.attr], Callback):
+        return lower_component_argument(node, node.attr, part, scope)
+    type_ = field_type(node, part, scope)
+    return FieldRead(part.path(node.attr), old, type_, span=scope.span(node))
+
+
+def field_type(node: ast.Attribute, part: Instance, scope: Scope) -> Type:
+    """Give the type of the field of `part` that an expression as `self.name` names.
+
+    Raises: `LoweringError` when there is no such field, or its type has a finding already.
+    """
+    if node.attr in part.broken:
+        raise LoweringError(None)
+    if node.attr in part.parts:
+        raise LoweringError(ComponentAsValue(ast.unparse(node), span=scope.span(node)))
+    type_ = part.fields.get(node.attr)
+    if type_ is None:
+        raise LoweringError(unknown_field(node, part, scope))
+    return type_
+
+
+def unknown_field(node: ast.Attribute, part: Instance, scope: Scope) -> UnknownField:
+    """Say that the part has no field of that name, and what may be meant."""
+    cls, text = part.cls, ast.unparse(node)
+    if callable(getattr(cls, node.attr, None)) or node.attr in part.given:
+        advice = f"`{node.attr}` is a method: call it, as `{text}(...)`"
+    else:
+        advice = suggestion(node.attr, sorted(part.fields))
+        if not advice.startswith("did you"):
+            advice = f"declare it in the class: `{node.attr}: Type`"
+    return UnknownField(node.attr, cls.__name__, advice, span=scope.attribute_span(node))
+
+
+def is_old(node: ast.expr, scope: Scope) -> bool:
+    """Tell whether the expression is `old(self)`.
+
+    Raises: `LoweringError` when `old` is given something else, or no step is looked at.
+    """
+    if not (isinstance(node, ast.Call) and lookup_qualified(node.func, scope) is old_word):
+        return False
+    span = scope.span(node)
+    if len(node.args) != 1 or node.keywords or not scope.is_self(node.args[0]):
+        raise LoweringError(InvalidOldArgument(_old_example(node), span=span))
+    if not scope.over_steps:
+        instead = "use it in a @step_invariant, a @cover or a @constraint, or in a helper of theirs"
+        if scope.body in {FunctionKind.INIT, FunctionKind.STEP}:
+            instead = "keep what a field was in a local before it is assigned: `before = ...`"
+        raise LoweringError(OldOutsideStep(scope.body.value, instead, span=span))
+    return True
+
+
+def _old_example(node: ast.Call) -> str:
+    match node.args:
+        case [ast.Attribute(attr=name)]:
+            return f"old(self).{name}"
+        case _:
+            return "old(self).field"
+
+
+def _member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
+    domain = lower_domain(owner, scope, scope.span(node.value))
+    match domain.of:
+        case EnumType(name, members) if node.attr in members:
+            atom = Atom(name, node.attr, members.index(node.attr))
+            return Literal(atom, domain.of, span=scope.span(node))
+        case EnumType(name, members):
+            advice = suggestion(node.attr, list(members))
+            if not advice.startswith("did you"):
+                advice = f"its members are {', '.join(members)}"
+            raise LoweringError(
+                UnknownMember(name, node.attr, advice, span=scope.attribute_span(node))
+            )
+        case SortType():
+            raise LoweringError(element_by_number(domain.of, scope.span(node)))
+
+
+def _attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
+    span = scope.span(node)
+    having = [each for each in union_members(operand.type) if _field(each, node.attr) is not None]
+    if isinstance(operand.type, UnionType) and having:
+        if len(having) < len(union_members(operand.type)):
+            what = f"a field `{node.attr}`"
+            raise LoweringError(NotNarrowed(format_type(operand.type), what, span=operand.span))
+        type_: Type = NEVER
+        for option in having:
+            type_ = assignable_join(type_, _field(option, node.attr) or NEVER)
+        return Attribute(operand, node.attr, type_, span=span)
+    match operand.type:
+        case RecordType(name, fields):
+            type_ = _field(operand.type, node.attr) or NEVER
+            if type_ != NEVER:
+                return Attribute(operand, node.attr, type_, span=span)
+            advice = suggestion(node.attr, [each for each, _ in fields])
+            if not advice.startswith("did you"):
+                advice = f"its fields are {', '.join(each for each, _ in fields) or 'none'}"
+            raise LoweringError(
+                UnknownAttribute(name, node.attr, advice, span=scope.attribute_span(node))
+            )
+        case SortType() if node.attr == "index":
+            raise LoweringError(element_by_number(operand.type, span))
+        case EnumType(name, members):
+            advice = f"compare it with its members, as in `== {name}.{members[0]}`"
+        case SetType() | ListType() | MapType() | BagType() if node.attr in _LENGTH_ALIASES:
+            advice = f"write `len({ast.unparse(node.value)})`"
+        case SetType() | ListType() | MapType() | BagType():
+            advice = f"only records have fields; a method is called, as `.{node.attr}(...)`"
+        case _:
+            advice = "only records have fields"
+    type_name = format_type(operand.type)
+    raise LoweringError(
+        UnknownAttribute(type_name, node.attr, advice, span=scope.attribute_span(node))
+    )
+
+
+def _field(type_: Type, name: str) -> Type | None:
+    return type_.field_type(name) if isinstance(type_, RecordType) else None
+
+
+def _tuple_item(operand: Expr, type_: RecordType, place: int, span: Span) -> Expr:
+    """Give a part of a tuple, or of a `NamedTuple`, which is one, by its number."""
+    if not -len(type_.fields) <= place < len(type_.fields):
+        advice = f"it has {len(type_.fields)} parts, and the first is `[0]`"
+        raise LoweringError(UnknownAttribute(format_type(type_), f"[{place}]", advice, span=span))
+    name, of = type_.fields[place]
+    return Attribute(operand, name, of, span=span)
+
+
+def _common_item_type(types: Iterable[Type]) -> Type | None:
+    """Give the type of all parts of a tuple; `None` where they are of several."""
+    joined: Type = NEVER
+    for each in types:
+        if not (is_assignable(each, joined) or is_assignable(joined, each)):
+            return None
+        joined = assignable_join(joined, each)
+    return joined
+
+
+def _literal_index(node: ast.expr) -> int | None:
+    """Give the number that is written there, as in `[0]` or `[-1]`."""
+    match node:
+        case ast.Constant(value=int() as number):
+            return number
+        case ast.UnaryOp(op=ast.USub(), operand=ast.Constant(value=int() as number)):
+            return -number
+        case _:
+            return None
+
+
+def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
+    """Give the value of `operand[key]` or `operand[start:stop]`.
+
+    Raises: `LoweringError` when the operand is none of dict, list and Counter, or the key does not
+    fit.
+    """
+    operand = dispatch.lower_expr(node.value, scope)
+    span = scope.span(node)
+    if isinstance(node.slice, ast.Slice):
+        if not isinstance(operand.type, ListType):
+            raise LoweringError(not_indexable(operand.type, ast.unparse(node.value), operand.span))
+        if node.slice.step is not None:
+            raise LoweringError(SliceStep(span=scope.span(node.slice.step)))
+        start = dispatch.lower_int(node.slice.lower, scope) if node.slice.lower else None
+        stop = dispatch.lower_int(node.slice.upper, scope) if node.slice.upper else None
+        return Slice(operand, start, stop, ListType(operand.type.element), span=span)
+    match operand.type:
+        case MapType(key=key_type, value=value):
+            key = dispatch.lower_as(node.slice, scope, key_type)
+            return Lookup(operand, key, value, span=span)
+        case ListType(element=element):
+            return Index(operand, dispatch.lower_int(node.slice, scope), element, span=span)
+        case BagType(element=element):
+            counted = dispatch.lower_as(node.slice, scope, element)
+            return CountOf(operand, counted, span=span)
+        case UnionType():
+            raise LoweringError(
+                NotNarrowed(format_type(operand.type), "`[...]`", span=operand.span)
+            )
+        case RecordType(by_class=False) if (place := _literal_index(node.slice)) is not None:
+            return _tuple_item(operand, operand.type, place, span)
+        case RecordType(by_class=False, fields=fields) if (
+            element := _common_item_type(each for _, each in fields)
+        ) is not None and not is_nondeterministic(operand):
+            parts = tuple(Attribute(operand, name, of, span=span) for name, of in fields)
+            listed = ListLiteral(parts, ListType(element), span=span)
+            return Index(listed, dispatch.lower_int(node.slice, scope), element, span=span)
+        case _ if isinstance(operand, Domain):
+            raise LoweringError(element_by_number(operand.of, span))
+        case _:
+            raise LoweringError(not_indexable(operand.type, ast.unparse(node.value), operand.span))

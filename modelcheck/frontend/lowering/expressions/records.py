@@ -1,0 +1,130 @@
+"""Lower record construction and functional update (`_replace`, `replace`)."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from dataclasses import MISSING, fields, is_dataclass
+from typing import Any
+
+from modelcheck.frontend.errors.typing import WrongArguments
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.messages import format_type
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
+from modelcheck.frontend.lowering.resolution.type_analysis import record_type
+from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
+from modelcheck.ir.types import RecordType, Type
+
+
+def lower_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
+    """Give the record that the call makes; fields left out take their defaults.
+
+    Raises: `LoweringError` with MC219 when arguments are missing, too many, or of other names.
+    """
+    span = scope.span(node)
+    type_ = record_type(cls, scope.context, span)
+    given = _match_arguments(node, type_, scope, positional_fields(cls))
+    values: dict[str, Expr] = {}
+    for name, field_type in type_.fields:
+        if name in given:
+            values[name] = dispatch.lower_as(given[name], scope, field_type)
+            continue
+        defaults = _defaults(cls)
+        default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
+        if default is None:
+            raise LoweringError(
+                WrongArguments(f"`{type_.name}` needs `{name}`", _signature_text(type_), span=span)
+            )
+        values[name] = Literal(*default, span=span)
+    check_evaluation_order(node, scope, given, values)
+    return MakeRecord(tuple(values.values()), type_, span=span)
+
+
+def _defaults(cls: type) -> Mapping[str, object]:
+    """Give what fields are that a call leaves out."""
+    made: Any = cls
+    given = fields(made) if is_dataclass(made) else ()
+    return getattr(cls, "_field_defaults", {}) or {
+        each.name: each.default for each in given if each.default is not MISSING
+    }
+
+
+def positional_fields(cls: type) -> tuple[str, ...] | None:
+    """Give the fields that need no name; `None` where that is so of all."""
+    made: Any = cls
+    given = fields(made) if is_dataclass(made) else ()
+    if not any(each.kw_only for each in given):
+        return None
+    return tuple(each.name for each in given if not each.kw_only)
+
+
+def _match_arguments(
+    node: ast.Call, type_: RecordType, scope: Scope, unnamed: tuple[str, ...] | None = None
+) -> dict[str, ast.expr]:
+    names = [name for name, _ in type_.fields]
+    by_number = names if unnamed is None else unnamed
+    if len(node.args) > len(by_number):
+        problem = f"`{type_.name}` has {len(names)} fields, and is given {len(node.args)} values"
+        if unnamed is not None:
+            problem = f"`{type_.name}` takes {len(unnamed)} values without a name"
+        raise LoweringError(WrongArguments(problem, _signature_text(type_), span=scope.span(node)))
+    given = dict(zip(by_number, node.args, strict=False))
+    for keyword in node.keywords:
+        if keyword.arg not in names or keyword.arg in given:
+            twice = keyword.arg in names
+            problem = (
+                f"`{type_.name}` {'is given' if twice else 'has no field'} `{keyword.arg}`"
+                f"{' twice' if twice else ''}"
+            )
+            raise LoweringError(
+                WrongArguments(problem, _signature_text(type_), span=scope.span(keyword))
+            )
+        given[keyword.arg] = keyword.value
+    return given
+
+
+def lower_replace(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    """Give `replace(record, name=value, ...)`, which is how a dataclass is made anew."""
+    del expected
+    span = scope.span(node)
+    operand = dispatch.lower_expr(node.args[0], scope) if len(node.args) == 1 else None
+    if operand is None or not isinstance(operand.type, RecordType) or not operand.type.by_class:
+        problem = "`replace` takes a dataclass, and fields by name"
+        raise LoweringError(WrongArguments(problem, "record, name=value", span=span))
+    others = ast.copy_location(ast.Call(node.func, [], node.keywords), node)
+    return lower_record_update(operand, operand.type, others, scope)
+
+
+def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope: Scope) -> Expr:
+    """Give `operand._replace(name=value, ...)`.
+
+    Raises: `LoweringError` with MC219 when it is given anything but some of the fields by name, and
+    where `operand`, which is evaluated once per field that is kept, makes a choice.
+    """
+    span = scope.span(node)
+    if node.args:
+        problem = "`_replace` takes fields by name"
+        raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
+    given = _match_arguments(node, type_, scope)
+    if len(given) == len(type_.fields):
+        problem = f"`_replace` keeps no field: write `{type_.name}(...)`"
+        raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
+    if is_nondeterministic(operand):
+        problem = "`_replace` is called on a choice: make it in a statement of its own before"
+        raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
+    values = {
+        name: dispatch.lower_as(given[name], scope, field_type)
+        if name in given
+        else Attribute(operand, name, field_type, span=span)
+        for name, field_type in type_.fields
+    }
+    check_evaluation_order(node, scope, given, values)
+    return MakeRecord(tuple(values.values()), type_, span=span)
+
+
+def _signature_text(type_: RecordType) -> str:
+    return ", ".join(f"{name}: {format_type(field_type)}" for name, field_type in type_.fields)

@@ -1,0 +1,328 @@
+"""Lower Python's builtin functions, with hints for the unsupported ones."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from itertools import combinations, permutations, product
+from typing import Final
+
+from modelcheck.frontend.errors.typing import BoolAsInt, Mismatch, NotACondition
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.messages import format_type, mismatch
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.collection_literals import (
+    check_hashable,
+    expected_list,
+    expected_map,
+    expected_set,
+)
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_generators, lower_iterable
+from modelcheck.frontend.lowering.expressions.operators import check_orderable
+from modelcheck.frontend.lowering.primitives.intrinsics import CallLowering
+from modelcheck.frontend.lowering.primitives.iterator_builtins import (
+    lower_combinations,
+    lower_enumerate,
+    lower_min_max_by_key,
+    lower_next,
+    lower_permutations,
+    lower_zip,
+)
+from modelcheck.frontend.lowering.primitives.key_functions import is_descending, lower_sorted_by
+from modelcheck.frontend.lowering.resolution.name_resolution import named_type
+from modelcheck.ir.expr import (
+    Convert,
+    Expr,
+    Extremum,
+    Generator,
+    IsInstance,
+    ListLiteral,
+    Literal,
+    Local,
+    MapLiteral,
+    MinMax,
+    Quantified,
+    Quantifier,
+    Range,
+    Reversed,
+    SetLiteral,
+    Size,
+    Sorted,
+    Sum,
+)
+from modelcheck.ir.type_relations.accessors import element_type, union_members
+from modelcheck.ir.type_relations.compatibility import is_assignable
+from modelcheck.ir.type_relations.joins import assignable_join
+from modelcheck.ir.type_relations.ordering import has_iteration_order
+from modelcheck.ir.types import (
+    NEVER,
+    BagType,
+    BoolType,
+    IntType,
+    IterableType,
+    ListType,
+    MapType,
+    SetType,
+    Type,
+    UnionType,
+)
+
+
+def _len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    (operand,), _ = match_arguments(node, scope, "len(x)", least=1)
+    return Size(lower_iterable(operand, scope), span=scope.span(node))
+
+
+def _all_any(quantifier: Quantifier) -> CallLowering:
+    def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+        del expected
+        takes = f"{quantifier.value}(... for x in xs)"
+        (operand,), _ = match_arguments(node, scope, takes, least=1)
+        span = scope.span(node)
+        if isinstance(operand, ast.GeneratorExp):
+            generators, body = lower_generators(
+                operand.generators, scope, lambda: dispatch.lower_condition(operand.elt, scope)
+            )
+            return Quantified(quantifier, body, generators, span=span)
+        iterable = lower_iterable(operand, scope)
+        generator = Generator(("each",), False, iterable, (), span=iterable.span)
+        body = dispatch.truthiness(Local("each", element_type(iterable.type), span=iterable.span))
+        if body is None:
+            type_ = format_type(element_type(iterable.type))
+            raise LoweringError(NotACondition(type_, f"{takes}", span=iterable.span))
+        return Quantified(quantifier, body, (generator,), span=span)
+
+    return lower
+
+
+def _bool(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    (operand,), _ = match_arguments(node, scope, "bool(x)", least=1)
+    return dispatch.lower_condition(operand, scope)
+
+
+def _sum(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    (operand,), _ = match_arguments(node, scope, "sum(n for x in xs)", least=1)
+    items = lower_iterable(operand, scope)
+    if not is_assignable(element_type(items.type), IntType()):
+        if isinstance(element_type(items.type), BoolType):
+            raise LoweringError(BoolAsInt(span=items.span))
+        raise LoweringError(mismatch(IntType(), element_type(items.type), items.span))
+    return Sum(items, span=scope.span(node))
+
+
+def _min_max(extremum: Extremum) -> CallLowering:
+    def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+        takes = f"{extremum.value}(xs, default=) or {extremum.value}(a, b)"
+        operands, named = match_arguments(
+            node, scope, takes, least=1, most=99, named=("default", "key")
+        )
+        if len(operands) > 1 and named:
+            raise signature_error(node, scope, takes)
+        if "key" in named:
+            return lower_min_max_by_key(extremum, named, node, scope)
+        span = scope.span(node)
+        default: Expr | None = None
+        if len(operands) == 1:
+            operand = lower_iterable(operands[0], scope)
+            if named:
+                default = dispatch.lower_expr(named["default"], scope, element_type(operand.type))
+        else:
+            hint = None if isinstance(expected, UnionType) else expected  # which has no order
+            items = tuple(dispatch.lower_expr(each, scope, hint) for each in operands)
+            joined: Type = NEVER
+            for item in items:
+                if not (is_assignable(item.type, joined) or is_assignable(joined, item.type)):
+                    raise LoweringError(mismatch(joined, item.type, item.span))
+                joined = assignable_join(joined, item.type)
+            operand = ListLiteral(items, ListType(joined), span=span)
+        check_orderable(element_type(operand.type), operand)
+        type_ = (
+            element_type(operand.type)
+            if default is None
+            else assignable_join(element_type(operand.type), default.type)
+        )
+        return MinMax(extremum, operand, default, type_, span=span)
+
+    return lower
+
+
+def _set(frozen: bool) -> CallLowering:  # the two constructors differ in nothing else
+    def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+        takes = f"{'frozenset' if frozen else 'set'}(xs)"
+        operands, _ = match_arguments(node, scope, takes, least=0, most=1)
+        span = scope.span(node)
+        if not operands:
+            hint = expected_set(expected)
+            return SetLiteral(
+                (), SetType(hint.element if hint else NEVER, frozen=frozen), span=span
+            )
+        items = lower_iterable(operands[0], scope)
+        check_hashable(element_type(items.type), "a member of a set", items)
+        return Convert(items, SetType(element_type(items.type), frozen=frozen), span=span)
+
+    return lower
+
+
+def _list(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "list(xs)", least=0, most=1)
+    span = scope.span(node)
+    if not operands:
+        hint = expected_list(expected)
+        return ListLiteral((), ListType(hint.element if hint else NEVER), span=span)
+    items = lower_iterable(operands[0], scope)
+    return Convert(items, ListType(element_type(items.type)), span=span)
+
+
+def _dict(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "dict(x)", least=0, most=1)
+    span = scope.span(node)
+    hint = expected_map(expected)
+    if not operands:
+        return MapLiteral(
+            (), MapType(hint.key, hint.value) if hint else MapType(NEVER, NEVER), span=span
+        )
+    items = dispatch.lower_expr(operands[0], scope, hint)
+    if not isinstance(items.type, MapType):
+        raise signature_error(node, scope, "dict(x), with a dict or Map")
+    return Convert(items, MapType(items.type.key, items.type.value), span=span)
+
+
+def _counter(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "Counter(xs)", least=0, most=1)
+    span = scope.span(node)
+    if not operands:
+        element = expected.element if isinstance(expected, BagType) else NEVER
+        return Convert(SetLiteral((), SetType(element), span=span), BagType(element), span=span)
+    if isinstance(operands[0], ast.Dict | ast.DictComp):
+        raise signature_error(node, scope, "Counter(xs), with the elements one by one")
+    operand = dispatch.lower_expr(operands[0], scope)
+    if isinstance(operand.type, BagType):
+        return Convert(operand, operand.type, span=span)
+    items = lower_iterable(operands[0], scope)
+    check_hashable(element_type(items.type), "an element of a Counter", items)
+    return Convert(items, BagType(element_type(items.type)), span=span)
+
+
+def _sorted(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    takes = "sorted(xs, key=lambda x: ..., reverse=True)"
+    (operand,), named = match_arguments(node, scope, takes, least=1, named=("key", "reverse"))
+    descending = is_descending(named, node, scope, takes)
+    items = lower_iterable(operand, scope)
+    if "key" in named:
+        return lower_sorted_by(items, named["key"], node, scope, descending=descending)
+    check_orderable(element_type(items.type), items)
+    return Sorted(items, descending, ListType(element_type(items.type)), span=scope.span(node))
+
+
+def _reversed(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    (operand,), _ = match_arguments(node, scope, "reversed(items)", least=1)
+    items = dispatch.lower_expr(operand, scope)
+    if not isinstance(items.type, ListType) and not (
+        isinstance(items.type, IterableType) and has_iteration_order(items.type)
+    ):
+        raise signature_error(node, scope, "reversed(items), with a list")
+    return Reversed(
+        items, IterableType(element_type(items.type), ordered=True), span=scope.span(node)
+    )
+
+
+def _range(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    operands, _ = match_arguments(node, scope, "range(start, stop, step)", least=1, most=3)
+    span = scope.span(node)
+    numbers = [dispatch.lower_int(each, scope) for each in operands]
+    zero, unit = Literal(0, IntType(0, 0), span=span), Literal(1, IntType(1, 1), span=span)
+    start = numbers[0] if len(numbers) > 1 else zero
+    stop = numbers[1] if len(numbers) > 1 else numbers[0]
+    step = numbers[2] if len(numbers) > 2 else unit  # noqa: PLR2004  # the third argument
+    return Range(start, stop, step, IterableType(IntType(), ordered=True), span=span)
+
+
+def _isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    takes = "isinstance(x, Class) or isinstance(x, A | B)"
+    (operand, classes), _ = match_arguments(node, scope, takes, least=2)
+    value = dispatch.lower_expr(operand, scope)
+    named = _classes(classes)
+    options = tuple(named_type(each, scope) for each in named)
+    have = union_members(value.type)
+    kept = tuple(each for each in have if any(is_assignable(each, option) for option in options))
+    if not kept:
+        names = " | ".join(format_type(option) for option in options)
+        instead = f"its options are {format_type(value.type)}: name one or more of these"
+        raise LoweringError(Mismatch(names, format_type(value.type), instead, span=value.span))
+    return IsInstance(value, kept, span=scope.span(node))
+
+
+def _classes(node: ast.expr) -> list[ast.expr]:
+    match node:
+        case ast.Tuple(elts=elements):
+            return [each for element in elements for each in _classes(element)]
+        case ast.BinOp(left=left, op=ast.BitOr(), right=right):
+            return [*_classes(left), *_classes(right)]
+        case _:
+            return [node]
+
+
+BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
+    (len, _len),
+    (all, _all_any(Quantifier.ALL)),
+    (any, _all_any(Quantifier.ANY)),
+    (sum, _sum),
+    (min, _min_max(Extremum.MIN)),
+    (max, _min_max(Extremum.MAX)),
+    (set, _set(frozen=False)),
+    (frozenset, _set(frozen=True)),
+    (list, _list),
+    (dict, _dict),
+    (Counter, _counter),
+    (sorted, _sorted),
+    (reversed, _reversed),
+    (range, _range),
+    (isinstance, _isinstance),
+    (bool, _bool),
+    (enumerate, lower_enumerate),
+    (next, lower_next),
+    (zip, lower_zip),
+    (permutations, lower_permutations),
+    (combinations, lower_combinations),
+)
+"""The builtins of the language, and how each is lowered."""
+
+UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
+    (abs, "write `max(x, -x)`"),
+    (int, "write `1 if ... else 0` for a condition; other values are integers already"),
+    (str, "text is not a value: use an `Enum`"),
+    (float, "use integers with bounds"),
+    (tuple, "write a list, or the parts: `(a, b)`"),
+    (print, "read the run that `mc check` shows, or step through it with `mc debug`"),
+    (map, "write a comprehension"),
+    (product, "write a `for` for each: `for x in xs for y in ys`"),
+    (filter, "write a comprehension with `if`"),
+    (iter, "write `the(...)` for the only element, `oneof(...)` for any"),
+    (type, "write `isinstance(...)` or `match`"),
+    (hash, "compare the values themselves"),
+    (id, "values have no identity: compare with `==`"),
+    (divmod, "write `//` and `%`"),
+    (pow, "write the product"),
+    (round, "integers need no rounding"),
+    (repr, "text is not a value: use an `Enum`"),
+    (input, "make it a parameter of an action: every value is explored"),
+    (open, "a step has nothing to read: make it a parameter of an action"),
+    (getattr, "name the field: `self.field`"),
+    (setattr, "name the field: `self.field = ...`"),
+    (hasattr, "declare the field as `T | None` and compare with `None`"),
+    (callable, "functions are not values"),
+    (eval, "write the expression itself"),
+    (exec, "write the statements themselves"),
+    (vars, "name the field: `self.field`"),
+    (dir, "name the field: `self.field`"),
+)
+"""Builtins that are outside of the language, and what to write instead."""

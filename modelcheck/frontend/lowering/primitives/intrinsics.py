@@ -1,0 +1,175 @@
+"""Lower the language's intrinsics: `oneof`, `subsets`, `the` and `Map`."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final, TypeAlias
+
+from modelcheck.frontend.errors.calls import UnsupportedCall
+from modelcheck.frontend.errors.expressions import SelfAsValue
+from modelcheck.frontend.errors.temporal import FormulaAsValue
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions.collection_literals import (
+    check_hashable,
+    expected_map,
+)
+from modelcheck.frontend.lowering.expressions.comprehensions import as_list, lower_iterable
+from modelcheck.frontend.lowering.expressions.member_access import is_old
+from modelcheck.frontend.lowering.expressions.records import lower_replace
+from modelcheck.frontend.lowering.primitives.action_predicates import lower_happened, lower_possible
+from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.ir.expr import Convert, Expr, Literal, MapLiteral, OneOf, Subsets, UniqueElement
+from modelcheck.ir.type_relations.accessors import element_type
+from modelcheck.ir.type_relations.joins import assignable_join
+from modelcheck.ir.types import (
+    NEVER,
+    IntType,
+    IterableType,
+    ListType,
+    MapType,
+    SetType,
+    Type,
+)
+from modelcheck.lang import (
+    Map,
+    all_of,
+    always,
+    any_of,
+    each,
+    eventually,
+    fail,
+    happened,
+    implies,
+    leads_to,
+    old,
+    one,
+    oneof,
+    possible,
+    require,
+    subsets,
+    the,
+)
+
+CallLowering: TypeAlias = Callable[[ast.Call, Scope, Type | None], Expr]
+"""Gives the value of a call, of which a type may be expected."""
+
+
+def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    (options,), _ = match_arguments(node, scope, "oneof(options)", least=1)
+    hint = None if expected is None else IterableType(expected, ordered=False)
+    if lookup_qualified(options, scope) is bool:
+        both = [ast.copy_location(ast.Constant(value=each), options) for each in (False, True)]
+        options = ast.copy_location(ast.List([*both], ast.Load()), options)
+    if isinstance(options, ast.GeneratorExp):
+        lowered = dispatch.lower_expr(options, scope, hint)
+    elif isinstance(options, ast.Tuple | ast.List):
+        items = as_list(options)
+        lowered = dispatch.lower_expr(items, scope, ListType(expected) if expected else None)
+    else:
+        lowered = lower_iterable(options, scope)
+    element = element_type(lowered.type)
+    check_hashable(element, "an option of `oneof`", lowered)
+    return OneOf(lowered, element, span=scope.span(node))
+
+
+def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    takes = "subsets(elements, size=, min=, max=)"
+    (operand,), named = match_arguments(node, scope, takes, least=1, named=("size", "min", "max"))
+    if "size" in named and len(named) > 1:
+        raise signature_error(node, scope, takes)
+    elements = lower_iterable(operand, scope)
+    element = element_type(elements.type)
+    check_hashable(element, "a member of a subset", elements)
+    span = scope.span(node)
+    zero = Literal(0, IntType(0, 0), span=span)
+    least = named.get("size", named.get("min"))
+    most = named.get("size", named.get("max"))
+    return Subsets(
+        elements,
+        zero if least is None else dispatch.lower_int(least, scope),
+        None if most is None else dispatch.lower_int(most, scope),
+        ListType(SetType(element, frozen=True)),
+        span=span,
+    )
+
+
+def _the(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    takes = "the(elements, default=)"
+    (operand,), named = match_arguments(node, scope, takes, least=1, named=("default",))
+    elements = lower_iterable(operand, scope)
+    element = element_type(elements.type)
+    check_hashable(element, "found by `the`", elements)
+    default = dispatch.lower_expr(named["default"], scope, element) if named else None
+    type_ = element if default is None else assignable_join(element, default.type)
+    return UniqueElement(elements, default, type_, span=scope.span(node))
+
+
+def _map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    takes = "Map({key: value, ...})"
+    operands, _ = match_arguments(node, scope, takes, least=0, most=1)
+    span = scope.span(node)
+    hint = expected_map(expected)
+    if not operands:
+        return MapLiteral((), hint or MapType(NEVER, NEVER, frozen=True), span=span)
+    mutable = None if hint is None else MapType(hint.key, hint.value)
+    items = dispatch.lower_expr(operands[0], scope, mutable)
+    if not isinstance(items.type, MapType):
+        raise signature_error(node, scope, takes)
+    value = items.type.value
+    check_hashable(value, "a value of a Map", items)
+    return Convert(items, MapType(items.type.key, value, frozen=True), span=span)
+
+
+def _old(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    is_old(node, scope)
+    raise LoweringError(SelfAsValue(ast.unparse(node), span=scope.span(node)))
+
+
+def _statement(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    word = ast.unparse(node.func).rpartition(".")[2]
+    raise LoweringError(UnsupportedCall(word, _MISPLACED_HINTS[word], span=scope.span(node)))
+
+
+def _formula(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    del expected
+    raise LoweringError(FormulaAsValue(ast.unparse(node), span=scope.span(node)))
+
+
+_MISPLACED_HINTS: Final = {
+    "require": "write it in a statement of its own, before what it guards",
+    "fail": "write it in a statement of its own, under an `if`",
+    "one": "name the element at the module's top: `NAME: Final = one(...)`",
+    "each": "name the constant at the module's top: `NAME: Final = each(..., (...))`",
+}
+"""Where the words go that are not expressions of a body."""
+
+INTRINSICS: Final[tuple[tuple[object, CallLowering], ...]] = (
+    (oneof, _oneof),
+    (subsets, _subsets),
+    (the, _the),
+    (Map, _map),
+    (old, _old),
+    (happened, lower_happened),
+    (possible, lower_possible),
+    (replace, lower_replace),
+    (require, _statement),
+    (fail, _statement),
+    (one, _statement),
+    (each, _statement),
+    (all_of, _formula),
+    (always, _formula),
+    (any_of, _formula),
+    (eventually, _formula),
+    (implies, _formula),
+    (leads_to, _formula),
+)
+"""The words of the language that stand in expressions, and how each is lowered."""

@@ -1,0 +1,1 @@
+"""Resolve names, constants and type annotations."""

@@ -1,0 +1,446 @@
+"""Convert evaluated type annotations to IR types."""
+
+from __future__ import annotations
+
+import ast
+import types
+import typing
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import fields, is_dataclass, replace
+from enum import Enum, Flag
+from inspect import cleandoc
+from types import FunctionType
+from typing import (
+    Annotated,
+    Any,
+    Final,
+    ForwardRef,
+    TypeGuard,
+    TypeVar,
+    cast,
+    get_args,
+    get_origin,
+)
+
+from annotated_types import Ge, GroupedMetadata, Gt, Le, Lt, MaxLen
+
+from modelcheck.frontend.errors.typing import (
+    BadBounds,
+    BrokenAnnotation,
+    NestedMutableType,
+    RecursiveType,
+    UnboundedInt,
+    UnboundedList,
+    UnsupportedType,
+)
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.core.messages import overlap_error
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    InvalidAnnotation,
+    annotations_of,
+    evaluate_annotation,
+)
+from modelcheck.frontend.lowering.resolution.annotation_suggestions import (
+    format_annotation,
+    immutable_counterpart,
+    suggest_annotation,
+)
+from modelcheck.frontend.syntax.traversal import module_classes
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.overlap import is_overlapping
+from modelcheck.ir.types import (
+    BOOL,
+    INT,
+    NONE,
+    BagType,
+    EnumType,
+    IntType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+    TypeDeclaration,
+    UnionType,
+    is_mutable,
+    show_type,
+    tuple_type,
+)
+from modelcheck.lang import Map, Ordered, Symmetric
+from modelcheck.lang.order import field_names
+from modelcheck.lang.values import GhostMark
+from modelcheck.source.span import Span
+
+MAX_COUNT: Final = 255
+"""How often an element may be in a `Counter` that says nothing else: a byte holds it."""
+
+_ARITY: Final[Mapping[object, int]] = {
+    set: 1,
+    frozenset: 1,
+    list: 1,
+    Counter: 1,
+    dict: 2,
+    Map: 2,
+}
+"""How many types a collection is made of: at run time Python takes any number."""
+
+
+def analyse_annotation(
+    annotation: object,
+    context: LoweringContext,
+    span: Span,
+    *,
+    bounded: bool,
+    variables: Mapping[object, Type] | None = None,
+) -> Type:
+    """Give the type that an evaluated annotation names.
+
+    `bounded` is for fields and parameters of actions and claims, whose values must be
+    finitely many; locals and helpers may have unbounded integers and lists.
+    `variables` says what the type variables of a generic helper stand for.
+    Records, enums and sorts that are met are kept in `context`.
+    Raises: `LoweringError` when the annotation names no type of the language.
+    """
+    return _TypeAnalyser(context, span, variables or {}, bounded=bounded).read(annotation)
+
+
+def record_type(cls: type, context: LoweringContext, span: Span) -> RecordType:
+    """Give the type of a `NamedTuple` class.
+
+    Raises: `LoweringError` when one of its fields has no type of the language.
+    """
+    return _TypeAnalyser(context, span, {}, bounded=False).record(cls)
+
+
+def is_ghost(annotation: object) -> bool:
+    """Tell whether a field's annotation is `Ghost[...]`."""
+    return any(isinstance(each, GhostMark) for each in getattr(annotation, "__metadata__", ()))
+
+
+def is_record(thing: object) -> TypeGuard[type]:
+    """Tell whether the thing is a `NamedTuple` class, or that of a frozen dataclass."""
+    if not isinstance(thing, type):
+        return False
+    if (options := _dataclass(thing)) is not None:
+        return options.frozen and options.eq
+    contents: Mapping[str, object] = vars(cast("type[object]", thing))
+    return tuple in thing.__mro__ and "_fields" in contents
+
+
+def _dataclass(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
+    """Give the options with which a class was made a dataclass; `None` if it was not."""
+    return vars(cls).get("__dataclass_params__")
+
+
+_SPECIAL: Final = (
+    *("__eq__", "__ne__", "__hash__", "__lt__", "__le__", "__gt__", "__ge__"),
+    *("__iter__", "__getattribute__", "__bool__", "__len__"),
+)
+"""What Python calls to compare values, to take them apart, and to tell if they are true."""
+
+
+class _TypeAnalyser:
+    def __init__(
+        self,
+        context: LoweringContext,
+        span: Span,
+        variables: Mapping[object, Type],
+        *,
+        bounded: bool,
+    ) -> None:
+        self.context = context
+        self.span = span
+        self.variables = variables
+        self.bounded = bounded
+
+    def read(self, annotation: object) -> Type:
+        if isinstance(annotation, str | ForwardRef):
+            annotation = evaluate_annotation(annotation, self.context.loaded.namespace)
+        if isinstance(annotation, InvalidAnnotation):
+            broken = BrokenAnnotation(annotation.why, span=self.span)
+            advice = annotation.advice
+            raise LoweringError(replace(broken, instead=advice) if advice else broken)
+        if get_origin(annotation) is Annotated:
+            base, *metadata = get_args(annotation)
+            return self._annotated(base, _flatten(metadata))
+        return self._bounded(self._plain(annotation), annotation)
+
+    def _bounded(self, found: Type, annotation: object) -> Type:
+        if self.bounded and found == INT:
+            raise LoweringError(UnboundedInt(span=self.span))
+        if self.bounded and isinstance(found, ListType):
+            raise LoweringError(UnboundedList(format_annotation(annotation), span=self.span))
+        return found
+
+    def _annotated(self, base: object, metadata: list[object]) -> Type:
+        found = self._plain(base)
+        low = max(self._bounds(metadata, Ge, Gt, 1), default=None)
+        high = min(self._bounds(metadata, Le, Lt, -1), default=None)
+        length = min(self._bounds(metadata, MaxLen, None, 0), default=None)
+        if isinstance(found, IntType) and (low is not None or high is not None):
+            return self._interval(low, high)
+        if isinstance(found, ListType) and length is not None:
+            if length < 0:
+                raise LoweringError(
+                    BadBounds(f"no list has at most {length} elements", span=self.span)
+                )
+            return replace(found, max_length=length)
+        if isinstance(found, BagType) and high is not None:
+            if high < 1:
+                raise LoweringError(BadBounds(f"no Counter counts up to {high}", span=self.span))
+            return replace(found, max_count=high)
+        return self._bounded(found, base)
+
+    def _bounds(
+        self, metadata: list[object], kind: type[object], strict: type[object] | None, step: int
+    ) -> list[int]:
+        """Give the bounds of one kind; `strict` ones are moved by `step`.
+
+        `True` and `1.0` are taken as the integers that they equal: `typing` keeps annotations
+        that are equal once, so one that another file wrote may stand here.
+        """
+        found: list[int] = []
+        for each in metadata:
+            if not isinstance(each, (kind, strict) if strict else kind):
+                continue
+            (bound,) = (getattr(each, field.name) for field in fields(cast("Any", each)))
+            if not isinstance(bound, int | float) or bound != int(bound):
+                raise LoweringError(
+                    BadBounds("the bounds of a type must be integers", span=self.span)
+                )
+            found.append(int(bound) + (step if strict and isinstance(each, strict) else 0))
+        return found
+
+    def _interval(self, low: int | None, high: int | None) -> Type:
+        if low is None or high is None:
+            if self.bounded:
+                what = "lower bound (`ge=`)" if low is None else "upper bound (`le=`)"
+                raise LoweringError(UnboundedInt(what, span=self.span))
+        elif low > high:
+            raise LoweringError(
+                BadBounds(f"no integer is at least {low} and at most {high}", span=self.span)
+            )
+        return IntType(low, high)
+
+    def _plain(self, annotation: object) -> Type:
+        if isinstance(annotation, TypeVar) and annotation in self.variables:
+            return self.variables[annotation]
+        if annotation is bool:
+            return BOOL
+        if annotation is int:
+            return INT
+        if annotation is None or annotation is types.NoneType:
+            return NONE
+        origin = get_origin(annotation)
+        if origin is typing.Union or origin is types.UnionType:
+            return self._union(get_args(annotation))
+        if origin is Annotated:
+            return self.read(annotation)
+        if origin is not None:
+            return self._generic(annotation, origin, get_args(annotation))
+        if isinstance(annotation, type):
+            return self._class(annotation)
+        raise LoweringError(
+            UnsupportedType(
+                format_annotation(annotation), suggest_annotation(annotation), span=self.span
+            )
+        )
+
+    def _generic(self, annotation: object, origin: object, arguments: tuple[object, ...]) -> Type:
+        if len(arguments) != _ARITY.get(origin, len(arguments)):
+            raise LoweringError(
+                UnsupportedType(
+                    format_annotation(annotation), suggest_annotation(origin), span=self.span
+                )
+            )
+        if origin is set or origin is frozenset or origin is AbstractSet:
+            frozen = origin is frozenset or (origin is AbstractSet and not self.bounded)
+            return SetType(self._immutable(arguments[0], "a member of a set"), frozen=frozen)
+        if origin is dict or origin is Map or (origin is Mapping and not self.bounded):
+            key = self._immutable(arguments[0], "a key")
+            frozen = origin is Map
+            value = (
+                self._immutable(arguments[1], "a value of a Map")
+                if frozen
+                else self.read(arguments[1])
+            )
+            return MapType(key, value, frozen=frozen)
+        sequence = origin is Sequence or origin is Iterable
+        if origin is list or (sequence and not self.bounded):
+            return ListType(self.read(arguments[0]))
+        if origin is tuple and arguments and ... not in arguments:
+            return tuple_type(
+                tuple(self._immutable(each, "a part of a tuple") for each in arguments)
+            )
+        if origin is Counter:
+            return BagType(self._immutable(arguments[0], "an element of a Counter"), MAX_COUNT)
+        raise LoweringError(
+            UnsupportedType(
+                format_annotation(annotation), suggest_annotation(origin), span=self.span
+            )
+        )
+
+    def _immutable(self, annotation: object, where: str) -> Type:
+        if get_origin(annotation) is list:
+            # Said at once: a bound, which the list lacks as well, would not help.
+            text = format_annotation(annotation)
+            raise LoweringError(
+                NestedMutableType(text, where, immutable_counterpart(ListType(INT)), span=self.span)
+            )
+        found = self.read(annotation)
+        mutable = [option for option in union_members(found) if is_mutable(option)]
+        if mutable:
+            instead = immutable_counterpart(mutable[0])
+            raise LoweringError(
+                NestedMutableType(format_annotation(annotation), where, instead, span=self.span)
+            )
+        return found
+
+    def _union(self, options: tuple[object, ...]) -> Type:
+        found = tuple(dict.fromkeys(self.read(option) for option in options))
+        for index, left in enumerate(found):
+            for right in found[index + 1 :]:
+                if is_overlapping(left, right):
+                    raise LoweringError(overlap_error(left, right, self.span))
+                if _are_tuples(left, right):
+                    text = f"{show_type(left)} | {show_type(right)}"
+                    raise LoweringError(UnsupportedType(text, _OVERLAP_HINT, span=self.span))
+        return found[0] if len(found) == 1 else UnionType(found)
+
+    def _class(self, cls: type) -> Type:
+        known = self.context.named.get(cls.__name__)
+        if known is not None and self.context.classes[cls.__name__] is cls:
+            return known.type
+        if is_record(cls):
+            return self.record(cls)
+        if issubclass(cls, Symmetric | Ordered) and cls not in {Symmetric, Ordered}:
+            return self._keep(cls, SortType(cls.__name__, _size(cls), issubclass(cls, Symmetric)))
+        if issubclass(cls, Enum) and not issubclass(cls, Flag | int | str):
+            members = tuple(cls.__members__)
+            if members and len(members) == len(list(cls)):
+                return self._keep(cls, EnumType(cls.__name__, members))
+        raise LoweringError(
+            UnsupportedType(cls.__name__, suggest_annotation(cast("object", cls)), span=self.span)
+        )
+
+    def _keep(self, cls: type, found: SortType | EnumType | RecordType) -> Type:
+        self._check_plain(cls)
+        if self.context.classes.get(cls.__name__, cls) is not cls:
+            instead = (
+                f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
+            )
+            raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
+        doc = cleandoc(cls.__doc__ or "").split("\n")[0]
+        if isinstance(found, RecordType) and doc.startswith(f"{cls.__name__}("):
+            doc = ""
+        self.context.classes[cls.__name__] = cls
+        self.context.named[cls.__name__] = TypeDeclaration(found, doc)
+        return found
+
+    def _check_plain(self, cls: type) -> None:
+        """Check that no class of the author's changes how values of the language compare.
+
+        Raises: `LoweringError` when `cls`, or a base of it, defines a method that Python calls for
+        that.
+        """
+        for base in cls.__mro__:
+            own = [name for name in _SPECIAL if _is_user_defined(vars(base).get(name))]
+            if own and self.context.loaded.source_of(base.__module__) is not None:
+                instead = f"leave out `{own[0]}`: values are what they hold, and compare by that"
+                raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
+
+    def field(self, annotation: object, record: str) -> Type | None:
+        """Give the type of a record's field; `None` with a finding, so that the others are read."""
+        try:
+            return self._immutable(annotation, f"a field of the record `{record}`")
+        except LoweringError as found:
+            self.context.keep(found)
+            return None
+
+    def _at(self, span: Span | None) -> _TypeAnalyser:
+        return _TypeAnalyser(self.context, span or self.span, self.variables, bounded=self.bounded)
+
+    def _spans(self, record: type) -> dict[str, Span]:
+        """Give where the annotations of a record's fields stand, if its class is an author's."""
+        module = self.context.loaded.source_of(record.__module__)
+        found = [*module_classes(module.tree)] if module else []
+        return {
+            field.target.id: module.source.span(field.annotation)
+            for each in found
+            if module and each.name == record.__qualname__
+            for field in each.body
+            if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name)
+        }
+
+    def record(self, cls: type) -> RecordType:
+        known = self.context.named.get(cls.__name__)
+        same = self.context.classes.get(cls.__name__) is cls
+        if known is not None and same and isinstance(known.type, RecordType):
+            return known.type
+        if (instead := _dataclass_problem(cls)) is not None:
+            raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
+        if cls in self.context.open_records:
+            raise LoweringError(RecursiveType(cls.__name__, span=self.span))
+        outer = self.context.open_records
+        self.context.open_records = (*outer, cls)
+        try:
+            hints = annotations_of(cls, self.context)
+            spans = self._spans(cls)
+            read = [
+                (name, self._at(spans.get(name)).field(hints.get(name), cls.__name__))
+                for name in vars(cls).get("_fields") or field_names(cls) or ()
+            ]
+        finally:
+            self.context.open_records = outer
+        parts = tuple((name, type_) for name, type_ in read if type_ is not None)
+        if len(parts) < len(read):
+            raise LoweringError(None)
+        found = RecordType(cls.__name__, parts)
+        if (options := _dataclass(cls)) is not None:
+            found = replace(found, by_class=True, ordered=options.order)
+        self._keep(cls, found)
+        return found
+
+
+def _dataclass_problem(cls: type) -> str | None:
+    """Say what to change in a dataclass that is more than its fields; `None` if it is not."""
+    if not is_dataclass(cls):
+        return None
+    if any(is_dataclass(base) for base in cls.__mro__[1:]):
+        return "list all fields in the class: `isinstance` would be true of two classes"
+    if hasattr(cls, "__post_init__"):
+        return "leave out `__post_init__`: a record is what its fields are"
+    if any(not each.init or not each.compare for each in fields(cls)):
+        return "leave out `field(...)`"
+    return None
+
+
+def _is_user_defined(method: object) -> bool:
+    """Tell whether somebody wrote a method: those of dataclasses are made of no file."""
+    return isinstance(method, FunctionType) and not method.__code__.co_filename.startswith("<")
+
+
+def _are_tuples(left: Type, right: Type) -> bool:
+    """Tell whether both are of tuples with as many parts, which have one name."""
+    names = [each.name for each in (left, right) if isinstance(each, RecordType)]
+    return len(names) > 1 and names[0] == names[1]
+
+
+_OVERLAP_HINT: Final = "name the parts of each in a `NamedTuple`"
+
+
+def _flatten(metadata: Iterable[object]) -> list[object]:
+    flat: list[object] = []
+    for each in metadata:
+        if isinstance(each, GroupedMetadata):
+            flat.extend(each)
+        else:
+            flat.append(each)
+    return flat
+
+
+def _size(sort: type) -> int:
+    return len(tuple(typing.cast("Iterable[object]", sort)))

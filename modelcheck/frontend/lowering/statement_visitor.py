@@ -1,0 +1,257 @@
+"""Type-check and lower statements, with error recovery after each one."""
+
+from __future__ import annotations
+
+import ast
+from typing import Final
+
+from modelcheck.frontend.errors.calls import MutationInExpression
+from modelcheck.frontend.errors.statements import (
+    AsynchronousCode,
+    ExpressionWithoutEffect,
+    FailWithoutMessage,
+    GlobalStatement,
+    ImportInBody,
+    InvalidAssignmentTarget,
+    MissingReturn,
+    NestedDefinition,
+    RaiseStatement,
+    TryStatement,
+    UnexpectedReturnValue,
+    UnreachableStatement,
+    WithStatement,
+)
+from modelcheck.frontend.lowering.calls.call_expressions import lower_call_or_helper
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.assigned_names import assigned_names
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import has_effect
+from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
+from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.expressions.lvalues import (
+    encapsulation_error,
+    invalidate_mutated,
+    lower_place,
+)
+from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.frontend.lowering.statements.assignments import (
+    lower_annotated,
+    lower_assignment,
+    lower_augmented,
+)
+from modelcheck.frontend.lowering.statements.control_flow import lower_for, lower_if
+from modelcheck.frontend.lowering.statements.mutating_calls import (
+    is_mutating_call,
+    lower_delete,
+    lower_mutation,
+)
+from modelcheck.frontend.lowering.statements.pattern_matching import lower_match
+from modelcheck.frontend.lowering.statements.while_loops import lower_while
+from modelcheck.ir.expr import Call, Expr
+from modelcheck.ir.stmt import Break, CallStmt, Continue, Fail, If, Require, Return, Stmt
+from modelcheck.ir.types import NEVER
+from modelcheck.lang import fail, require
+from modelcheck.source.diagnostic import Diagnostic
+
+_UNSUPPORTED: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
+    ast.Try: TryStatement,
+    ast.TryStar: TryStatement,
+    ast.With: WithStatement,
+    ast.Import: ImportInBody,
+    ast.ImportFrom: ImportInBody,
+    ast.Raise: RaiseStatement,
+}
+
+Block = tuple[tuple[Stmt, ...], bool]
+"""Statements, and whether the body may go on after them."""
+
+
+def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
+    """Give the statements, and whether the body may go on after the last.
+
+    A statement with a finding is left out, and the names that it assigns to are poisoned:
+    what reads them is not reported again.
+    """
+    statements: list[Stmt] = []
+    goes_on = True
+    leaves_round = False
+    for node in nodes:
+        if not goes_on:
+            what = "the loop's round" if leaves_round else "the body"
+            why = f"the statement before leaves {what}"
+            scope.report(UnreachableStatement(why, span=scope.span(node)))
+            break
+        leaves_round = isinstance(node, ast.Break | ast.Continue)
+        try:
+            lowered, falls = lower_statement(node, scope)
+        except LoweringError as found:
+            scope.context.keep(found)
+            for name in assigned_names(node):
+                if name not in scope.locals:
+                    scope.poisoned.add(name)
+                scope.assigned.add(name)
+            if isinstance(node, ast.Return):
+                goes_on = False
+            continue
+        statements += lowered
+        goes_on = falls
+    return tuple(statements), goes_on
+
+
+def lower_statement(node: ast.stmt, scope: Scope) -> Block:
+    """Give the statements that one statement of Python stands for.
+
+    Raises: `LoweringError` when it is outside of the language.
+    """
+    span = scope.span(node)
+    match node:
+        case ast.Assign():
+            return tuple(lower_assignment(node, scope)), True
+        case ast.AnnAssign():
+            return tuple(lower_annotated(node, scope)), True
+        case ast.AugAssign():
+            return tuple(lower_augmented(node, scope)), True
+        case ast.Expr(value=value):
+            return _expression(value, scope)
+        case ast.If():
+            return lower_if(node, scope)
+        case ast.For():
+            return lower_for(node, scope)
+        case ast.While():
+            return lower_while(node, scope)
+        case ast.Match():
+            return lower_match(node, scope)
+        case ast.Assert():
+            return _assertion(node, scope)
+        case ast.Return(value=value):
+            return _return(node, value, scope), False
+        case ast.Delete(targets=targets):
+            removed: list[Stmt] = []
+            for target in targets:
+                removed += lower_delete(lower_place(target, scope, "deleted"), scope, node)
+            invalidate_mutated(removed, scope)
+            return tuple(removed), True
+        case ast.Pass():
+            return (), True
+        case ast.Break():
+            return (Break(span=span),), False
+        case ast.Continue():
+            return (Continue(span=span),), False
+        case _:
+            raise LoweringError(_unsupported_error(node, scope))
+
+
+def _unsupported_error(node: ast.stmt, scope: Scope) -> Diagnostic:
+    span = scope.span(node)
+    match node:
+        case ast.FunctionDef() | ast.ClassDef():
+            return NestedDefinition(node.name, span=scope.unit.source.name_span(node))
+        case ast.Global() | ast.Nonlocal():
+            word = "global" if isinstance(node, ast.Global) else "nonlocal"
+            return GlobalStatement(word, span=span)
+        case ast.AsyncFor() | ast.AsyncWith() | ast.AsyncFunctionDef():
+            return AsynchronousCode("async", span=span)
+        case _ if type(node) in _UNSUPPORTED:
+            return _UNSUPPORTED[type(node)](span=span)
+        case _:
+            return ExpressionWithoutEffect("leave it out", span=span)
+
+
+def _unused_value_error(value: ast.expr, scope: Scope) -> LoweringError:
+    instead = "assign it, `require` it, or leave it out"
+    if scope.result is not None:
+        instead = f"write `return {ast.unparse(value)}`, assign it to a local, or leave it out"
+    return LoweringError(ExpressionWithoutEffect(instead, span=scope.span(value)))
+
+
+def _expression(value: ast.expr, scope: Scope) -> Block:
+    span = scope.span(value)
+    if isinstance(value, ast.Constant) and isinstance(value.value, str | type(...)):
+        return (), True
+    if not isinstance(value, ast.Call):
+        dispatch.lower_expr(value, scope)
+        raise _unused_value_error(value, scope)
+    thing = lookup_qualified(value.func, scope)
+    if thing is require:
+        (condition,), _ = match_arguments(value, scope, "require(condition)", least=1)
+        test = dispatch.lower_condition(condition, scope)
+        scope.facts = {**scope.facts, **narrowing_maps(test)[0]}
+        ends = isinstance(condition, ast.Constant) and condition.value is False
+        return (Require(test, span=span),), not ends
+    if thing is fail:
+        match value:
+            case ast.Call(args=[ast.Constant(value=str(why))], keywords=[]):
+                return (Fail(why, span=span),), False
+            case ast.Call(args=[other, *_]) if not isinstance(other, ast.Constant):
+                raise LoweringError(FailWithoutMessage(span=scope.span(other)))
+            case _:
+                raise LoweringError(FailWithoutMessage(span=span))
+    if isinstance(value.func, ast.Attribute) and is_mutating_call(value, scope):
+        changes = lower_mutation(value, value.func, scope)
+        invalidate_mutated(changes, scope)
+        return changes, True
+    called = _call_statement(value, scope)
+    if isinstance(called, Call) and has_effect(called.function):
+        scope.forget_fields()
+        return (CallStmt(called, None, span=span),), True
+    if isinstance(called, Call) and called.function.result is None:
+        return (CallStmt(called, None, span=span),), True
+    raise _unused_value_error(value, scope)
+
+
+def _call_statement(value: ast.Call, scope: Scope) -> Expr:
+    try:
+        return lower_call_or_helper(value, scope, None)
+    except LoweringError as found:
+        changed = value.func
+        if not isinstance(found.diagnostic, MutationInExpression) or not (
+            isinstance(changed, ast.Attribute)
+            and found.diagnostic.span == scope.attribute_span(changed)
+        ):
+            raise
+        verb = "changed in place"
+        if (foreign := encapsulation_error(changed.value, scope, verb)) is not None:
+            raise LoweringError(foreign) from None
+        instead = "change a field, what is under a key of a field, or a local"
+        finding = InvalidAssignmentTarget(verb, instead, span=scope.span(changed.value))
+        raise LoweringError(finding) from None
+
+
+def _assertion(node: ast.Assert, scope: Scope) -> Block:
+    """Give what `assert` does: it fails where the condition is false, which is then known."""
+    span = scope.span(node)
+    why = f"`{ast.unparse(node.test)}` is false"
+    match node.msg:
+        case None:
+            pass
+        case ast.Constant(value=str(said)):
+            why = said
+        case other:
+            raise LoweringError(FailWithoutMessage(span=scope.span(other)))
+    if isinstance(node.test, ast.Constant) and node.test.value is False:
+        return (Fail(why, asserted=True, span=span),), False
+    test = dispatch.lower_condition(node.test, scope)
+    when_true, when_false = narrowing_maps(test)
+    scope.facts = {**scope.facts, **when_true}
+    if NEVER in when_false.values():  # only a type checker has to be told
+        return (), True
+    return (If(test, (), (Fail(why, asserted=True, span=span),), span=span),), True
+
+
+def _return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stmt, ...]:
+    span = scope.span(node)
+    if scope.result is None:
+        if value is None or (isinstance(value, ast.Constant) and value.value is None):
+            return (Return(None, span=span),)
+        if not isinstance(value, ast.Call):
+            dispatch.lower_expr(value, scope)
+        instead = "end it with `return` alone, or write its effect as assignments"
+        if scope.body is FunctionKind.HELPER:
+            instead = "annotate its result with the type of what it returns"
+        raise LoweringError(
+            UnexpectedReturnValue(scope.body.value, instead, span=scope.span(value))
+        )
+    if value is None:
+        raise LoweringError(MissingReturn(scope.calls[-1].rpartition(".")[2], span=span))
+    return (Return(dispatch.lower_as(value, scope, scope.result), span=span),)

@@ -1,0 +1,1 @@
+"""Lower Python statements to the IR."""

@@ -1,0 +1,1 @@
+"""Trace symbolic parameters through a spec, for proofs at every size."""

@@ -1,0 +1,77 @@
+"""Lower integer constant expressions, such as `(N + T) // 2 + 1`, to IR."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass, field
+from typing import Final
+
+from modelcheck.ir.expr import Arith, ArithOp, Constant, Domain, Expr, Literal, Negate, Size
+from modelcheck.ir.types import INT, IntType, IterableType, SortType
+from modelcheck.source.span import SourceFile
+
+_OPERATORS: Final[Mapping[type[ast.operator], ArithOp]] = {
+    ast.Add: ArithOp.ADD,
+    ast.Sub: ArithOp.SUB,
+    ast.Mult: ArithOp.MUL,
+    ast.FloorDiv: ArithOp.FLOORDIV,
+    ast.Mod: ArithOp.MOD,
+}
+
+
+def synthetic_literal(value: int) -> Literal:
+    """Give the literal that stands for `value`, which nobody wrote."""
+    return Literal(value, IntType(value, value))
+
+
+@dataclass(frozen=True)
+class ConstantExprLowerer:
+    """Reads the expressions of a file, whose `integers` are given by name and value.
+
+    `unknown` has those by which nothing may be divided, since they may be 0; `sorts` those sorts
+    that may have any size.
+    """
+
+    source: SourceFile
+    integers: Mapping[str, int]
+    unknown: AbstractSet[str]
+    sorts: Mapping[str, SortType] = field(default_factory=dict[str, SortType])
+
+    def lower(self, node: ast.expr) -> Expr | None:
+        """Give the integer that `node` computes; `None` where it is more than arithmetic."""
+        span = self.source.span(node)
+        match node:
+            case ast.Constant(value=int(value)) if not isinstance(value, bool):
+                return Literal(value, IntType(value, value), span=span)
+            case ast.Name(id=name) if name in self.integers:
+                return Constant(name, self.integers[name], INT, span=span)
+            case ast.Call(func=ast.Name(id="len"), args=[ast.Name(id=name)], keywords=[]) if (
+                name in self.sorts
+            ):
+                sort = self.sorts[name]
+                elements = Domain(sort, IterableType(sort, ordered=not sort.symmetric), span=span)
+                return Size(elements, span=span)
+            case ast.UnaryOp(op=ast.USub(), operand=inner):
+                operand = self.lower(inner)
+                return None if operand is None else Negate(operand, span=span)
+            case ast.BinOp(left=before, op=operator, right=after) if type(operator) in _OPERATORS:
+                op = _OPERATORS[type(operator)]
+                left, right = self.lower(before), self.lower(after)
+                if left is None or right is None or not self._is_defined(op, right):
+                    return None
+                return Arith(op, left, right, span=span)
+            case _:
+                return None
+
+    def _is_defined(self, op: ArithOp, right: Expr) -> bool:
+        if op not in {ArithOp.FLOORDIV, ArithOp.MOD}:
+            return True
+        match right:
+            case Literal(value=value):
+                return value != 0
+            case Constant(name, value):
+                return name not in self.unknown and value != 0
+            case _:
+                return False

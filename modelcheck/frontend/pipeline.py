@@ -1,0 +1,164 @@
+"""The front-end driver: lower a loaded spec class to typed IR and run the checks."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from modelcheck.frontend.checks.driver import run_checks
+from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
+from modelcheck.frontend.lowering.core.instances import Instance
+from modelcheck.frontend.lowering.declarations.decorated_methods import PyDomain
+from modelcheck.frontend.lowering.declarations.parameter_usage import parameter_usage
+from modelcheck.frontend.lowering.declarations.refinement_mapping import (
+    as_claim,
+    decorator_span,
+    lower_refinement_mapping,
+    resolve_abstract_spec,
+)
+from modelcheck.frontend.lowering.declarations.spec_class import (
+    check_unused_helpers,
+    lower_actions,
+    lower_claims,
+    lower_spec_init,
+    lower_temporal_claims,
+)
+from modelcheck.frontend.lowering.declarations.state_size import check_state_size
+from modelcheck.frontend.lowering.declarations.unused_methods import find_unused_methods
+from modelcheck.frontend.lowering.declarations.variants import check_variant
+from modelcheck.frontend.lowering.expression_visitor import lower_expression
+from modelcheck.frontend.lowering.resolution.class_members import Members, Method, collect_members
+from modelcheck.frontend.lowering.resolution.constants import declared_constants, named_constants
+from modelcheck.frontend.lowering.statement_visitor import lower_block
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Claim, Module, Refinement, Typed
+from modelcheck.lang import Spec
+from modelcheck.lang.components import Wiring
+from modelcheck.lang.marks import Mark, Role
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import SourceFile
+
+
+@dataclass(frozen=True)
+class LoadedSpec:
+    """A spec under its parameters: the typed IR, and the class that it was read from."""
+
+    module: Typed
+    spec_class: type[Spec]
+    classes: Mapping[str, type] = field(repr=False)
+    domains: Mapping[tuple[str, str], PyDomain] = field(repr=False)
+    components: tuple[Wiring, ...]
+    sources: Mapping[str, SourceFile] = field(repr=False)
+    hash: str
+    file: LoadedFile = field(repr=False)
+    """What it was read from."""
+    abstract: Mapping[str, LoadedSpec] = field(default_factory=dict[str, "LoadedSpec"], repr=False)
+    """The specs that this one refines, by the names of the mappings."""
+
+
+def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedSpec:
+    """Give the spec class `name` of an executed file as typed IR; no body is run.
+
+    Of one that `is_refined` by another, what it refines itself is left out.
+
+    Raises: `SpecError` with every finding; `ConfigError` when there is no such class.
+    """
+    spec = loaded.named(name)
+    context = LoweringContext(
+        loaded, spec.cls, Instance(spec.cls), Visitors(lower_expression, lower_block)
+    )
+    members = collect_members(context)
+    check_state_size(members.fields, spec, context)
+    init = lower_spec_init(members, spec, context)
+    actions, domains = lower_actions(members, spec, context)
+    claims = lower_claims(members, context)
+    temporal, fair = lower_temporal_claims(members, context)
+    check_variant(spec, members, context)
+    refined = () if is_refined else _lower_refinements(members, context)
+    check_unused_helpers(members, context)
+    uncalled = find_unused_methods(members, context)
+    if context.findings or init is None:
+        raise SpecError(*context.findings, *uncalled)
+    found = parameter_usage(loaded, spec.cls)
+    parameters = [(each.name, each.value) for each in (*loaded.parameters, *found.imported)]
+    module = Typed(
+        Module(
+            name=name,
+            path=loaded.path,
+            doc=ast.get_docstring(spec.node) or "",
+            named=tuple(context.named.values()),
+            constants=declared_constants(context),
+            parameters=named_constants(parameters, context),
+            fields=members.fields,
+            init=init,
+            actions=actions,
+            claims=claims,
+            refinements=tuple(refinement for refinement, _ in refined),
+            temporal=temporal,
+            fair=fair,
+            idle=found.idle,
+            fixed=named_constants(found.fixed, context),
+            span=spec.span,
+        )
+    )
+    if violations := (*run_checks(_with_all_claim_bodies(module)), *uncalled):
+        raise SpecError(*violations)
+    return LoadedSpec(
+        module,
+        spec.cls,
+        context.classes,
+        domains,
+        tuple(part.wiring for part in context.root.child() if part.wiring is not None),
+        _sources(loaded),
+        loaded.hash,
+        loaded,
+        {refinement.name: abstract for refinement, abstract in refined},
+    )
+
+
+def _with_all_claim_bodies(module: Typed) -> Typed:
+    """Give the spec with all that is judged among its claims, whose rules it keeps."""
+    bodies = [each for claim in module.temporal for each in claim.bodies]
+    bodies += [each.function for each in module.fair]
+    found = [Claim(ClaimKind.STEP_INVARIANT, each, over_steps=True) for each in bodies]
+    found += map(as_claim, module.refinements)
+    return Typed(replace(module, claims=(*module.claims, *found))) if found else module
+
+
+def _sources(loaded: LoadedFile) -> dict[str, SourceFile]:
+    """Give the source files that a spec comes from, by their paths."""
+    files = [loaded.source, *(each.source for each in loaded.imported.values())]
+    return {each.path: each for each in files}
+
+
+def _lower_refinements(
+    members: Members, context: LoweringContext
+) -> list[tuple[Refinement, LoadedSpec]]:
+    """Give the mappings of the spec, and the specs that they lead to, under the same parameters."""
+    found = (
+        _lower_refinement(method, mark, context) for method, mark in members.with_role(Role.REFINES)
+    )
+    return [each for each in found if each is not None]
+
+
+def _lower_refinement(
+    method: Method, mark: Mark, context: LoweringContext
+) -> tuple[Refinement, LoadedSpec] | None:
+    span = decorator_span(method)
+    try:
+        named, module = resolve_abstract_spec(method, mark, context)
+        file = load_abstract_module(context.loaded, module)
+        different = [*check_parameters_match(context.loaded, file, named.__name__, span)]
+        for each in different:
+            context.report(each)
+        if different:
+            return None
+        abstract = lower(file, named.__name__, is_refined=True)
+        refinement = lower_refinement_mapping(method, mark, named, abstract.module, context)
+    except LoweringError as found:
+        context.keep(found)
+        return None
+    return refinement, abstract

@@ -1,0 +1,1 @@
+"""Analyses of the Python syntax tree of a spec."""

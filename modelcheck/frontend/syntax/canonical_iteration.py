@@ -1,0 +1,52 @@
+"""An AST rewrite that makes sets and dicts iterate in canonical order.
+
+    all(self.vote[q] for q in self.voted)
+    all(self.vote[q] for q in __in_order__(self.voted))
+
+`__in_order__` is a global of the module: see NOTE(order-of-sets).
+"""
+
+from __future__ import annotations
+
+import ast
+from typing import Final, TypeVar
+
+from modelcheck.frontend.syntax.traversal import walk
+from modelcheck.lang.order import in_order
+
+_N = TypeVar("_N", bound=ast.AST)
+
+_NAME: Final = "__in_order__"
+_COPIES: Final = ("list", "tuple")
+_ORDERED: Final = ("range", "sorted")
+
+
+def canonicalise_iteration(tree: _N) -> _N:
+    """Change `tree` so that no order of a set or dict shows; lines and columns stay.
+
+    Requires: the code will find `INJECTED_GLOBALS` among its globals.
+    """
+    for node in walk(tree):
+        match node:
+            case ast.comprehension(iter=iterable) | ast.For(iter=iterable):
+                node.iter = _wrapped(iterable)
+            case ast.Call(func=ast.Name(id=name), args=[only]) if name in _COPIES:
+                node.args = [_wrapped(only)]
+            case _:
+                pass
+    return tree
+
+
+INJECTED_GLOBALS: Final = {_NAME: in_order}
+"""What the changed code needs."""
+
+
+def _wrapped(iterable: ast.expr) -> ast.expr:
+    match iterable:
+        case ast.Call(func=ast.Name(id=name)) if name in _ORDERED:
+            return iterable
+        case ast.GeneratorExp() | ast.ListComp() | ast.List() | ast.Starred():
+            return iterable
+        case _:
+            function = ast.copy_location(ast.Name(_NAME, ast.Load()), iterable)
+            return ast.copy_location(ast.Call(function, [iterable], []), iterable)

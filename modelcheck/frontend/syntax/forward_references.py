@@ -1,0 +1,64 @@
+"""Normalise annotations: parse forward references and desugar `type` statements."""
+
+from __future__ import annotations
+
+import ast
+from typing import Any, TypeAlias, cast
+
+_TypeStatement: TypeAlias = Any  # Python 3.11 has no class for it
+
+
+def normalise_annotations(tree: ast.Module) -> ast.Module:
+    """Give `tree`, which is changed, with the texts in its annotations and types parsed.
+
+    `type` statements, which Python has since 3.12, are annotated assignments then.
+
+    Requires: nobody else has `tree`.
+    """
+    _AnnotationNormaliser().visit(tree)
+    return tree
+
+
+class _AnnotationNormaliser(ast.NodeTransformer):
+    def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
+        node.annotation = _type(node.annotation)
+        if node.value is not None and "TypeAlias" in ast.unparse(node.annotation):
+            node.value = _type(node.value)
+        return self.generic_visit(node)
+
+    def visit_TypeAlias(self, node: _TypeStatement) -> ast.AST:
+        target = ast.Name(node.name.id, ast.Store())
+        named = ast.AnnAssign(target, ast.Name("TypeAlias", ast.Load()), node.value, simple=1)
+        return self.visit_AnnAssign(ast.fix_missing_locations(ast.copy_location(named, node)))
+
+    def visit_Assign(self, node: ast.Assign) -> ast.AST:
+        if isinstance(node.value, ast.Subscript):
+            node.value = _type(node.value)
+        return self.generic_visit(node)
+
+    def visit_arg(self, node: ast.arg) -> ast.AST:
+        if node.annotation is not None:
+            node.annotation = _type(node.annotation)
+        return node
+
+    def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
+        if node.returns is not None:
+            node.returns = _type(node.returns)
+        return self.generic_visit(node)
+
+
+class _StringParser(ast.NodeTransformer):
+    def visit_Constant(self, node: ast.Constant) -> ast.expr:
+        if not isinstance(node.value, str):
+            return node
+        try:
+            parsed = _type(ast.parse(node.value, mode="eval").body)
+        except SyntaxError:
+            return node
+        for each in ast.walk(parsed):
+            ast.copy_location(each, node)
+        return parsed
+
+
+def _type(node: ast.expr) -> ast.expr:
+    return cast("ast.expr", _StringParser().visit(node))  # an expression for an expression

@@ -1,0 +1,118 @@
+"""Generate a folder's verification summary pages and detect stale ones."""
+
+from __future__ import annotations
+
+from itertools import groupby
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from modelcheck.manifests.errors import OtherPage
+from modelcheck.manifests.parser import DEFAULT_MODEL
+from modelcheck.report.markdown.summary_page import (
+    ClaimSummary,
+    ModelSummary,
+    SpecSummary,
+    VariantSummary,
+)
+from modelcheck.source.decoding import read_text
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from modelcheck.gate.job import Job
+    from modelcheck.manifests.folder import FolderManifest
+    from modelcheck.report.results.gate import GateRow
+    from modelcheck.source.diagnostic import Diagnostic
+
+
+def stale_pages(
+    declared: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
+) -> Iterator[Diagnostic]:
+    """Find the pages that say something else than the runs, or are not there."""
+    for path, text in render_summary_pages(declared, runs):
+        if text_at(path) != text:
+            place = declared.places["pages"]
+            yield OtherPage(str(path), str(declared.folder), span=place)
+
+
+def render_summary_pages(
+    declared: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
+) -> tuple[tuple[Path, str], ...]:
+    """Give the pages that a folder declares, each with the text that is right."""
+    if declared.pages is None:
+        return ()
+    from modelcheck.report.html.render import summary_document  # slow to load
+    from modelcheck.report.markdown.summary_page import summary_page
+
+    specs = tuple(_spec_summary(declared.folder, runs))
+    stem = declared.folder / declared.pages
+    if not stem.name:  # `.` takes no suffix
+        stem = stem.absolute()
+    return (
+        (stem.with_suffix(".md"), summary_page(specs)),
+        (stem.with_suffix(".html"), f"{summary_document(specs)}\n"),
+    )
+
+
+def text_at(path: Path) -> str | None:
+    """Return the text of a page, or `None` if it cannot be read."""
+    try:
+        return read_text(path)
+    except (OSError, ValueError):
+        return None
+
+
+def _spec_summary(folder: Path, runs: Iterable[tuple[Job, GateRow]]) -> Iterator[SpecSummary]:
+    fast = (run for run in runs if not run[0].is_slow)
+    for path, group in groupby(fast, lambda run: run[0].path):
+        own = list(group)
+        main = [(job, row) for job, row in own if not job.is_twin]
+        first, row = main[0]
+        says = dict(row.says)
+        yield SpecSummary(
+            (Path(folder.resolve().name) / path.relative_to(folder)).as_posix(),
+            first.class_name,
+            says.get("", ""),
+            tuple(_claims(main, says)),
+            tuple(_model_summary(job, row) for job, row in main),
+            tuple(
+                _variant_summary(job, row)
+                for job, row in own
+                if job.is_twin and job.model == DEFAULT_MODEL
+            ),
+        )
+
+
+def _claims(main: Sequence[tuple[Job, GateRow]], says: Mapping[str, str]) -> Iterator[ClaimSummary]:
+    """Give the claims that hold in some model."""
+    holding = {job.model: _names(row, "holds") for job, row in main}
+    for name in dict.fromkeys(name for each in holding.values() for name in each):
+        missing = tuple(model for model, names in holding.items() if name not in names)
+        yield ClaimSummary(name, says.get(name, ""), missing, _proof(main, name))
+
+
+def _proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
+    """Say for which sizes a claim is proved, or that it is there to prove others."""
+    proving = [job.expected for job, _ in main if job.expected.proved]
+    proved = [each for each in proving if name in each.proved]
+    constants = max((each.for_all for each in proved), key=len, default=())
+    if constants:
+        return f"for every {', '.join(constants)}"
+    if proved:
+        return "by induction"
+    return "lemma" if proving and any(name in row.lemmas for _, row in main) else ""
+
+
+def _model_summary(job: Job, row: GateRow) -> ModelSummary:
+    given = ", ".join(f"{name}={text}" for name, text in job.parameters)
+    return ModelSummary(job.model, given, 0 if row.figures is None else row.figures.distinct)
+
+
+def _variant_summary(job: Job, row: GateRow) -> VariantSummary:
+    return VariantSummary(job.class_name, dict(row.says).get("", ""), _names(row, "violated"))
+
+
+def _names(row: GateRow, key: str) -> tuple[str, ...]:
+    """Give the names that were found under a key of the manifest."""
+    found = (row.found or {}).get(key)
+    return tuple(map(str, found)) if isinstance(found, (list, dict)) else ()

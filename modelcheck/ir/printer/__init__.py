@@ -1,0 +1,1 @@
+"""Pretty-print the IR."""

@@ -1,0 +1,89 @@
+"""Specialise a proposition to a position with no incoming step: initial or stuttering.
+
+happened(self.take, c) and old(self).holder is None         False and self.holder is None
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, cast
+
+from modelcheck.ir.expr import Call, FieldRead, Happened, Literal, Possible
+from modelcheck.ir.traversal import replace_children, walk
+from modelcheck.ir.types import BOOL
+
+if TYPE_CHECKING:
+    from modelcheck.ir.stmt import Function, Stmt
+    from modelcheck.ir.traversal import Node
+
+
+def specialise_to_stutter(function: Function) -> Function:
+    """Give the body of a condition as it is where there is no step: it reads one state."""
+    return _StutterRewriter().function(function)
+
+
+def is_step_dependent(function: Function) -> bool:
+    """Tell whether a body asks about the step to a moment, or the state before."""
+    for statement in function.body:
+        for node in walk(statement):
+            match node:
+                case FieldRead(old=True) | Call(old=True) | Happened():
+                    return True
+                case Call(function=inner) if is_step_dependent(inner):
+                    return True
+                case _:
+                    pass
+    return False
+
+
+def uses_action_predicates(function: Function) -> bool:
+    """Tell whether a body asks what an action does: then all fields of the state matter to it."""
+    for statement in function.body:
+        for node in walk(statement):
+            match node:
+                case Happened() | Possible():
+                    return True
+                case Call(function=inner) if uses_action_predicates(inner):
+                    return True
+                case _:
+                    pass
+    return False
+
+
+def reads_state(node: Node) -> bool:
+    """Tell whether what an expression gives depends on the moment at which it is asked."""
+    for each in walk(node):
+        match each:
+            case FieldRead() | Happened() | Possible():
+                return True
+            case Call(function=inner) if any(map(reads_state, inner.body)):
+                return True
+            case _:
+                pass
+    return False
+
+
+class _StutterRewriter:
+    """Rewrites bodies; a helper that is called twice becomes one again."""
+
+    def __init__(self) -> None:
+        self._known: dict[int, tuple[Function, Function]] = {}
+
+    def function(self, function: Function) -> Function:
+        known = self._known.get(id(function))
+        if known is None:
+            body = tuple(cast("Stmt", self._node(each)) for each in function.body)
+            known = self._known[id(function)] = function, replace(function, body=body)
+        return known[1]
+
+    def _node(self, node: Node) -> Node:
+        changed = replace_children(node, self._node)
+        match changed:
+            case FieldRead(old=True):
+                return replace(changed, old=False)
+            case Call(function=function):
+                return replace(changed, function=self.function(function), old=False)
+            case Happened(span=span):
+                return Literal(False, BOOL, span=span)  # a value
+            case _:
+                return changed

@@ -1,0 +1,1 @@
+"""Explain in text why a claim is violated or an action is disabled."""

@@ -1,0 +1,86 @@
+"""Explain why an action is disabled: the false guard and its values.
+
+the guard at light.py:28 is false, with r = Road2:
+  require(self.turn == r and len(self.green) == 0)
+since this is false:
+  self.turn == r    Road1 == Road2
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.report.explanations.source_text import source_text, truncate
+from modelcheck.report.explanations.violations import Line, _Writer, format_binding
+from modelcheck.semantics.explanation import explain_expr
+from modelcheck.semantics.interpreter.environment import (
+    ActionDisabled,
+    ChoiceSequence,
+    Env,
+    EvaluationError,
+)
+from modelcheck.semantics.interpreter.statements import execute
+from modelcheck.semantics.interpreter.transition_system import named_fields
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from modelcheck.ir.module import Module
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.trace import State, Step
+    from modelcheck.source.span import SourceFile
+
+LABEL_WIDTH: Final = 13
+"""How far a reason is indented."""
+
+
+def explain_false_guard(
+    module: Module,
+    sources: Mapping[str, SourceFile],
+    step: Step,
+    state: State,
+    width: int,
+) -> list[str]:
+    """Give the lines that say which guard keeps `step` from being taken in the state.
+
+    `width` is that of the report, in which they are indented.  There are none where no guard does,
+    or not all arguments are there.
+    Requires: the step is of an action, and has no other arguments.
+    """
+    function = module.action(step.action or "").function
+    arguments = step.arguments
+    if len(arguments) < len(function.parameters):
+        return []
+    start = Env(
+        named_fields(module, state), dict(arguments), choices=_PreferredChoices(step.choices)
+    )
+    try:
+        execute(function.body, start)
+    except ActionDisabled as disabled:
+        if disabled.moment is None:
+            return ["there is nothing to choose from in `oneof`"]
+        guard, env = disabled.moment
+    except EvaluationError:
+        return []
+    else:
+        return []
+    place = f"{guard.span.path}:{guard.span.line}" if guard.span.line else function.name
+    given = f", with {format_binding(arguments)}" if arguments else ""
+    writer = _Writer(sources, width - LABEL_WIDTH)
+    text = truncate(source_text(guard.test, sources), width - LABEL_WIDTH - len("  require()"))
+    lines = [Line(0, f"the guard at {place} is false{given}:"), Line(2, f"require({text})")]
+    return writer.aligned([*lines, *writer.told(explain_expr(guard.test, env), "since ")])
+
+
+class _PreferredChoices(ChoiceSequence):
+    """The choices of a step where they are offered, and otherwise the first option."""
+
+    def __init__(self, wanted: Sequence[Value]) -> None:
+        """Take the options, in order."""
+        super().__init__()
+        self._left = iter(wanted)
+
+    def choose(self, options: Sequence[Value]) -> Value:
+        """Take the next one if it is offered."""
+        wanted = next(self._left, options[0])
+        return wanted if wanted in options else options[0]

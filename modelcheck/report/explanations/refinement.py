@@ -1,0 +1,83 @@
+"""Explain why a step matches no action of the abstract spec.
+
+seen as Counters, the step leads
+  from  echoed = {ZERO: 0, ONE: 2}
+        ready = {ZERO: 0, ONE: 0}
+  by    ready[ONE]: 0 -> 1
+and no action of Counters does that:
+  echo       echoed[ONE]: 2 -> 3
+  get_ready  disabled
+"""
+
+from __future__ import annotations
+
+import textwrap
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.traces.state_diff import diff_states
+
+if TYPE_CHECKING:
+    from modelcheck.ir.module import Module
+    from modelcheck.semantics.results.verdict import RefinementViolation
+    from modelcheck.semantics.trace import State
+
+_MAX_SUCCESSORS_SHOWN: Final = 4
+"""How many of the states that an action leads to are told."""
+
+
+def explain_refinement_failure(
+    abstract: Module, unmatched: RefinementViolation, width: int
+) -> list[str]:
+    """Give the lines that say why the step is none of `abstract`."""
+    names = [each.name for each in abstract.fields]
+    after, before = unmatched.after, unmatched.before
+    if before is None:
+        lead = [f"seen as {abstract.name}, the run begins with"]
+        lead += _row("", 0, _format_state(names, after), width)
+        instead = f"and {abstract.name} begins otherwise:"
+        ways = [
+            (name, [", ".join(_format_state(names, each)) for each in states])
+            for name, states in unmatched.ways
+        ]
+    else:
+        lead = [f"seen as {abstract.name}, the step leads"]
+        lead += _row("from", 4, _format_state(names, before), width)
+        lead += _row("by", 4, _changes(names, before, after), width)
+        instead = f"and no action of {abstract.name} does that:"
+        ways = [
+            (name, [", ".join(_changes(names, before, each)) for each in states])
+            for name, states in unmatched.ways
+        ]
+    column = max((len(name) for name, _ in ways), default=0)
+    rows = [line for name, way in ways for line in _row(name, column, _shortened(way), width)]
+    return [*lead, instead, *rows]
+
+
+def _format_state(names: list[str], state: State) -> list[str]:
+    return [f"{name} = {format_value(value)}" for name, value in zip(names, state, strict=True)]
+
+
+def _changes(names: list[str], before: State, after: State) -> list[str]:
+    return [str(each) for each in diff_states(names, before, after)] or ["nothing changes"]
+
+
+def _shortened(ways: list[str]) -> list[str]:
+    if not ways:
+        return ["disabled"]
+    more = len(ways) - _MAX_SUCCESSORS_SHOWN
+    return ways if more <= 0 else [*ways[:_MAX_SUCCESSORS_SHOWN], f"and {more} more"]
+
+
+def _row(label: str, column: int, texts: list[str], width: int) -> list[str]:
+    """Give the texts below each other, the label before the first."""
+    indent = 2 + (column + 2 if column else 0)
+    lines = [
+        line
+        for text in texts
+        for line in textwrap.wrap(
+            text, max(20, width - indent), break_long_words=False, break_on_hyphens=False
+        )
+    ]
+    first = f"  {label:<{column}}  " if column else "  "
+    return [f"{' ' * indent if number else first}{line}" for number, line in enumerate(lines)]

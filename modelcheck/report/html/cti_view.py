@@ -1,0 +1,57 @@
+"""Show a counterexample to induction (CTI) as two states side by side."""
+
+from __future__ import annotations
+
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.values import MapValue, format_value, sorted_canonically
+from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.html.view_model import CtiView, Part
+from modelcheck.report.phrases import claim_location
+from modelcheck.report.text.prove import cti_text, values_text
+from modelcheck.report.traces.step_table import format_step
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.ir.values import Value
+    from modelcheck.report.results.outcome import Outcome
+
+
+def cti_views(outcome: Outcome) -> Iterator[CtiView]:
+    """Give the step that is in the way of each claim that is not inductive."""
+    proofs = {each.name: each for each in outcome.result.proofs}
+    for each in outcome.result.properties:
+        proof = proofs.get(each.name)
+        if proof is None or proof.obstacle is None:
+            continue
+        module, found = outcome.module, proof.obstacle
+        start, end = found.trace.steps
+        after = end.state or start.state or ()
+        fields = zip(module.fields, start.state or (), after, strict=True)
+        yield CtiView(
+            name=each.name,
+            sentence=claim_docstring(module, each.name),
+            place=claim_location(outcome, each),
+            because=_sentence(cti_text(outcome, each, found)),
+            model=values_text(found.values),
+            step=format_step(module, end),
+            parts=tuple(chain(*(_parts(field.name, old, new) for field, old, new in fields))),
+            error=end.error or "",
+        )
+
+
+def _sentence(text: str) -> str:
+    return f"{text[:1].upper()}{text[1:]}."
+
+
+def _parts(name: str, old: Value, new: Value) -> Iterator[Part]:
+    """Give a field of both states; of a dict, what it has under each key."""
+    match old, new:
+        case MapValue(), MapValue() if old or new:
+            for key in sorted_canonically({*old, *new}):
+                values = (format_value(each[key]) if key in each else "" for each in (old, new))
+                yield Part(f"{name}[{format_value(key)}]", *values)
+        case _:
+            yield Part(name, format_value(old), format_value(new))

@@ -1,0 +1,146 @@
+"""Summarize a violation in one sentence about the processes involved.
+
+"In the end, Receiver1 has Message1 first in `log`, and Receiver2 has Message2."
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import FieldRead
+from modelcheck.ir.traversal import Node, walk
+from modelcheck.ir.values import Atom, Value
+from modelcheck.report.html.missing_elements import find_missing_element
+from modelcheck.report.html.state_phrases import (
+    Phrase,
+    change_phrases,
+    difference_phrases,
+    join_phrases,
+    value_phrases,
+)
+from modelcheck.semantics.explanation import (
+    AllOperands,
+    Branch,
+    CallExplanation,
+    Elements,
+    Explanation,
+    Fact,
+    Witness,
+    explain_claim,
+    explain_expr,
+)
+from modelcheck.semantics.interpreter.environment import EvaluationError
+from modelcheck.semantics.interpreter.transition_system import claim_env
+from modelcheck.semantics.ltl.grounding import ground
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from modelcheck.ir.module import Field, Module
+    from modelcheck.semantics.results.verdict import PropertyResult, Violated
+
+_MAX_PHRASES: Final = 3
+"""How many phrases a sentence has."""
+
+
+@dataclass(frozen=True, slots=True)
+class Headline:
+    """A sentence, empty if there is nothing plain to say, and the fields that it is about.
+
+    Names of fields stand between backticks.
+    """
+
+    said: str
+    fields: frozenset[str]
+
+
+def violation_headline(module: Module, found: PropertyResult, violated: Violated) -> Headline:
+    """Say how the processes that a broken claim names differ in the end, or else how they are."""
+    never = find_missing_element(module, found.name, violated)
+    if never is not None:
+        return Headline(f"{never.said}.", frozenset({never.name}))
+    names = [*dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))]
+    kept = _final_values(module, violated)
+    deciding = [
+        *dict.fromkeys(each for each in _deciding_fields(module, found, violated) if each in kept)
+    ]
+    ways: list[tuple[str, Callable[[Field, Value], Iterator[Phrase]]]] = [
+        (_lead(violated), lambda field, value: difference_phrases(field, value, names)),
+        (_lead(violated), lambda field, value: value_phrases(field, value, names)),
+    ]
+    if found.kind is ClaimKind.STEP_INVARIANT:
+        old = dict(zip(kept, violated.trace.steps[-2].state or (), strict=True))
+        ways = [
+            (
+                "With the last step, ",
+                lambda each, now: change_phrases(each, old[each.name], now, names),
+            )
+        ]
+    for lead, say in ways:
+        told = [(each, phrase) for each in deciding for phrase in say(*kept[each])][:_MAX_PHRASES]
+        if any(phrase.who in {each.name for each in names} for _, phrase in told):
+            said = lead + join_phrases([phrase for _, phrase in told])
+            return Headline(f"{said}.", frozenset(each for each, _ in told))
+    return Headline("", frozenset())
+
+
+def _lead(violated: Violated) -> str:
+    repeats = violated.loop is not None and violated.loop.start < violated.trace.depth
+    return "For ever, " if repeats else "In the end, "
+
+
+def _final_values(module: Module, violated: Violated) -> dict[str, tuple[Field, Value]]:
+    """Give the fields with their last values, but for those that change for ever."""
+    trace, loop = violated.trace, violated.loop
+    later = trace.steps[trace.depth if loop is None else loop.start :]
+    states = [each.state for each in later if each.state is not None]
+    return {
+        field.name: (field, states[0][number])
+        for number, field in enumerate(module.fields)
+        if len({each[number] for each in states}) == 1
+    }
+
+
+def _deciding_fields(module: Module, found: PropertyResult, violated: Violated) -> Iterator[str]:
+    """Give the fields that decide of a claim in the last state, or step."""
+    last, binding = violated.trace.steps[-1].state, violated.binding
+    before = violated.trace.steps[-2].state if violated.trace.depth else last
+    with suppress(EvaluationError):
+        for claim in module.temporal:
+            if claim.name == found.name and last is not None:
+                for asked in ground(claim, binding).conditions:
+                    here = claim_env(module, asked.names, last, last)
+                    yield from _reasons(explain_expr(asked.condition, here))
+        for invariant in module.claims:
+            if invariant.name == found.name and last is not None:
+                old = before if invariant.over_steps else None
+                yield from _reasons(explain_claim(module, invariant, binding, last, old))
+
+
+def _reasons(told: Explanation) -> Iterator[str]:
+    """Give the fields that the clauses of an explanation read."""
+    match told:
+        case Fact(expr):
+            yield from _read(expr)
+        case AllOperands(parts=parts):
+            for part in parts:
+                yield from _reasons(part)
+        case Witness(body=body):
+            yield from _reasons(body)
+        case Elements(shown=shown):
+            for element in shown:
+                yield from _reasons(element.why)
+        case Branch(tests=tests, taken=taken):
+            for reason in (*tests, taken):
+                yield from () if reason is None else _reasons(reason)
+        case CallExplanation(call, body=body):
+            for argument in call.arguments:
+                yield from _read(argument)
+            yield from _reasons(body)
+
+
+def _read(node: Node) -> Iterator[str]:
+    return (each.name for each in walk(node) if isinstance(each, FieldRead))

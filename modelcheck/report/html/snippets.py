@@ -1,0 +1,48 @@
+"""Extract deduplicated source snippets of functions, without docstrings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from modelcheck.report.html.view_model import Snippet
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from modelcheck.ir.stmt import Function
+    from modelcheck.source.span import SourceFile
+
+
+class SnippetTable:
+    """Numbers the functions that are asked for."""
+
+    def __init__(self, sources: Mapping[str, SourceFile]) -> None:
+        """Take the files by the paths of spans."""
+        self._sources = sources
+        self._numbers: dict[tuple[str, int], int] = {}
+        self._found: list[Snippet] = []
+
+    @property
+    def found(self) -> tuple[Snippet, ...]:
+        """What was asked for until now."""
+        return tuple(self._found)
+
+    def number(self, function: Function) -> int:
+        """Give the number of a function; requires that its file is known."""
+        at = function.span.path, function.span.line
+        if at not in self._numbers:
+            self._numbers[at] = len(self._found)
+            self._found.append(_extract(function, self._sources[function.span.path]))
+        return self._numbers[at]
+
+
+def _extract(function: Function, source: SourceFile) -> Snippet:
+    """Cut out the head of a function, to the line that ends with a colon, and its statements."""
+    start = function.span.line
+    first = min((each.span.line for each in function.body if each.span.line), default=start)
+    last = max((each.span.end_line for each in function.body), default=start)
+    head = next((n for n in range(start, first) if source.line(n).endswith(":")), start)
+    numbers = [*range(start, head + 1), *range(max(first, head + 1), last + 1)]
+    lines = tuple((number, source.line(number)) for number in numbers)
+    margin = min((len(text) - len(text.lstrip()) for _, text in lines if text.strip()), default=0)
+    return Snippet(f"{source.path}:{start}", tuple((n, text[margin:]) for n, text in lines))

@@ -1,0 +1,258 @@
+"""Build the view model of one spec from its outcome."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, assert_never
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.descriptions import claim_description, docstring_summary, first_paragraph
+from modelcheck.report.explanations.fairness import (
+    fairness_lines,
+    lasso_length_text,
+    missing_fairness_text,
+)
+from modelcheck.report.explanations.vacuity import cut_text, vacuity_line, vacuity_trace
+from modelcheck.report.explanations.violations import explain_violation_unwrapped
+from modelcheck.report.html.blocked_processes import explain_blocked_processes
+from modelcheck.report.html.claim_timeline import claim_timelines
+from modelcheck.report.html.cti_view import cti_views
+from modelcheck.report.html.headline import violation_headline
+from modelcheck.report.html.trace_view import TraceContext, run
+from modelcheck.report.html.view_model import Finding, SpecView, VerdictView
+from modelcheck.report.phrases import (
+    claim_location,
+    debug_command_lines,
+    inconclusive_reason_text,
+    length_text,
+    model_text,
+    steps_text,
+    violation_title,
+)
+from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
+from modelcheck.report.text.check import add_statistics
+from modelcheck.report.text.prove import proved_model, required_assumption_text, values_text
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Method, Violated
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.ir.stmt import Function
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.verdict import CoverResult, PropertyResult
+    from modelcheck.semantics.trace import Trace
+
+_WIDTH = 90
+"""How wide the figures are."""
+
+
+def build_spec_view(outcome: Outcome, text: str) -> SpecView:
+    """Give what the page says of a spec; `text` is its report as text.
+
+    Cost: that of taking the steps of each run that is shown again, in the interpreter.
+    """
+    result = outcome.result
+    violated = [
+        (each, each.verdict) for each in result.properties if isinstance(each.verdict, Violated)
+    ]
+    runs = [None, *((each.trace, each.loop) for _, each in violated)]
+    broken = tuple(
+        _violation_view(
+            outcome,
+            each,
+            verdict,
+            is_again=not result.proofs and (verdict.trace, verdict.loop) == last,
+        )
+        for last, (each, verdict) in zip(runs, violated, strict=False)
+    )
+    reached = [
+        _cover_view(outcome, each, each.witness)
+        for each in result.covers
+        if each.witness is not None
+    ]
+    is_proof = result.method in {Method.INDUCTION, Method.FOR_ALL}
+    figures = LabeledRows(RenderOptions(_WIDTH))
+    add_statistics(figures, outcome)
+    return SpecView(
+        spec=outcome.spec,
+        name=outcome.module.name,
+        says=first_paragraph(outcome.module.doc),
+        declared=_declared(outcome),
+        verdict=outcome.verdict.value,
+        reason=outcome.reason or "",
+        model=proved_model(outcome),
+        known=(*_verdict_views(outcome), *_untested(outcome), *_lemmas(outcome)),
+        findings=(*(broken or reached), *_cuts(outcome)),
+        figures=figures.text(),
+        text=text,
+        is_proof=is_proof,
+        obstacles=tuple(cti_views(outcome)),
+        lemmas=tuple(each.method for each in result.lemmas),
+    )
+
+
+def _declared(outcome: Outcome) -> str:
+    if outcome.declared is None:
+        return ""
+    return "not as declared" if outcome.differs else "as declared"
+
+
+def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
+    """Give the claims that are not broken, and the covers."""
+    functions = outcome.module.evaluated_claims()
+    for each in outcome.result.properties:
+        says = docstring_summary(functions.get(each.name))
+        match each.verdict:
+            case Holds(method=Method.INDUCTION | Method.FOR_ALL, within=within):
+                word = f"proved within {' and '.join(within)}" if within else "proved"
+                yield _proved(outcome, each.name, says, word)
+            case Holds(fair=fair, within=within):
+                names = ", ".join(name for name, _ in fair)
+                word = f"holds within {' and '.join(within)}" if within else "holds"
+                yield VerdictView(word, each.name, says, f"by fairness of {names}" if names else "")
+            case Inconclusive(reason):
+                yield VerdictView("inconclusive", each.name, says, inconclusive_reason_text(reason))
+            case Violated():
+                pass
+            case _:
+                assert_never(each.verdict)
+    for cover in outcome.result.covers:
+        says = docstring_summary(functions.get(cover.name))
+        if cover.witness is not None:
+            yield VerdictView(
+                "reached", cover.name, says, f"after {steps_text(cover.witness.depth)}"
+            )
+        elif outcome.result.is_answered:
+            yield VerdictView("unreached", cover.name, says, "so the claims may be vacuous")
+
+
+def _untested(outcome: Outcome) -> Iterator[VerdictView]:
+    for each in outcome.result.untested:
+        line = vacuity_line(each, outcome.module, outcome.sources)
+        yield VerdictView("untested", each.name, "", line.removeprefix(f"{each.name}: "))
+
+
+def _cuts(outcome: Outcome) -> Iterator[Finding]:
+    """Yield each distinct trace to the cut that makes a liveness claim vacuous."""
+    module, sources, shown = outcome.module, outcome.sources, set["Trace"]()
+    for each in outcome.result.untested:
+        trace = vacuity_trace(each)
+        if trace is None or trace in shown or not each.is_vacuous_liveness:
+            continue
+        shown.add(trace)
+        about = TraceContext(
+            _functions(outcome, each.name), (), claim_timelines(module, sources, trace, None), ()
+        )
+        span = module.evaluated_claims()[each.name].span
+        yield Finding(
+            is_broken=False,
+            name=f"the cut ({each.name})",
+            sentence=vacuity_line(each, module, sources),
+            happened="",
+            place=f"{span.path}:{span.line}",
+            length=cut_text(trace),
+            model=model_text(outcome),
+            because=(),
+            waiting=(),
+            notes=(),
+            look=(),
+            run=run(module, sources, trace, about),
+        )
+
+
+def _proved(outcome: Outcome, name: str, says: str, word: str) -> VerdictView:
+    """Give a claim that is proved: how, and from which assumptions."""
+    proof = next((each for each in outcome.result.proofs if each.name == name), None)
+    if proof is None:
+        return VerdictView(word, name, says, "")
+    steps = f"by induction over {steps_text(proof.k or 1)}"
+    needs = tuple(required_assumption_text(each) for each in proof.needs if each.is_needed)
+    invariant = tuple(f"the invariant {each}" for each in proof.found)
+    return VerdictView(word, name, says, steps, (*needs, *invariant))
+
+
+def _lemmas(outcome: Outcome) -> Iterator[VerdictView]:
+    """Give the lemmas that proofs have made use of."""
+    claimed = {each.name for each in outcome.result.properties}
+    used = {name for each in outcome.result.proofs for name in each.lemmas} - claimed
+    for claim in outcome.module.claims:
+        if claim.name in used:
+            yield VerdictView("lemma", claim.name, docstring_summary(claim.function), "")
+
+
+def _violation_view(
+    outcome: Outcome, found: PropertyResult, violated: Violated, *, is_again: bool
+) -> Finding:
+    trace, loop = violated.trace, violated.loop
+    proof = next((each for each in outcome.result.proofs if each.name == found.name), None)
+    module = outcome.module_of(found.name)
+    told = claim_timelines(module, outcome.sources, trace, found)
+    along = next((each.held for each in told if each.name == found.name), None)
+    broken = [number for number, held in enumerate(along or ()) if held is False]
+    what = violation_headline(module, found, violated)
+    about = TraceContext(
+        _functions(outcome, found.name),
+        violated.binding,
+        told,
+        tuple(broken)
+        or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
+        what.fields,
+        None if loop is None else loop.start,
+        violated.lost,
+    )
+    notes = [] if loop is None else [*fairness_lines(module, loop, trace)]
+    if loop is not None and (loop.missing or loop.is_lost):
+        notes.append(missing_fairness_text(loop))
+    length = length_text(outcome, trace) if loop is None else lasso_length_text(trace, loop.start)
+    return Finding(
+        is_broken=True,
+        name=violation_title(found),
+        sentence=claim_description(outcome, found),
+        happened=what.said,
+        place=claim_location(outcome, found),
+        length=length if proof is None else steps_text(trace.depth),
+        model=model_text(outcome) if proof is None else values_text(proof.values),
+        because=tuple(explain_violation_unwrapped(module, outcome.sources, found)),
+        waiting=tuple(explain_blocked_processes(module, outcome.sources, found, violated)),
+        notes=tuple(notes),
+        look=tuple(debug_command_lines(outcome, found.name, trace.depth)) if proof is None else (),
+        run=None if is_again else run(module, outcome.sources, trace, about),
+    )
+
+
+def _loop_steps(start: int, trace: Trace) -> range:
+    """Give the steps that are taken for ever, or the last where a run ends."""
+    return range(min(start + 1, trace.depth), trace.depth + 1)
+
+
+def _cover_view(outcome: Outcome, found: CoverResult, trace: Trace) -> Finding:
+    about = TraceContext(
+        _functions(outcome, found.name),
+        found.binding,
+        claim_timelines(outcome.module, outcome.sources, trace, None),
+        (),
+    )
+    given = ", ".join(f"{name} = {format_value(value)}" for name, value in found.binding)
+    function = outcome.module.evaluated_claims()[found.name]
+    return Finding(
+        is_broken=False,
+        name=found.name,
+        sentence=docstring_summary(function) or found.name,
+        happened="",
+        place=f"{function.span.path}:{function.span.line}",
+        length=length_text(outcome, trace),
+        model=model_text(outcome),
+        because=(),
+        waiting=(),
+        notes=(f"with {given}",) if given else (),
+        look=tuple(debug_command_lines(outcome, found.name, trace.depth)),
+        run=run(outcome.module, outcome.sources, trace, about),
+    )
+
+
+def _functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
+    """Give the bodies that say a claim."""
+    for each in outcome.module.temporal:
+        if each.name == name:
+            return each.bodies
+    function = outcome.module.evaluated_claims().get(name)
+    return () if function is None else (function,)

@@ -1,0 +1,111 @@
+"""Lay out a state as tables: a row per field, a column per sort or enum element.
+
+`queue: dict[Receiver, dict[Message, Entry]]` has a row `queue`, with a cell for each receiver.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
+from modelcheck.ir.values import BagValue, MapValue, Value, format_value, sorted_canonically
+from modelcheck.report.html.view_model import Cell, Place
+from modelcheck.report.processes.state_items import is_channel_type, nested_items
+from modelcheck.semantics.interpreter.domains import enumerate_type
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from modelcheck.ir.module import Module
+    from modelcheck.semantics.trace import State
+
+_Path: TypeAlias = tuple[Value, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class CellPath:
+    """Where the value of a place is: in which field, by number, and there under which keys.
+
+    Links have one place for all that is on its way, since most of their collections are empty.
+    """
+
+    place: Place
+    field: int
+    path: _Path
+    is_link: bool
+
+
+def cell_paths(module: Module, first: State, read: Collection[str]) -> tuple[CellPath, ...]:
+    """Give the places of the states of a run that begins with `first`.
+
+    `read` has the fields that the claim reads.
+    """
+    found: list[CellPath] = []
+    for number, (each, value) in enumerate(zip(module.fields, first, strict=True)):
+        if is_channel_type(each.type):
+            place = Place(each.name, each.name, "", "", "{}", each.name in read)
+            found.append(CellPath(place, number, (), is_link=True))
+            continue
+        for row, column, sort, inner, path in _expand_map(each.name, each.type, value, ()):
+            empty = "[]" if isinstance(inner, ListType) else "{}"
+            place = Place(each.name, row, column, sort, empty, each.name in read)
+            found.append(CellPath(place, number, path, is_link=False))
+    return tuple(found)
+
+
+def _expand_map(
+    row: str, type_: Type, value: Value, path: _Path
+) -> Iterator[tuple[str, str, str, Type, _Path]]:
+    """Spread a map over the columns of a table; one of maps, over rows as well."""
+    match type_, value:
+        case MapType(SortType() | EnumType() as sort, inner), MapValue():
+            for key in enumerate_type(sort):
+                at = value.get(key, None)
+                if _is_total(inner, at):
+                    yield from _expand_map(f"{row}[{format_value(key)}]", inner, at, (*path, key))
+                else:
+                    yield row, format_value(key), sort.name, inner, (*path, key)
+        case _:
+            yield row, "", "", type_, path
+
+
+def _is_total(type_: Type, value: Value) -> bool:
+    """Tell whether a value is a map that has every element of a sort from the start."""
+    match type_, value:
+        case MapType(SortType(size=size)), MapValue():
+            return len(value) == size
+        case _:
+            return False
+
+
+def cell_values(found: Sequence[CellPath], state: State | None) -> tuple[Cell, ...]:
+    """Give what stands at each place of a state; nothing if the step has failed and has none."""
+    return () if state is None else tuple(_cell(state[each.field], each) for each in found)
+
+
+def _cell(value: Value, spot: CellPath) -> Cell:
+    """Give what stands at a place, an empty text where a map has no such key."""
+    if spot.is_link:
+        return tuple(
+            f"{' to '.join(map(format_value, keys))}: "
+            f"{format_value(each)}{f' x{n}' if n > 1 else ''}"
+            for keys, each, n in nested_items(value)
+        )
+    for key in spot.path:
+        if not isinstance(value, MapValue) or key not in value:
+            return ""
+        value = value[key]
+    match value:
+        case frozenset():
+            return tuple(map(format_value, sorted_canonically(value)))
+        case tuple():
+            return tuple(map(format_value, value))
+        case MapValue(items):
+            return tuple(f"{format_value(key)}: {format_value(each)}" for key, each in items)
+        case BagValue(counts):
+            return tuple(
+                format_value(each) if n == 1 else f"{format_value(each)} x{n}" for each, n in counts
+            )
+        case _:
+            return format_value(value)

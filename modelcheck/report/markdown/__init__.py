@@ -1,0 +1,1 @@
+"""Markdown pages: spec documentation and verification summaries."""

@@ -1,0 +1,110 @@
+"""Markdown summary of the verified specs, claims and models in a folder."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.report.markdown.escaping import code_span, escape, table
+
+
+@dataclass(frozen=True)
+class ClaimSummary:
+    """A claim, what it says, and the models in which it does not hold.
+
+    `proof` says for which sizes it is proved, or that it is a lemma for that; "" for neither.
+    """
+
+    name: str
+    says: str
+    except_in: tuple[str, ...]
+    proof: str = ""
+
+
+@dataclass(frozen=True)
+class ModelSummary:
+    """A model that was looked at, in every reachable state: its parameters, as they are typed."""
+
+    name: str
+    parameters: str
+    states: int
+
+
+@dataclass(frozen=True)
+class VariantSummary:
+    """A twin, what it does otherwise, and what it breaks: the claims can fail."""
+
+    name: str
+    says: str
+    breaks: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class SpecSummary:
+    """A spec of which all is as its manifest declares."""
+
+    file: str
+    name: str
+    says: str
+    claims: tuple[ClaimSummary, ...]
+    models: tuple[ModelSummary, ...]
+    twins: tuple[VariantSummary, ...]
+
+
+TITLE: Final = "What holds"
+
+INTRODUCTION: Final = (
+    "Each claim was looked at in every reachable state of each model, or in all runs of it. "
+    "Each twin is the protocol with a mistake: so the claims that it breaks can fail. "
+    "What is proved as well, z3 has proved by induction, with the lemmas."
+)
+GENERATED_NOTICE: Final = (
+    "`mc gate` makes this page, and is red when it says something else than what is found."
+)
+
+
+def summary_page(specs: Sequence[SpecSummary]) -> str:
+    """Give the page; the same findings give the same text."""
+    blocks = [f"# {TITLE}", INTRODUCTION, GENERATED_NOTICE, totals_text(specs)]
+    for each in specs:
+        blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.says)}"]
+        claims = [
+            (f"`{one.name}`", escape(one.says), escape(holds_in_text(one)), escape(one.proof))
+            for one in each.claims
+        ]
+        blocks += _table(("holds", "what it says", "where", "proved"), claims)
+        models = [
+            (
+                code_span(one.name),
+                code_span(one.parameters) if one.parameters else "",
+                f"{one.states:,}",
+            )
+            for one in each.models
+        ]
+        blocks += _table(("model", "parameters", "states"), models)
+        twins = [
+            (f"`{one.name}`", escape(one.says), ", ".join(f"`{name}`" for name in one.breaks))
+            for one in each.twins
+        ]
+        blocks += _table(("twin", "what it does", "breaks"), twins)
+    return "\n\n".join(blocks) + "\n"
+
+
+def totals_text(specs: Sequence[SpecSummary]) -> str:
+    """Say how much there is."""
+    claims = sum(len(each.claims) for each in specs)
+    models = sum(len(each.models) for each in specs)
+    twins = sum(len(each.twins) for each in specs)
+    return f"{len(specs)} specs, {claims} claims, {models} models, {twins} twins."
+
+
+def holds_in_text(claim: ClaimSummary) -> str:
+    """Say in which models a claim holds."""
+    return f"not in {', '.join(claim.except_in)}" if claim.except_in else "everywhere"
+
+
+def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[str]:
+    rows = list(rows)
+    if rows:
+        yield table(header, rows)

@@ -1,0 +1,88 @@
+"""Flatten a state into its collection elements and map entries."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.types import BagType, ListType, MapType, SetType, SortType, Type
+from modelcheck.ir.values import BagValue, MapValue, Value, sorted_canonically
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.ir.module import Module
+    from modelcheck.semantics.trace import State
+
+
+@dataclass(frozen=True, slots=True)
+class StateItem:
+    """A value in a collection of the field `field`, which is under the keys `path` there."""
+
+    field: str
+    path: tuple[Value, ...]
+    value: Value
+
+
+def collection_items(module: Module, state: State | None) -> Counter[StateItem]:
+    """Give what is in the collections of a state, and how often; what only claims read is not."""
+    found: Counter[StateItem] = Counter()
+    for each, value in zip(module.fields, state or (), strict=bool(state)):
+        if not each.ghost:
+            for path, item, count in nested_items(value):
+                found[StateItem(each.name, path, item)] += count
+    return found
+
+
+def nested_items(
+    value: Value, path: tuple[Value, ...] = ()
+) -> Iterator[tuple[tuple[Value, ...], Value, int]]:
+    """Give the items of a value that is a collection, or a map of some: their keys, how often."""
+    match value:
+        case MapValue(pairs):
+            for key, inner in pairs:
+                yield from nested_items(inner, (*path, key))
+        case BagValue(counts):
+            yield from ((path, item, count) for item, count in counts)
+        case frozenset():
+            yield from ((path, item, 1) for item in sorted_canonically(value))
+        case tuple():
+            yield from ((path, item, 1) for item in value)
+        case _:
+            pass
+
+
+def scalar_entries(module: Module, state: State | None) -> frozenset[StateItem]:
+    """Give the values that stand under keys, and are not collections: `mode[p]`."""
+    return frozenset(
+        StateItem(each.name, path, value)
+        for each, top in zip(module.fields, state or (), strict=bool(state))
+        if not each.ghost
+        for path, value in _leaves(top)
+        if path
+    )
+
+
+def _leaves(
+    value: Value, path: tuple[Value, ...] = ()
+) -> Iterator[tuple[tuple[Value, ...], Value]]:
+    if isinstance(value, MapValue):
+        for key, inner in value.items:
+            yield from _leaves(inner, (*path, key))
+    elif is_scalar(value):
+        yield path, value
+
+
+def is_scalar(value: Value) -> bool:
+    """Tell whether a value is not a collection."""
+    return not isinstance(value, (frozenset, tuple, MapValue, BagValue))
+
+
+def is_channel_type(type_: Type) -> bool:
+    """Tell whether a field has a collection for every two processes of a sort."""
+    match type_:
+        case MapType(SortType(name), MapType(SortType(other), SetType() | ListType() | BagType())):
+            return name == other
+        case _:
+            return False

@@ -1,0 +1,1 @@
+"""Result types that the reports are rendered from."""

@@ -1,0 +1,1 @@
+"""Read traces back from saved JSON reports."""

@@ -1,0 +1,1 @@
+"""The text report of each command."""

@@ -1,0 +1,238 @@
+"""Text report for `mc prove`: proved claims and counterexamples to induction."""
+
+from __future__ import annotations
+
+from textwrap import indent
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.values import format_value
+from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.explanations.violations import explain_violation
+from modelcheck.report.phrases import (
+    claim_location,
+    inconclusive_reason_text,
+    model_text,
+    steps_text,
+    violation_title,
+)
+from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
+from modelcheck.report.terminal.style import Style
+from modelcheck.report.traces.step_table import step_table
+from modelcheck.semantics.results.proof import BOUNDS_LEMMA_PREFIX, TOTALITY_LEMMA_PREFIX
+from modelcheck.semantics.results.verdict import (
+    Holds,
+    Inconclusive,
+    Method,
+    PropertyResult,
+    Reason,
+    Violated,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from modelcheck.ir.module import Module
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.proof import (
+        AssumptionNecessity,
+        ClaimProof,
+        CounterexampleToInduction,
+    )
+    from modelcheck.semantics.trace import Binding
+
+
+def proof_report(outcome: Outcome, page: RenderOptions) -> str:
+    """Give the whole report on proofs, without an end of line at its end.
+
+    Requires: the outcome is that of a proof.
+    """
+    parts = [
+        text for each in outcome.result.properties for text in _counterexample(outcome, each, page)
+    ]
+    parts += _inferred_lemmas(outcome, page)
+    foot = LabeledRows(page)
+    proofs = {each.name: each for each in outcome.result.proofs}
+    lemmas = {each.name for each in outcome.module.claims if each.lemma}
+    held = [each for each in outcome.result.properties if isinstance(each.verdict, Holds)]
+    for each in held:
+        if each.name not in lemmas:
+            _proved(foot, outcome, each, proofs.get(each.name))
+    _add_inconclusive(foot, outcome, proofs)
+    _lemmas(foot, outcome, [each.name for each in held if each.name in lemmas])
+    others = _unsupported_claims(outcome.module)
+    for each in others:
+        foot.wrapped("unproved", each)
+    if not others and not any(each.kind.has_counterexamples for each in outcome.module.claims):
+        foot.add("no claims", "nothing but evaluation was to be proved")
+    foot.wrapped("model", proved_model(outcome))
+    ended = f"; {inconclusive_reason_text(Reason.INTERRUPTED)}" * (
+        outcome.result.stopped is Reason.INTERRUPTED
+    )
+    foot.add("time", f"{outcome.seconds.total:.2f} s{ended}")
+    return "\n\n".join([*parts, foot.text()])
+
+
+def _unsupported_claims(module: Module) -> list[str]:
+    """Give which claims are left to `mc check`, and why."""
+    found = [
+        f"{each.name}: `mc check` compares the steps with those of {each.abstract.name}"
+        for each in module.refinements
+    ]
+    endless = ", ".join(each.name for each in module.temporal)
+    if endless:
+        why = "induction proves nothing about whole runs; `mc check` looks for them"
+        found.insert(0, f"{endless}: {why}")
+    return found
+
+
+def proved_model(outcome: Outcome) -> str:
+    """Give for which parameters something was found out."""
+    if outcome.result.method is not Method.FOR_ALL:
+        return model_text(outcome)
+    sorts = {each.type.name for each in outcome.module.named}
+    named = [name for name in outcome.result.unknowns if name in sorts]
+    constants = [name for name in outcome.result.unknowns if name not in sorts]
+    parts = [f"every {', '.join(constants)}"] * bool(constants)
+    parts += [f"every size of {', '.join(named)}"] * bool(named)
+    text = " and ".join(parts)
+    if not any(each.kind is ClaimKind.ASSUME for each in outcome.module.claims):
+        return text
+    return f"{text} of which the assumptions are true"
+
+
+def _inferred_lemmas(outcome: Outcome, page: RenderOptions) -> list[str]:
+    """Give the lemmas that were found, as they are pasted."""
+    lemmas = outcome.result.lemmas
+    if not lemmas:
+        return []
+    rows = LabeledRows(page)
+    them = "a lemma: paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas: paste them"
+    rows.wrapped("found", f"{them} into `{outcome.module.name}`")
+    return [rows.text(), *(indent(each.method, "    ") for each in lemmas)]
+
+
+def _counterexample(outcome: Outcome, found: PropertyResult, page: RenderOptions) -> list[str]:
+    """Give the run that breaks a claim, or that stands in the way of its proof."""
+    rows = LabeledRows(page)
+    proof = next((each for each in outcome.result.proofs if each.name == found.name), None)
+    if isinstance(found.verdict, Violated):
+        trace = found.verdict.trace
+        module = outcome.module if proof is None or proof.module is None else proof.module
+        rows.headline("violated", violation_title(found), claim_location(outcome, found), Style.BAD)
+        rows.wrapped("", claim_docstring(module, found.name))
+        rows.block("because", explain_violation(module, outcome.sources, found, rows.room))
+        if proof is not None and proof.values:
+            rows.wrapped("model", values_text(proof.values))
+        rows.add("run", steps_text(trace.depth) if trace.depth else "an initial state")
+        return [rows.text(), step_table(module, trace, page)]
+    if proof is None or proof.obstacle is None:
+        return []
+    obstacle = proof.obstacle
+    rows.headline("not inductive", found.name, claim_location(outcome, found), Style.OPEN)
+    rows.wrapped("because", cti_text(outcome, found, obstacle))
+    if proof.k is not None and proof.k > 1:
+        raises = obstacle.trace.steps[-1].error is not None
+        place = "after which this one comes" if raises else "of which this is the last"
+        rows.add("induction", f"over {proof.k} steps, {place}")
+    if obstacle.values:
+        rows.wrapped("model", values_text(obstacle.values))
+    fields = zip(outcome.module.fields, obstacle.trace.steps[0].state or (), strict=False)
+    for at, (each, value) in enumerate(fields):
+        rows.wrapped("" if at else "from", f"{each.name} = {format_value(value)}")
+    table = step_table(outcome.module, obstacle.trace, page, first=1)
+    return [rows.text(), table]
+
+
+def cti_text(outcome: Outcome, found: PropertyResult, obstacle: CounterexampleToInduction) -> str:
+    """Say what the step does that is in the way, and whether a run gets there."""
+    match found.kind:
+        case _ if obstacle.lemma is not None:
+            text = f"it rests on `{obstacle.lemma}`, which a step leads away from"
+        case ClaimKind.EVALUATION if obstacle.trace.steps[-1].error is not None:
+            text = "a step raises, or leaves a bound"
+        case ClaimKind.EVALUATION:
+            text = "a step leads to a state out of bounds, or in which a step raises"
+        case ClaimKind.STEP_INVARIANT:
+            text = "a step breaks it"
+        case _:
+            text = "a step leads from where it holds to where it does not"
+    match obstacle.is_reachable:
+        case True if any(each.kind is ClaimKind.CONSTRAINT for each in outcome.module.claims):
+            return f"{text}; a run reaches the state before, which the constraint may exclude"
+        case True:
+            return f"{text}; a run reaches the state before, so the claim is false"
+        case False:
+            return f"{text}; no run reaches the state before: a lemma that is false there helps"
+        case None:
+            return f"{text}; whether a run reaches the state before is not known"
+
+
+def values_text(values: Binding) -> str:
+    """Give the parameters of a run."""
+    return ", ".join(f"{name} = {format_value(value)}" for name, value in values)
+
+
+def _proved(
+    rows: LabeledRows, outcome: Outcome, found: PropertyResult, proof: ClaimProof | None
+) -> None:
+    is_evaluation = found.kind is ClaimKind.EVALUATION
+    text = f"{found.name}: no step raises or leaves a bound" if is_evaluation else found.name
+    rows.headline("proved", text, claim_location(outcome, found), Style.GOOD)
+    if proof is None:
+        return
+    if proof.k is not None and proof.k > 1:
+        rows.add("", f"by induction over {proof.k} steps")
+    methods = {each.condition: each.name for each in outcome.result.lemmas}
+    rows.wrapped("  lemmas", ", ".join(methods[each] for each in proof.found if each in methods))
+    for at, conjunct in enumerate(each for each in proof.found if each not in methods):
+        rows.add("" if at else "  invariant", conjunct)
+    for each in proof.needs:
+        if each.is_needed:
+            rows.wrapped("  needs", required_assumption_text(each))
+    for label, is_needed in (("  unused", False), ("  unknown", None)):
+        texts = [each.text for each in proof.needs if each.is_needed is is_needed]
+        rows.wrapped(label, ", ".join(texts))
+
+
+def required_assumption_text(need: AssumptionNecessity) -> str:
+    """Give an assumption that a proof needs, with a run that shows it."""
+    shown = need.shown_by
+    if shown is None:
+        return f"{need.text} (for this proof: no run was found that breaks it without)"
+    instead = "without it" if shown.instead is None else f"with {shown.instead}"
+    steps = steps_text(shown.trace.depth)
+    return f"{need.text}: {instead}, {values_text(shown.values)} breaks it in {steps}"
+
+
+def _add_inconclusive(
+    rows: LabeledRows, outcome: Outcome, proofs: Mapping[str, ClaimProof]
+) -> None:
+    """Add what could not be told, together where that is for the same reason."""
+    reasons: dict[str, list[str]] = {}
+    for each in outcome.result.properties:
+        if isinstance(each.verdict, Inconclusive):
+            says = proofs[each.name].says if each.name in proofs else ""
+            why = _why(each.verdict.reason) + (f" ({says})" if says else "")
+            reasons.setdefault(why, []).append(each.name)
+    for why, names in reasons.items():
+        rows.wrapped("inconclusive", f"{', '.join(names)}: {why}", Style.OPEN)
+
+
+def _why(reason: Reason) -> str:
+    if reason is Reason.EVALUATION:
+        return "it raises, or there is no state to look at, see `evaluation`"
+    return inconclusive_reason_text(reason)
+
+
+def _lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
+    """Add the lemmas: those of the spec, and what is known of all fields without them."""
+    used = {name for each in outcome.result.proofs for name in each.lemmas}
+    claimed = {each.name for each in outcome.result.properties} - {*proved}
+    helped = {*proved, *used} - claimed
+    texts = [", ".join(each.name for each in outcome.module.claims if each.name in helped)]
+    if any(name.startswith(BOUNDS_LEMMA_PREFIX) for name in used):
+        texts.append("integers keep their bounds")
+    if any(name.startswith(TOTALITY_LEMMA_PREFIX) for name in used):
+        texts.append("dicts have every key")
+    rows.wrapped("lemmas", "; ".join(filter(None, texts)))

@@ -1,0 +1,50 @@
+"""Text report for `mc prove --recheck`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from modelcheck.report.phrases import inconclusive_reason_text, steps_text
+from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
+from modelcheck.report.terminal.style import Style
+
+if TYPE_CHECKING:
+    from modelcheck.semantics.results.certificate import Certificate
+    from modelcheck.semantics.results.certificate_check import RecheckResult
+
+
+def recheck_report(found: RecheckResult, page: RenderOptions, *, brief: bool = False) -> str:
+    """Give what was checked, without an end of line at its end; the sum only, if `brief`."""
+    rows, certificate = LabeledRows(page), found.certificate
+    steps = {name: each.k for each in certificate.inductions for name in each.claims}
+    for name in () if brief else found.claims:
+        how = f"by induction over {steps_text(steps[name])}"
+        rows.headline("rechecked", name, how, Style.GOOD)
+    if found.open is not None:
+        what = ", ".join(found.open.claims) or "everything"
+        text = f"{what}: {inconclusive_reason_text(found.open.reason)} ({found.open.says})"
+        rows.wrapped("inconclusive", text, Style.OPEN)
+    if certificate.not_proved:
+        rows.wrapped("not in it", ", ".join(certificate.not_proved))
+    rows.wrapped("model", f"{certificate.spec}, {_model(certificate)}")
+    rows.wrapped("sum", _summary_line(found))
+    return rows.text()
+
+
+def _model(certificate: Certificate) -> str:
+    parameters = " ".join(f"{name}={text}" for name, text in certificate.parameters)
+    under = f"with {parameters}" if parameters else "as it stands"
+    if not certificate.unknowns:
+        return under
+    names = ", ".join(certificate.unknowns)
+    every = f"for every {names} of which the assumptions are true"
+    return f"{under}, {every}" if parameters else every
+
+
+def _summary_line(found: RecheckResult) -> str:
+    claims = f"{len(found.claims)} {'claim' if len(found.claims) == 1 else 'claims'}"
+    many = sum(len(each.obligations) for each in found.certificate.inductions)
+    many += len(found.certificate.sizes)
+    if found.open is None:
+        return f"{claims}; each of {many} obligations is as the proof needs it"
+    return f"{claims}; {found.answered} of {many} obligations are as the proof needs them"

@@ -1,0 +1,176 @@
+"""Text output for `mc replay` and `mc debug`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.explanations.violations import format_binding
+from modelcheck.report.terminal.style import Style
+from modelcheck.report.traces.choices import ChoiceLabeler, choice_lines
+from modelcheck.report.traces.state_diff import StateChange, diff_states
+from modelcheck.report.traces.step_table import change_text, format_step, step_table
+from modelcheck.semantics.interpreter.domains import bounds_violation
+from modelcheck.semantics.interpreter.environment import EvaluationError
+from modelcheck.semantics.interpreter.transition_system import claim_holds
+from modelcheck.semantics.trace import Trace
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from modelcheck.ir.module import Claim, Module, Typed
+    from modelcheck.ir.values import Value
+    from modelcheck.report.terminal.layout import RenderOptions
+    from modelcheck.semantics.trace import Binding, State, Step
+
+
+Differences: TypeAlias = "Sequence[tuple[str, Value, Value]]"
+"""Fields, the values that they were saved with, and those that they have."""
+
+_INDENT = 15
+
+
+def accepted_text(module: Typed, trace: Trace, page: RenderOptions, loop: int | None = None) -> str:
+    """Give the report on a run all of whose steps are allowed, and which repeats after `loop`."""
+    head = page.paint("allowed", Style.GOOD)
+    table = step_table(module, trace, page, loop=loop)
+    return f"{head}    {format_step_count(trace.depth)} of {module.name}\n\n{table}"
+
+
+def rejected_step_text(
+    module: Typed,
+    trace: Trace,
+    number: int,
+    why: str | Differences,
+    page: RenderOptions,
+    guard: Sequence[str] = (),
+) -> str:
+    """Give the report on a run whose step `number` is the first that is not allowed.
+
+    `guard` has the lines on the guard that does not allow it, if one does not.
+    """
+    before = Trace(tuple(each for each in trace.steps[:number]))
+    head = page.paint("not allowed", Style.BAD)
+    elsewhere = "it leads to another state; from the saved one to this one:"
+    said = why if isinstance(why, str) else elsewhere
+    lines = [
+        f"{head}  step {number}, {format_step(module, trace.steps[number])}",
+        f"because      {said}",
+        *(f"{' ' * (_INDENT - 2)}{line}" for line in guard),
+    ]
+    if not isinstance(why, str):
+        names, saved, actual = zip(*why, strict=True)
+        lines += _indented(diff_states(names, saved, actual), page.width)
+    if before.steps:
+        table = step_table(module, before, page)
+        lines += ["", f"The steps before it are allowed:\n\n{table}"]
+    return "\n".join(lines)
+
+
+def diverged_text(
+    module: Typed,
+    before: Trace,
+    told: str | None,
+    nearest: Step | None,
+    differences: Differences,
+    page: RenderOptions,
+    target: str,
+) -> str:
+    """Give the report on a run that another checker tells, of which a state cannot be reached.
+
+    `before` is the run to the state before it, and `told` what led to it there.  The step that
+    comes `nearest` to it leads to a state with these differences.  `target` describes the state.
+    """
+    number = len(before.steps)
+    head = page.paint("not allowed", Style.BAD)
+    by = "" if told is None else f", {told}"
+    what = "no initial state is" if number == 0 else "no step leads from the state before to"
+    lines = [f"{head}  step {number}{by}", f"because      {what} {target}"]
+    if nearest is not None and differences:
+        lines.append(f"nearest      {format_step(module, nearest)}, which differs in:")
+        names, saved, actual = zip(*differences, strict=True)
+        lines += _indented(diff_states(names, saved, actual), page.width)
+    elif nearest is not None:
+        lines.append(f"nearest      {format_step(module, nearest)}, which fails: {nearest.error}")
+    if before.steps:
+        lines += ["", f"The steps before it are allowed:\n\n{step_table(module, before, page)}"]
+    return "\n".join(lines)
+
+
+def undecided_text(rounds: int) -> str:
+    """Return the report on a lasso whose omitted fields did not repeat within `rounds` rounds."""
+    return (
+        f"inconclusive  {rounds} rounds of the loop are allowed, but no state has repeated\n"
+        "help          add the omitted fields to the trace"
+    )
+
+
+def _indented(found: Iterable[StateChange], width: int) -> list[str]:
+    room = width - _INDENT
+    return [
+        f"{' ' * _INDENT}{line}" for each in found for line in change_text(each, room).split("\n")
+    ]
+
+
+def format_step_count(number: int) -> str:
+    """Give how many steps there are."""
+    return "1 step" if number == 1 else f"{number} steps"
+
+
+def debug_step_banner(module: Typed, trace: Trace, number: int, name: str) -> str:
+    """Give what a person must know who is about to walk through step `number`."""
+    head = f"step {number} of {trace.depth} for {name}: {format_step(module, trace.steps[number])}"
+    before = trace.steps[number - 1].state if number else None
+    chosen = choice_lines(ChoiceLabeler(module).choices(before, trace.steps[number]))
+    return "\n".join([head, *chosen, *_state_lines(module, "state before it:", before)])
+
+
+def debug_claim_banner(module: Module, trace: Trace, claim: str, binding: Binding) -> str:
+    """Give what a person must know who is about to walk through a claim that raises."""
+    given = f", with {format_binding(binding)}" if binding else ""
+    head = f"{claim}{given}, after step {trace.depth} of {trace.depth}"
+    return "\n".join([head, *_state_lines(module, "state:", trace.steps[-1].state)])
+
+
+def _state_lines(module: Module, head: str, state: State | None) -> list[str]:
+    if state is None:
+        return []
+    width = max(len(field.name) for field in module.fields)
+    pairs = zip(module.fields, state, strict=True)
+    return [head, *(f"  {field.name:<{width}}  {format_value(value)}" for field, value in pairs)]
+
+
+def debug_step_result(
+    module: Module, before: State | None, after: State | None, name: str, binding: Binding
+) -> str:
+    """Give what a step did that a person walked through, and what `name` says of it."""
+    lines = ["the step is taken"]
+    if after is None:
+        return "\n".join([*lines, "a field has no value after it"])
+    if before is None:
+        lines += _state_lines(module, "state after it:", after)
+    else:
+        found = diff_states([field.name for field in module.fields], before, after)
+        lines += [f"  {each}" for each in found] or ["nothing changes"]
+    lines += [
+        f"{fault}: an evaluation error"
+        for field, value in zip(module.fields, after, strict=True)
+        for fault in [bounds_violation(value, field.type, field.name)]
+        if fault is not None
+    ]
+    claim = next((each for each in module.claims if each.name == name), None)
+    if claim is not None and (before is not None or not claim.over_steps):
+        lines.append(_said(module, claim, binding, before, after))
+    return "\n".join(lines)
+
+
+def _said(
+    module: Module, claim: Claim, binding: Binding, before: State | None, after: State
+) -> str:
+    """Give whether a claim is true after a step, for the binding that it is looked at for."""
+    given = f", with {format_binding(binding)}," if binding else ""
+    try:
+        held = claim_holds(module, claim, binding, after, before if claim.over_steps else None)
+    except EvaluationError as error:
+        return f"{claim.name}{given} raises after it: {error}"
+    return f"{claim.name}{given} is {'true' if held else 'false'} after it"

@@ -1,0 +1,149 @@
+"""Text report for `mc sweep`: a grid of verdicts and a row per cell."""
+
+from __future__ import annotations
+
+import textwrap
+from itertools import groupby
+from typing import TYPE_CHECKING, assert_never
+
+from modelcheck.report.results.sweep import Cell, CellVerdict, Sweep
+from modelcheck.report.terminal.style import Style
+from modelcheck.report.terminal.table import table_lines
+
+if TYPE_CHECKING:
+    from modelcheck.report.results.sweep import Point
+    from modelcheck.report.terminal.layout import RenderOptions
+
+
+def sweep_text(sweep: Sweep, page: RenderOptions) -> str:
+    """Give the map, the legend of its marks, and the cells with their figures."""
+    blocks = _grids(sweep, page)
+    legend = [line for text in legend_lines(sweep) for line in _wrapped(text, page)]
+    rows = [_row(cell, page) for cell in sweep.cells]
+    names = [axis.name for axis in sweep.axes]
+    table = _aligned(
+        [[*names, "verdict", "states", "depth", "time", ""], *rows],
+        [*("right" for _ in names), "left", "right", "right", "right", "left"],
+    )
+    return "\n\n".join([*blocks, *(["\n".join(legend)] if legend else []), table])
+
+
+def legend_lines(sweep: Sweep) -> list[str]:
+    """Give what the marks of the map mean, and whether the assumption is where claims fail."""
+    lines: list[str] = []
+    names = dict.fromkeys(name for cell in sweep.cells for name in cell.outside)
+    if names:
+        lines.append(f"* outside of the assumption {', '.join(names)}, and checked all the same")
+    if any(cell.unreached for cell in sweep.cells):
+        lines.append("- a cover is not reached: the claims may be vacuous")
+    refused = [cell for cell in sweep.undecided if cell.kind is CellVerdict.REFUSED]
+    if refused:
+        points = ", ".join(point_text(cell.point) for cell in refused)
+        lines.append(f"refused, so that nothing was checked: {points}")
+    raising = [cell for cell in sweep.undecided if cell.raises]
+    if raising:
+        points = ", ".join(point_text(cell.point) for cell in raising)
+        lines.append(f"evaluation: a run ends in an error, which is not a verdict there: {points}")
+    if len(sweep.undecided) > len(refused) + len(raising):
+        lines.append(f".. not decided: {_reasons(sweep)}")
+    if sweep.has_bound:
+        lines.append(_assumption_tightness(sweep))
+    return lines
+
+
+def _assumption_tightness(sweep: Sweep) -> str:
+    if sweep.astray:
+        said = "; ".join(
+            f"{point_text(cell.point)} {_describe_exception(cell)}" for cell in sweep.astray
+        )
+        return f"The claims do not fail exactly there: {said}."
+    if sweep.undecided:
+        return "Tight as far as cells are decided: the claims fail exactly there."
+    return "Tight: the claims fail exactly there."
+
+
+def _describe_exception(cell: Cell) -> str:
+    if not cell.outside:
+        return "ends in an error inside of it" if cell.raises else "is violated inside of it"
+    return f"{cell.kind.value}, perhaps vacuously" if cell.unreached else cell.kind.value
+
+
+def point_text(point: Point) -> str:
+    """Give a point as it is typed: `N=3 F=1`."""
+    return " ".join(f"{name}={value}" for name, value in point)
+
+
+def _grids(sweep: Sweep, page: RenderOptions) -> list[str]:
+    """Give a map of the first two axes for each point of the others."""
+    across, *others = sweep.axes
+    below = others[0] if others else None
+    ordered = sorted(sweep.cells, key=lambda cell: cell.point[2:])
+    maps: list[str] = []
+    for rest, group in groupby(ordered, lambda cell: cell.point[2:]):
+        cells = {cell.point[:2]: _verdict(cell, page) for cell in group}
+        corner = across.name if below is None else f"{below.name} \\ {across.name}"
+        rows = [[corner, *map(str, across.values)]]
+        for value in [None] if below is None else below.values:
+            down = () if below is None or value is None else ((below.name, value),)
+            points = [((across.name, each), *down) for each in across.values]
+            rows.append(["" if value is None else str(value), *(cells[point] for point in points)])
+        table = _aligned(rows, ["right", *("left" for _ in across.values)])
+        maps.append(f"{point_text(rest)}\n{table}" if rest else table)
+    return maps
+
+
+def _aligned(rows: list[list[str]], sides: list[str]) -> str:
+    return "\n".join(f" {line}".rstrip() for line in table_lines(rows, sides))
+
+
+def _verdict(cell: Cell, page: RenderOptions) -> str:
+    """Give what the map says of a cell."""
+    marks = f"{' *' if cell.outside else ''}{' -' if cell.unreached else ''}"
+    match cell.kind:
+        case CellVerdict.HOLDS | CellVerdict.WITHIN:
+            return page.paint(f"{cell.kind.value}{marks}", Style.GOOD)
+        case CellVerdict.VIOLATED:
+            claims = "\n".join(
+                f"{name} {'for ever' if steps is None else steps}" for name, steps in cell.violated
+            )
+            return page.paint(f"{claims}{marks}", Style.QUIET if cell.outside else Style.BAD)
+        case CellVerdict.INCONCLUSIVE:
+            return page.paint(f"..{' *' if cell.outside else ''}", Style.OPEN)
+        case CellVerdict.REFUSED:
+            return page.paint("refused", Style.BAD)
+        case _:
+            assert_never(cell.kind)
+
+
+def _row(cell: Cell, page: RenderOptions) -> list[str]:
+    figures = cell.figures
+    known = ("", "") if figures is None else (f"{figures.distinct:,}", f"{figures.depth}")
+    time = f"{cell.seconds:.2f} s" if cell.seconds else ""
+    values = [str(value) for _, value in cell.point]
+    return [*values, _verdict(cell, page), *known, time, _note(cell)]
+
+
+def _note(cell: Cell) -> str:
+    if cell.kind is CellVerdict.INCONCLUSIVE:
+        return cell.reason or ""
+    return f"unreached: {', '.join(cell.unreached)}" if cell.unreached else ""
+
+
+def _reasons(sweep: Sweep) -> str:
+    by_reason: dict[str, list[str]] = {}
+    for cell in sweep.undecided:
+        if cell.kind is not CellVerdict.INCONCLUSIVE:
+            continue
+        by_reason.setdefault(cell.reason or "", []).append(point_text(cell.point))
+    return "; ".join(f"{reason} in {', '.join(points)}" for reason, points in by_reason.items())
+
+
+def _wrapped(text: str, page: RenderOptions) -> list[str]:
+    return textwrap.wrap(
+        text,
+        min(page.width, 80),
+        initial_indent=" ",
+        subsequent_indent="   ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )

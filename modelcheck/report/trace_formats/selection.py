@@ -1,0 +1,86 @@
+"""Select the trace to write in formats that hold only one."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.descriptions import claim_description, docstring_summary
+from modelcheck.report.phrases import violation_title
+from modelcheck.semantics.results.verdict import Violated
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from modelcheck.ir.module import Module
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.trace import Binding, Step, Trace
+
+
+@dataclass(frozen=True, slots=True)
+class SelectedTrace:
+    """A run of `module`, and the claim that it breaks, or the cover that it reaches.
+
+    The steps after number `loop` repeat for ever; if that is the last, the run ends.
+    """
+
+    spec: str
+    module: Module
+    trace: Trace
+    name: str
+    sentence: str
+    binding: Binding
+    is_broken: bool
+    loop: int | None = None
+
+    @property
+    def status(self) -> str:
+        """What the run shows of the claim or cover."""
+        return "violated" if self.is_broken else "reached"
+
+    @property
+    def title(self) -> str:
+        """The whole of it, on a line: `specs/isis.py::WithoutTieBreak: total_order is violated`."""
+        given = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding)
+        return escape_controls(
+            f"{self.spec}: {self.name} is {self.status}{f' for {given}' if given else ''}"
+        )
+
+
+def select_trace(outcome: Outcome) -> SelectedTrace | None:
+    """Give the run of the first claim that is violated, or else to the first cover reached."""
+    result = outcome.result
+    for each in result.properties:
+        if isinstance(each.verdict, Violated):
+            loop = each.verdict.loop
+            return SelectedTrace(
+                spec=outcome.spec,
+                module=outcome.module_of(each.name),
+                trace=each.verdict.trace,
+                name=violation_title(each),
+                sentence=escape_controls(claim_description(outcome, each)),
+                binding=each.verdict.binding,
+                is_broken=True,
+                loop=None if loop is None else loop.start,
+            )
+    for cover in result.covers:
+        if cover.witness is not None:
+            return SelectedTrace(
+                spec=outcome.spec,
+                module=outcome.module,
+                trace=cover.witness,
+                name=cover.name,
+                sentence=escape_controls(
+                    docstring_summary(outcome.module.evaluated_claims()[cover.name]) or cover.name
+                ),
+                binding=cover.binding,
+                is_broken=False,
+            )
+    return None
+
+
+def step_text(number: int, step: Step) -> str:
+    """Give a step as `3. deliver(Receiver1, Message2)`."""
+    return (
+        f"{number}. {step.action}({', '.join(format_value(value) for _, value in step.arguments)})"
+    )

@@ -1,0 +1,1 @@
+"""Render traces and state changes as text."""

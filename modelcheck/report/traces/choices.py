@@ -1,0 +1,116 @@
+"""Label a step's nondeterministic choices with the variables they are assigned to."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.expr import Call, Expr, Local, OneOf
+from modelcheck.ir.module import Bind
+from modelcheck.ir.traversal import Node, walk
+from modelcheck.ir.values import format_value
+from modelcheck.passes.normal_form import normalise
+from modelcheck.report.processes.line_coverage import RecordedChoices
+from modelcheck.report.traces.choice_targets import ChoiceTarget, choice_targets
+from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
+from modelcheck.semantics.interpreter.statements import execute
+from modelcheck.semantics.interpreter.transition_system import named_fields
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from modelcheck.ir.module import Typed
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.trace import State, Step
+
+
+def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
+    """Give the fields whose first value depends on a choice in `@init`.
+
+    Cost: that of the normal form, where there is a choice.
+    """
+    if not any(_contains_choice(each) for each in module.init.body):
+        return frozenset()
+    init = normalise(module).init
+    chosen: set[str] = set()
+    for clause in init.clauses:
+        if isinstance(clause, Bind) and _depends(clause.value, chosen):
+            chosen.add(clause.name)
+    return frozenset(name for name, value in init.updates if _depends(value, chosen))
+
+
+def _depends(value: Expr, chosen: set[str]) -> bool:
+    return any(
+        isinstance(each, OneOf) or (isinstance(each, Local) and each.name in chosen)
+        for each in walk(value)
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """What a step chose, and the `name` that it was given to, if that is known.
+
+    It is all that the name got if `is_whole`, and otherwise went into it, as one of several.
+    """
+
+    value: Value
+    name: str | None = None
+    is_whole: bool = False
+
+
+class ChoiceLabeler:
+    """Tells what the choices of a spec's steps were for; it reads each body once."""
+
+    def __init__(self, module: Typed) -> None:
+        """Begin without having read any."""
+        self.module = module
+        self._known: dict[str | None, Mapping[int, ChoiceTarget]] = {}
+
+    def choices(self, before: State | None, step: Step) -> tuple[Choice, ...]:
+        """Give the choices of a step out of the state `before`, in their order.
+
+        The step is taken again to see which expressions have chosen.
+        """
+        if not step.choices:
+            return ()
+        module, name = self.module, step.action
+        function = module.init if name is None else module.action(name).function
+        if name not in self._known:
+            self._known[name] = choice_targets(function)
+        targets = self._known[name]
+        again = RecordedChoices(step.choices)
+        if name is None or before is not None:
+            fields = {} if before is None else named_fields(module, before)
+            with suppress(ActionDisabled, EvaluationError):
+                execute(function.body, Env(fields, dict(step.arguments), choices=again))
+        if len(again.askers) != len(step.choices):
+            return tuple(map(Choice, step.choices))
+        pairs = zip(step.choices, again.askers, strict=True)
+        return tuple(Choice(value, *targets[id(asker)]) for value, asker in pairs)
+
+
+def choice_lines(choices: Iterable[Choice]) -> Iterator[str]:
+    """Say what was chosen: `value=3`, `oneof for votes: YES, NO`, or `oneof: 1, 2`."""
+    for head, group in groupby(choices, _head):
+        found = [
+            (f"{each.name}=" if each.is_whole else "") + format_value(each.value) for each in group
+        ]
+        yield f"{head}{', '.join(found)}"
+
+
+def _head(choice: Choice) -> str:
+    """Give what stands before choices of a kind; nothing before those that have a name each."""
+    if choice.is_whole:
+        return ""
+    return "oneof: " if choice.name is None else f"oneof for {choice.name}: "
+
+
+def _contains_choice(node: Node) -> bool:
+    """Tell whether a choice may be made in `node`, in its helpers too."""
+    return any(
+        isinstance(each, OneOf)
+        or (isinstance(each, Call) and any(map(_contains_choice, each.function.body)))
+        for each in walk(node)
+    )

@@ -1,0 +1,212 @@
+"""Render a trace as a table of steps: number, actor, action and state changes."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.terminal.style import Style, Styler
+from modelcheck.report.terminal.table import table_lines
+from modelcheck.report.traces.choices import (
+    ChoiceLabeler,
+    choice_lines,
+    nondeterministic_init_fields,
+)
+from modelcheck.report.traces.elision import (
+    MAX_UNELIDED_STEPS,
+    ElidedSteps,
+    TraceRow,
+    elide_steps,
+    elision_text,
+)
+from modelcheck.report.traces.state_diff import StateChange, diff_states
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from modelcheck.ir.module import Module, Typed
+    from modelcheck.report.terminal.layout import RenderOptions
+    from modelcheck.semantics.trace import Step, Trace
+
+_LEAST = 40
+"""How wide the last column is at least, where the others can be narrower."""
+_NARROW_WHO, _NARROW_ACTION = 12, 16
+_MOST_ACTION = 28
+_GAPS = 6
+_HEADER = ("step", "who", "action", "what changes")
+
+
+def step_table(
+    module: Typed,
+    trace: Trace,
+    page: RenderOptions,
+    *,
+    first: int = 0,
+    loop: int | None = None,
+) -> str:
+    """Give the steps of `trace` as a table as wide as the page, where words allow it.
+
+    The steps before the `first` one are left out.  Those after step `loop` repeat for ever, and
+    have a line beside them.  Of a long run there is what `elide_steps` keeps, unless the page is
+    full.
+
+    Requires: `trace` is a run of `module`.
+    """
+    width, paint = page.width, page.paint
+    is_long = trace.depth > MAX_UNELIDED_STEPS and not page.is_full
+    shown = _folded(module, trace, loop) if is_long else [*range(len(trace.steps))]
+    digits = max(len(str(trace.depth)), 3 if is_long else 0)
+    numbers = max(4, digits + (0 if loop is None else 2))
+    steps = [trace.steps[each] for each in shown if isinstance(each, int)]
+    heads = _heads(module, steps, width - numbers - _GAPS - _LEAST)
+    acted = any(who for who, _ in heads)
+    who = max(3, *(_widest(each) for each, _ in heads)) if acted else -2
+    what = max(6, *(_widest(each) for _, each in heads))
+    left = max(_LEAST // 2, width - numbers - who - what - _GAPS)
+    head = iter(heads)
+    chooser = ChoiceLabeler(module)
+    rows: list[tuple[str, ...]] = []
+    for each in shown:
+        if isinstance(each, ElidedSteps):
+            row = ("...", "", "", paint(_wrapped(elision_text(each), left), Style.QUIET))
+        else:
+            before = trace.steps[each - 1] if each else None
+            row = (str(each), *next(head), _cell(chooser, before, trace.steps[each], left, paint))
+        number = each.first if isinstance(each, ElidedSteps) else each
+        if number >= first:
+            rows.append(row if loop is None or number <= loop else _repeated(row, digits))
+    if loop is not None and loop < trace.depth:
+        *others, last_cell = rows[-1]
+        rows[-1] = (*others, f"{last_cell}\n{paint(_loop_back_row(loop), Style.BAD)}")
+    table = [row if acted else (row[0], *row[2:]) for row in [_HEADER, *rows]]
+    sides = ("right", "left", "left", "left")[: None if acted else 3]
+    return "\n".join(table_lines(table, sides))
+
+
+def _folded(module: Module, trace: Trace, loop: int | None) -> list[TraceRow]:
+    """Give the rows of a long run: of its steps up to `loop`, and of those that repeat for ever."""
+    names = [field.name for field in module.fields]
+    told = [_step_summary(module, names, before, step) for before, step in pairwise(trace.steps)]
+    told.insert(0, "")
+    end = trace.depth if loop is None else loop
+    return [0, *elide_steps(told, 1, end), *elide_steps(told, end + 1, trace.depth)]
+
+
+def _step_summary(module: Module, names: Sequence[str], before: Step, step: Step) -> str:
+    """Give all that the table says of a step, on one line."""
+    found: Iterable[StateChange] = ()
+    if before.state is not None and step.state is not None:
+        found = diff_states(names, before.state, step.state)
+    parts = (*map(format_value, step.choices), *map(str, found), str(step.error))
+    return f"{format_step(module, step)}: {'; '.join(parts)}"
+
+
+def _repeated(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
+    """Give the row of a step that is taken again and again, with a line at its left."""
+    number, *others = row
+    return (f"| {number:>{digits}}", *others)
+
+
+def _loop_back_row(loop: int) -> str:
+    return (
+        f"all is as after step {loop}, and so on" if loop else "all is as at the start, and so on"
+    )
+
+
+def _heads(module: Module, steps: Sequence[Step], room: int) -> list[tuple[str, str]]:
+    """Give who acts and what it does, per step, on lines that together fit into `room`."""
+    heads = [_actor_and_action(module, step) for step in steps]
+    who = max(len(each) for each, _ in heads)
+    what = min(_MOST_ACTION, max(len(each) for _, each in heads))
+    if who + what > room:
+        what = min(what, max(_NARROW_ACTION, room - who))
+        who = min(who, max(_NARROW_WHO, room - what))
+    return [(_wrap_call(each, who), _wrap_call(action, what)) for each, action in heads]
+
+
+def _wrap_call(text: str, width: int) -> str:
+    """Break a call into lines, after spaces and where its arguments begin."""
+    lines = [""]
+    for piece in re.split(r"(?<=[( ])", text):
+        if len((lines[-1] + piece).rstrip()) <= width or not lines[-1].strip():
+            lines[-1] += piece
+        else:
+            lines.append(f"  {piece}")
+    return "\n".join(line.rstrip() for line in lines)
+
+
+def _widest(text: str) -> int:
+    return max(map(len, text.split("\n")))
+
+
+def format_step(module: Module, step: Step) -> str:
+    """Give who does what in a step, on one line: `Receiver1 propose(Message1)`."""
+    return " ".join(part for part in _actor_and_action(module, step) if part)
+
+
+def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
+    """Give the element that acts, if any, and the action with the other arguments."""
+    if step.action is None:
+        return "", module.init.name
+    action = next((each for each in module.actions if each.name == step.action), None)
+    if action is None:  # The step is from the trace of another class.
+        return "", step.action
+    acting = action.acting_value(step.arguments)
+    who = "" if acting is None else format_value(acting)
+    others = ", ".join(format_value(value) for name, value in step.arguments if name != action.by)
+    return action.actor or who, f"{step.action}({others})" if others else step.action
+
+
+def _cell(
+    chooser: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: Styler
+) -> str:
+    module = chooser.module
+    lines = _initial_state_fields(module, step, width) if before is None else []
+    if not lines:
+        chosen = chooser.choices(None if before is None else before.state, step)
+        lines = [_wrapped(each, width) for each in choice_lines(chosen)]
+    if before is not None and before.state is not None and step.state is not None:
+        found = diff_states([field.name for field in module.fields], before.state, step.state)
+        lines += [change_text(each, width) for each in found] or ["nothing"]
+    if step.error is not None:
+        error = _wrapped(f"error: {step.error}", width)
+        lines += [paint(line, Style.BAD) for line in error.splitlines()]
+    return "\n".join(lines)
+
+
+def _initial_state_fields(module: Typed, step: Step, width: int) -> list[str]:
+    """Give the fields of an initial state that are not the same in all of them."""
+    if step.state is None or not step.choices:
+        return []
+    chosen = nondeterministic_init_fields(module)
+    fields = zip(module.fields, step.state, strict=True)
+    return [
+        change_text(StateChange(each.name, (format_value(value),)), width)
+        for each, value in fields
+        if each.name in chosen
+    ]
+
+
+def change_text(change: StateChange, width: int) -> str:
+    """Give the change on one line if it fits; else what went and came stands in a column."""
+    line = str(change)
+    if len(line) <= width:
+        return line
+    hang = len(change.place) + 2
+    if max(map(len, change.told)) <= width - hang:
+        return f"{change.place}: " + f"\n{' ' * hang}".join(change.told)
+    return "\n".join([f"{change.place}:", *(_indented(each, width) for each in change.told)])
+
+
+def _indented(text: str, width: int) -> str:
+    return textwrap.indent(_wrapped(text, width - 2), "  ")
+
+
+def _wrapped(text: str, width: int) -> str:
+    lines = textwrap.wrap(
+        text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+    )
+    return "\n".join(lines)

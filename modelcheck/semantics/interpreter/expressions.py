@@ -1,0 +1,483 @@
+"""Big-step evaluation of IR expressions, in CPython's evaluation order.
+
+Streams give tuples; one without an order gives its elements in canonical order, repeats
+kept.  Sets and maps are iterated in canonical order.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import TYPE_CHECKING, assert_never
+
+from modelcheck.ir.expr import (
+    And,
+    Arith,
+    Attribute,
+    BagBinary,
+    Call,
+    Compare,
+    Concat,
+    Conditional,
+    Constant,
+    Convert,
+    CountOf,
+    CoverageProbe,
+    Domain,
+    Expr,
+    Extremum,
+    FieldRead,
+    Fold,
+    Generator,
+    GetOr,
+    Happened,
+    Index,
+    IndexOf,
+    IsInstance,
+    Items,
+    Keys,
+    Let,
+    ListComprehension,
+    ListLiteral,
+    Literal,
+    Local,
+    Lookup,
+    MakeRecord,
+    MakeTuple,
+    MapComprehension,
+    MapLiteral,
+    MapValues,
+    Membership,
+    Merge,
+    MinMax,
+    Narrow,
+    Negate,
+    Not,
+    OneOf,
+    Or,
+    Possible,
+    Quantified,
+    Quantifier,
+    Range,
+    Relation,
+    Removed,
+    Reversed,
+    SetBinary,
+    SetComprehension,
+    SetLiteral,
+    Size,
+    Slice,
+    Sorted,
+    Store,
+    Subsets,
+    Sum,
+    Total,
+    TupleItem,
+    UniqueElement,
+)
+from modelcheck.ir.types import IterableType, Type
+from modelcheck.ir.values import (
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    format_selector,
+    format_value,
+    sorted_canonically,
+)
+from modelcheck.semantics.interpreter import operations
+from modelcheck.semantics.interpreter.comparison import (
+    OperationError,
+    compare,
+    equal,
+    min_max,
+    sort,
+)
+from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
+from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+
+def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
+    """Give the value of `expr` in `env`.
+
+    Requires: `expr` is well typed.
+    Raises: `EvaluationError` where CPython raises, `ActionDisabled` where a choice has no option
+    or the guard of a helper is false.
+    """
+    try:
+        # Python tries one case after the other: those of most expressions come first.  Nothing here
+        # keeps `env` for later: what a nested function shares, Python makes anew in every call.
+        match expr:
+            case Local(name):
+                return _named(name, env.locals)
+            case FieldRead(name, old):
+                return _named(name, (env.before or {}) if old else env.fields)
+            case Literal(value=value) | Constant(value=value):
+                return value
+            case Compare(op, left, right):
+                return compare(op, evaluate(left, env), evaluate(right, env))
+            case Lookup(operand, key) | Index(operand, key):
+                held = evaluate(operand, env)
+                return operations.lookup(held, evaluate(key, env), _name(operand, env))
+            case Size(operand):
+                return operations.size(evaluate(operand, env))
+            case Arith(op, left, right):
+                return operations.arithmetic(op, _integer(left, env), _integer(right, env))
+            case Call():
+                return _call(expr, env)
+            case GetOr(operand, key, default):
+                return _map(operand, env).get(evaluate(key, env), evaluate(default, env))
+            case Conditional(test, then, otherwise):
+                return evaluate(then if evaluate_bool(test, env) else otherwise, env)
+            case And(operands):
+                return _all_true(operands, env)
+            case Domain(of):
+                return enumerate_type(of)
+            case MakeRecord(values, type_):
+                names = tuple(name for name, _ in type_.fields)
+                return Record(type_.name, names, _all(values, env))
+            case Membership(element, container):
+                return _is_member(element, container, env)
+            case Convert(operand, type_):
+                return operations.convert(evaluate(operand, env), type_)
+            case Not(operand):
+                return not evaluate_bool(operand, env)
+            case Attribute(operand, name):
+                return operations.attribute(evaluate(operand, env), name)
+            case Or(operands):
+                return _any_true(operands, env)
+            case Sum(operand):
+                return _sum(operand, env)
+            case Let(name, value, body):
+                return evaluate(body, env.with_local(name, evaluate(value, env)))
+            case Happened(action, arguments):
+                from modelcheck.semantics.interpreter.action_predicates import (
+                    happened,  # made of expressions
+                )
+
+                return happened(action, _all(arguments, env), env)
+            case Possible(action, arguments, old):
+                from modelcheck.semantics.interpreter.action_predicates import possible
+
+                return possible(action, _all(arguments, env), env, old=old)
+            case Narrow(operand):
+                return evaluate(operand, env)
+            case CoverageProbe(operand, number):
+                if env.marks is not None:
+                    env.marks.add(number)
+                return evaluate(operand, env)
+            case IsInstance(operand, options):
+                return _is_one_of(evaluate(operand, env), options)
+            case Negate(operand):
+                return -_integer(operand, env)
+            case SetBinary(op, left, right):
+                return operations.set_operation(op, _set(left, env), _set(right, env))
+            case BagBinary(op, left, right):
+                return operations.bag_operation(op, _bag(left, env), _bag(right, env))
+            case Merge(left, right):
+                return MapValue((*_map(left, env).items, *_map(right, env).items))
+            case Concat(left, right):
+                return _items(left, env) + _items(right, env)
+            case Total(operand):
+                return sum(count for _, count in _bag(operand, env).counts)
+            case Slice(operand, start, stop):
+                items = _items(operand, env)
+                low = None if start is None else _integer(start, env)
+                return items[low : None if stop is None else _integer(stop, env)]
+            case CountOf(operand, element):
+                return operations.count(evaluate(operand, env), evaluate(element, env))
+            case IndexOf(operand, element):
+                items = _items(operand, env)
+                return operations.index_of(items, evaluate(element, env), _name(operand, env))
+            case SetLiteral(elements):
+                return frozenset(_all(elements, env))
+            case ListLiteral(elements) | MakeTuple(elements):
+                return _all(elements, env)
+            case MapLiteral(items):
+                return MapValue(_pairs(items, env))
+            case SetComprehension(element, generators):
+                return frozenset(_collected(element, generators, env))
+            case ListComprehension():
+                return _listed(expr, env)
+            case MapComprehension():
+                return _map_of(expr, env)
+            case Quantified():
+                return _quantified(expr, env)
+            case MinMax():
+                return _extreme(expr, env)
+            case UniqueElement():
+                return _unique_element(expr, env)
+            case Keys(operand):
+                return tuple(_map(operand, env))
+            case MapValues(operand):
+                return tuple(sorted_canonically(value for _, value in _map(operand, env).items))
+            case Items(operand):
+                return _map(operand, env).items
+            case Range(start, stop, step):
+                low, high = _integer(start, env), _integer(stop, env)
+                return operations.range_values(low, high, _integer(step, env))
+            case Sorted(operand, descending):
+                return sort(iterate(operand, env), descending=descending)
+            case Reversed(operand):
+                return _items(operand, env)[::-1]
+            case Store(operand, key, value):
+                held, under = evaluate(operand, env), evaluate(key, env)
+                return operations.store(held, under, evaluate(value, env), _name(operand, env))
+            case Removed(operand, key):
+                held = evaluate(operand, env)
+                return operations.removed(held, evaluate(key, env), _name(operand, env))
+            case OneOf():
+                return _choose(expr, env)
+            case Subsets(operand, minimum, maximum):
+                members = tuple(iterate(operand, env))
+                least = _integer(minimum, env)
+                most = None if maximum is None else _integer(maximum, env)
+                return operations.subsets(members, least, most)
+            case Fold():
+                return _fold(expr, env)
+            case TupleItem(operand, index):
+                return operations.unpack(evaluate(operand, env))[index]
+            case _:
+                assert_never(expr)
+    except OperationError as error:
+        raise EvaluationError(str(error), expr.span, (expr, env)) from None
+
+
+def evaluate_bool(expr: Expr, env: Env) -> bool:
+    """Give the value of a boolean `expr`; raises as `evaluate` does."""
+    value = evaluate(expr, env)
+    if not isinstance(value, bool):
+        message = f"{format_value(value)} is neither True nor False"
+        raise EvaluationError(message, expr.span)
+    return value
+
+
+def iterate(expr: Expr, env: Env) -> Iterator[Value]:
+    """Give the elements of `expr` as they are asked for.
+
+    As in CPython, a generator expression evaluates its first iterable at once, and all else
+    when an element is asked for; anything else is evaluated as a whole.
+    """
+    if isinstance(expr, ListComprehension) and isinstance(expr.type, IterableType):
+        return _collected(expr.element, expr.generators, env)
+    value = evaluate(expr, env)
+    try:
+        return iter(operations.elements(value))
+    except OperationError as error:
+        raise EvaluationError(str(error), expr.span) from None
+
+
+def comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
+    """Give a moment per round of a comprehension; the first iterable is evaluated at once."""
+    return _rounds(iterate(generators[0].iterable, env), generators, env)
+
+
+def _rounds(
+    elements: Iterator[Value], generators: tuple[Generator, ...], env: Env
+) -> Iterator[Env]:
+    first, *others = generators
+    for element in elements:
+        inner = env.bound(first.targets, element, unpack=first.unpack)
+        if all(evaluate_bool(condition, inner) for condition in first.conditions):
+            if others:
+                yield from comprehension_envs(tuple(others), inner)
+            else:
+                yield inner
+
+
+def describe(expr: Expr, env: Env) -> str:
+    """Give what a person calls `expr` in `env`: `proposed[Message1]`, else its value.
+
+    Requires: `expr` has just been evaluated in `env`, without an error.
+    """
+    quiet = replace(env, choices=None)
+    match expr:
+        case FieldRead(name, old):
+            return f"old {name}" if old else name
+        case Local(name) | Constant(name):
+            return name
+        case Narrow(operand):
+            return describe(operand, env)
+        case Attribute(operand, name):
+            return f"{describe(operand, env)}{format_selector(name)}"
+        case Lookup(operand, key) | Index(operand, key):
+            return f"{describe(operand, env)}[{_value_text(key, quiet)}]"
+        case _:
+            return _value_text(expr, quiet)
+
+
+def _value_text(expr: Expr, env: Env) -> str:
+    """Show the value of `expr`, or dots where a choice in it cannot be made again."""
+    try:
+        return format_value(evaluate(expr, env))
+    except EvaluationError:
+        return "..."
+
+
+def _name(expr: Expr, env: Env) -> Callable[[], str]:
+    return lambda: describe(expr, env)
+
+
+def _named(name: str, values: Mapping[str, Value]) -> Value:
+    if name not in values:
+        message = f"{name} has no value yet"
+        raise OperationError(message)
+    return values[name]
+
+
+def _all(exprs: Sequence[Expr], env: Env) -> tuple[Value, ...]:
+    return tuple(evaluate(expr, env) for expr in exprs)
+
+
+def _all_true(operands: Sequence[Expr], env: Env) -> bool:
+    return all(evaluate_bool(operand, env) for operand in operands)
+
+
+def _any_true(operands: Sequence[Expr], env: Env) -> bool:
+    return any(evaluate_bool(operand, env) for operand in operands)
+
+
+def _is_one_of(value: Value, options: Sequence[Type]) -> bool:
+    return any(is_instance(value, option) for option in options)
+
+
+def _pairs(items: Sequence[tuple[Expr, Expr]], env: Env) -> Iterator[tuple[Value, Value]]:
+    return ((evaluate(key, env), evaluate(value, env)) for key, value in items)
+
+
+def _collected(element: Expr, generators: tuple[Generator, ...], env: Env) -> Iterator[Value]:
+    return (evaluate(element, each) for each in comprehension_envs(generators, env))
+
+
+def _map_of(expr: MapComprehension, env: Env) -> MapValue:
+    envs = comprehension_envs(expr.generators, env)
+    return MapValue([(evaluate(expr.key, each), evaluate(expr.value, each)) for each in envs])
+
+
+def _quantified(expr: Quantified, env: Env) -> bool:
+    bodies = (evaluate_bool(expr.body, each) for each in comprehension_envs(expr.generators, env))
+    return all(bodies) if expr.quantifier is Quantifier.ALL else any(bodies)
+
+
+def _integer(expr: Expr, env: Env) -> int:
+    value = evaluate(expr, env)
+    if isinstance(value, int):
+        return value
+    raise _type_error(value, "an integer")
+
+
+def _set(expr: Expr, env: Env) -> frozenset[Value]:
+    value = evaluate(expr, env)
+    if isinstance(value, frozenset):
+        return value
+    raise _type_error(value, "a set")
+
+
+def _map(expr: Expr, env: Env) -> MapValue:
+    value = evaluate(expr, env)
+    if isinstance(value, MapValue):
+        return value
+    raise _type_error(value, "a dict")
+
+
+def _bag(expr: Expr, env: Env) -> BagValue:
+    value = evaluate(expr, env)
+    if isinstance(value, BagValue):
+        return value
+    raise _type_error(value, "a bag")
+
+
+def _items(expr: Expr, env: Env) -> tuple[Value, ...]:
+    value = evaluate(expr, env)
+    if isinstance(value, tuple):
+        return value
+    raise _type_error(value, "a list")
+
+
+def _type_error(value: Value, wanted: str) -> OperationError:
+    return OperationError(f"{format_value(value)} is not {wanted}")
+
+
+def _is_member(element: Expr, container: Expr, env: Env) -> bool:
+    wanted = evaluate(element, env)
+    if isinstance(container.type, IterableType):
+        return any(equal(each, wanted) for each in iterate(container, env))
+    return operations.contains(evaluate(container, env), wanted)
+
+
+def _listed(expr: ListComprehension, env: Env) -> Value:
+    values = _collected(expr.element, expr.generators, env)
+    unordered = isinstance(expr.type, IterableType) and not expr.type.ordered
+    return tuple(sorted_canonically(values) if unordered else values)
+
+
+def _sum(operand: Expr, env: Env) -> int:
+    total = 0
+    for each in iterate(operand, env):
+        if not isinstance(each, int):
+            raise _type_error(each, "an integer")
+        total += each
+    return total
+
+
+def _extreme(expr: MinMax, env: Env) -> Value:
+    found = iterate(expr.operand, env)
+    default = None if expr.default is None else evaluate(expr.default, env)
+    values = tuple(found)
+    if values:
+        return min_max(Relation.LT if expr.extremum is Extremum.MIN else Relation.GT, values)
+    if expr.default is not None:
+        return default
+    message = f"{expr.extremum.value}(...) of nothing, and there is no default"
+    raise OperationError(message)
+
+
+def _unique_element(expr: UniqueElement, env: Env) -> Value:
+    found = iterate(expr.operand, env)
+    default = None if expr.default is None else evaluate(expr.default, env)
+    distinct = tuple(dict.fromkeys(found))
+    if len(distinct) > 1:
+        message = f"the(...) found several elements: {', '.join(map(format_value, distinct))}"
+        raise OperationError(message)
+    if distinct:
+        return distinct[0]
+    if expr.default is not None:
+        return default
+    message = "the(...) found no element, and there is no default"
+    raise OperationError(message)
+
+
+def _choose(expr: OneOf, env: Env) -> Value:
+    options = sorted_canonically(dict.fromkeys(iterate(expr.options, env)))
+    if not options:
+        raise ActionDisabled
+    if env.choices is None:
+        message = "oneof(...) chooses on behalf of a run, and there is none here"
+        raise OperationError(message)
+    env.choices.askers.append(expr)
+    return env.choices.choose(options)
+
+
+def _fold(expr: Fold, env: Env) -> Value:
+    reached = env.with_locals(expr.names, _all(expr.initial, env))
+    remaining = iterate(expr.iterable, env)
+    # As in CPython, a loop that is left asks for no further element.
+    while expr.until is None or not evaluate_bool(expr.until, reached):
+        try:
+            element = next(remaining)
+        except StopIteration:
+            break
+        turn = reached.bound(expr.targets, element, unpack=expr.unpack)
+        reached = env.with_locals(expr.names, operations.unpack(evaluate(expr.step, turn)))
+    return tuple(reached.locals[name] for name in expr.names)
+
+
+def _call(call: Call, env: Env) -> Value:
+    # Expressions and statements contain each other: here is the knot.
+    from modelcheck.semantics.interpreter.statements import call_helper  # see above
+
+    _, result = call_helper(call, env)
+    return result

@@ -1,0 +1,1 @@
+"""Verdicts, proofs, certificates and vacuity results shared by all engines."""

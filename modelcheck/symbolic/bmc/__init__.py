@@ -1,0 +1,1 @@
+"""Bounded model checking of safety and LTL claims."""

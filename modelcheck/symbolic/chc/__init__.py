@@ -1,0 +1,1 @@
+"""Invariant inference with constrained Horn clauses (Spacer)."""

@@ -1,0 +1,1 @@
+"""Encode a spec of fixed size as an SMT transition system."""

@@ -1,0 +1,1 @@
+"""Proofs for sorts of every size, in first-order logic."""

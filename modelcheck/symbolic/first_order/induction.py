@@ -1,0 +1,210 @@
+"""Houdini-style 1-induction over sorts of unbounded size.
+
+All invariants are assumed in the pre-state, and each must hold in the post-state.  One that does
+not is dropped, and the queries that used it are solved again, until the rest is inductive.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Final, TypeAlias
+
+from modelcheck.semantics.results.certificate import CardinalityAxiom, Hints
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.diagnostic import InternalError
+from modelcheck.symbolic.first_order.case_splitting import split_cases
+from modelcheck.symbolic.first_order.model_finding import ModelFinder, make_model_finder
+from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter, NnfFormula
+from modelcheck.symbolic.first_order.queries import Conditions, Query
+from modelcheck.symbolic.induction.k_induction import EVALUATION
+from modelcheck.symbolic.smt.solver import Answer, Deadline, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.terms import Formula
+
+_DOMAIN: Final = "the types of the fields"
+
+
+@dataclass(frozen=True, slots=True)
+class ProvedForAllSizes:
+    """It holds at every size; `lemmas` and `assumptions` are what that rests on.
+
+    `hints` has what the proof of each query used, by the name of the query.
+    """
+
+    lemmas: frozenset[str]
+    assumptions: frozenset[str]
+    hints: Mapping[str, Hints]
+
+
+@dataclass(frozen=True, slots=True)
+class NotInductive:
+    """A step may break it, at these sizes of sorts; no run need reach that."""
+
+    sizes: Mapping[str, int]
+
+
+@dataclass(frozen=True, slots=True)
+class _Core:
+    """The invariants, assumptions and cardinality axioms that make a query unsatisfiable."""
+
+    names: frozenset[str]
+    axioms: frozenset[CardinalityAxiom] = frozenset()
+
+
+_RESTART_SCHEDULE: Final = (30, 30, 40, 50, 60, 60, 90, 90, 200)
+"""How long each search may take: one that goes astray is begun anew, another way."""
+_SHORT: Final = (45, 45, 45, 45)
+"""How long it may take to look at all ways in which a claim may be broken."""
+_CONSISTENCY_ROUNDS: Final = 10
+
+Outcome: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
+
+
+@dataclass(eq=False)
+class InductionProver:
+    """The proofs of one spec."""
+
+    conditions: Conditions
+    clock: Deadline
+    reader: NnfConverter = field(default_factory=NnfConverter)
+    cores: dict[str, dict[Query, _Core]] = field(default_factory=dict[str, "dict[Query, _Core]"])
+    """For each claim, the queries that are discharged."""
+    way: int = 0
+    """How the last search went about it: the next one begins the same way."""
+    failures: dict[str, NotInductive | Unknown] = field(
+        default_factory=dict[str, "NotInductive | Unknown"]
+    )
+
+    def outcomes(self) -> Mapping[str, Outcome]:
+        """Return the outcome of every invariant and step invariant, and of `evaluation`.
+
+        Raises: `StoppedError`; `KeyboardInterrupt`.
+        """
+        conditions = self.conditions
+        self.cores = {name: {} for name in conditions.queries}
+        self._prove_invariants()
+        for name in conditions.queries:
+            if name not in conditions.invariants:
+                self._prove(name)
+        if conditions.unencoded is not None:
+            self.failures.setdefault(EVALUATION, Unknown(Reason.UNKNOWN, conditions.unencoded))
+        return {name: self.failures.get(name) or self._proved(name) for name in conditions.queries}
+
+    def check_assumptions(self) -> Answer:
+        """Return whether some sizes satisfy all assumptions."""
+        return self._search((), self._assumed, 0).answer(_RESTART_SCHEDULE[0])
+
+    def check_consistency(self) -> None:
+        """Raise `InternalError` if the side axioms are contradictory, which proves every claim."""
+        for step, definitions in self.conditions.definitions.items():
+            axioms = self._search((self.conditions.domain, *definitions), {}, 0)
+            if isinstance(axioms.answer(_CONSISTENCY_ROUNDS), Unsat):
+                message = f"the side axioms of the encoding of `{step}` are contradictory"
+                raise InternalError(message)
+
+    @cached_property
+    def _assumed(self) -> Mapping[str, NnfFormula]:
+        return {name: self.reader.read(each) for name, each in self.conditions.assumptions.items()}
+
+    @cached_property
+    def _hypotheses(self) -> Mapping[str, NnfFormula]:
+        """All that is assumed in the pre-state until an invariant fails."""
+        conditions, read = self.conditions, self.reader.read
+        invariants = {name: read(each) for name, each in conditions.invariants.items()}
+        return {_DOMAIN: read(conditions.domain), **self._assumed, **invariants}
+
+    def _prove_invariants(self) -> None:
+        """Find the largest set of invariants that are inductive together."""
+        pending = [*self.conditions.invariants]
+        while pending:
+            name = pending.pop(0)
+            if name in self.failures or self._prove(name):
+                continue
+            for other, cores in self.cores.items():
+                stale = [query for query, core in cores.items() if name in core.names]
+                for query in stale:
+                    del cores[query]
+                pending += [other] if stale else []
+
+    def _prove(self, name: str) -> bool:
+        """Discharge the remaining queries of a claim, up to the first that fails."""
+        cores = self.cores[name]
+        for query in self.conditions.queries[name]:
+            if query in cores:
+                continue
+            result = self._solve_error(query) if name == EVALUATION else self._solve_claim(query)
+            if not isinstance(result, _Core):
+                self.failures[name] = result
+                return False
+            cores[query] = result
+        return True
+
+    def _solve_error(self, query: Query) -> _Core | NotInductive | Unknown:
+        raiser = query.raiser
+        if raiser is not None and raiser in self.cores and raiser not in self.failures:
+            return _Core(frozenset({raiser}))  # a claim that is proved does not raise
+        return self._solve(query, query.failure, _RESTART_SCHEDULE)
+
+    def _solve_claim(self, query: Query) -> _Core | NotInductive | Unknown:
+        """Solve a query whole, and case by case if that takes long."""
+        whole = self._solve(query, query.failure, _SHORT)
+        if not isinstance(whole, Unknown):
+            return whole
+        union = _Core(frozenset())
+        for case in split_cases(query.failure):
+            result = self._solve(query, case, _RESTART_SCHEDULE)
+            if not isinstance(result, _Core):
+                return result
+            union = _Core(union.names | result.names, union.axioms | result.axioms)
+        return union
+
+    def _solve(
+        self, query: Query, failure: Formula, rounds: Sequence[int]
+    ) -> _Core | NotInductive | Unknown:
+        """Search for a model of the failure, with a restart after each number of `rounds`."""
+        known = self._hypotheses if query.has_pre_state else self._assumed
+        known = {name: each for name, each in known.items() if name not in self.failures}
+        formulas = (*query.premise, failure)
+        found = self._search(formulas, known, self.way)
+        answer = found.answer(rounds[0])
+        for most in rounds[1:]:
+            if not isinstance(answer, Unknown) or answer.reason is not Reason.UNKNOWN:
+                break
+            self.way += 1
+            found = self._search(formulas, known, self.way)
+            answer = found.answer(most)
+        if isinstance(answer, Unsat):
+            return _Core(found.rests - {_DOMAIN}, frozenset(found.axioms))
+        return answer if isinstance(answer, Unknown) else NotInductive(_sizes(found, answer))
+
+    def _search(
+        self, formulas: Sequence[Formula], known: Mapping[str, NnfFormula], way: int
+    ) -> ModelFinder:
+        conditions = self.conditions
+        formulas = (*conditions.sort_axioms, *formulas)
+        return make_model_finder(formulas, known, conditions.counted, self.reader, self.clock, way)
+
+    def _proved(self, name: str) -> ProvedForAllSizes:
+        """Gather all that a proof rests on."""
+        conditions = self.conditions
+        every: set[str] = set()
+        open_ = [name]
+        while open_:
+            for core in self.cores.get(open_.pop(), {}).values():
+                open_ += core.names - every
+                every |= core.names
+        hints: dict[str, Hints] = {}
+        for query in conditions.queries[name]:
+            core = self.cores[name][query]  # no proof is reported with a query left out
+            lemmas = tuple(each for each in conditions.invariants if each in core.names)
+            hints[query.name] = Hints(lemmas, tuple(sorted(core.axioms)))
+        assumed = {*conditions.assumptions}
+        return ProvedForAllSizes(
+            frozenset(every - assumed - {name}), frozenset(every & assumed), hints
+        )
+
+
+def _sizes(found: ModelFinder, answer: Sat) -> Mapping[str, int]:
+    """Give the sizes that sorts have in a world."""
+    return {name: found.size(name, answer.model) for name in found.elements}

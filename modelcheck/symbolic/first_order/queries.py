@@ -1,0 +1,181 @@
+"""The verification conditions of 1-induction over sorts of unbounded size.
+
+The prover and the certificates use the same queries.  They are encoded once, in a fixed order, so
+auxiliary symbols get the same names when a certificate is rechecked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Final
+
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import NormalClaim
+from modelcheck.symbolic.first_order.environment import CardinalityDefinition
+from modelcheck.symbolic.first_order.transition_system import (
+    EncodedClaim,
+    FirstOrderSystem,
+    Transition,
+)
+from modelcheck.symbolic.induction.k_induction import EVALUATION
+from modelcheck.symbolic.smt.cancellation import CancellationCheck
+from modelcheck.symbolic.smt.terms import Formula, conj, neg, z3
+from modelcheck.symbolic.values.algebra import EncodingError
+
+_EVALUATED_KINDS: Final = frozenset(
+    (
+        ClaimKind.INVARIANT,
+        ClaimKind.STEP_INVARIANT,
+        ClaimKind.CONSTRAINT,
+        ClaimKind.COVER,
+        ClaimKind.FINAL,
+    )
+)
+"""What is evaluated along a trace: a claim that raises there is an evaluation error."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Query:
+    """One case of a proof: `premise` and `failure` must be unsatisfiable together.
+
+    Only a query with `has_pre_state` may assume invariants.  One with a `raiser` asks whether that
+    claim raises, which a proof of the claim already excludes.
+    """
+
+    name: str
+    has_pre_state: bool
+    premise: tuple[Formula, ...]
+    failure: Formula
+    raiser: str | None = None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Conditions:
+    """The queries that prove each claim and `evaluation`, and what they may assume."""
+
+    spec: FirstOrderSystem
+    queries: Mapping[str, tuple[Query, ...]]
+    sort_axioms: tuple[Formula, ...]
+    domain: Formula
+    """That the fields of the pre-state have their types."""
+    assumptions: Mapping[str, Formula]
+    invariants: Mapping[str, Formula]
+    """Each invariant, in the pre-state."""
+    definitions: Mapping[str, tuple[Formula, ...]]
+    """By step, the side axioms that define its auxiliary terms and those of all claims."""
+    counted: Mapping[str, CardinalityDefinition]
+    unencoded: str | None
+    """A part of `evaluation` for which there is no query; then it cannot be proved."""
+
+    @property
+    def sizes(self) -> Formula:
+        """The constraints on the sizes of sorts and on the integer parameters."""
+        ground = (each for each in self.sort_axioms if not z3.is_quantifier(each))
+        return conj(*ground, *self.assumptions.values())
+
+
+def verification_conditions(spec: FirstOrderSystem, tick: CancellationCheck) -> Conditions:
+    """Encode all queries of a spec.
+
+    Raises: `EncodingError` for a claim that cannot be encoded; what `tick` raises.
+    """
+    return _Encoder(spec, tick).conditions()
+
+
+@dataclass(eq=False)
+class _Encoder:
+    spec: FirstOrderSystem
+    tick: CancellationCheck
+    encoded: list[tuple[Transition | None, EncodedClaim]] = field(
+        default_factory=list[tuple[Transition | None, EncodedClaim]]
+    )
+    unencoded: str | None = None
+
+    def conditions(self) -> Conditions:
+        spec = self.spec
+        steps = (spec.start, *spec.steps)
+        domain = spec.domain()
+        assumptions = self._in_pre_state(ClaimKind.ASSUME)
+        invariants = self._in_pre_state(ClaimKind.INVARIANT)
+        queries: dict[str, tuple[Query, ...]] = {}
+        errors = [_query(f"{_label(each)} raises", each, (), each.raises) for each in steps]
+        for claim in spec.normal.claims:
+            if claim.kind not in _EVALUATED_KINDS:
+                continue
+            after = self._after_steps(claim)
+            if claim.kind.has_counterexamples:
+                queries[claim.name] = tuple(
+                    _query(_label(step), step, (step.enabled, each.defined), neg(each.holds))
+                    for step, each in after
+                )
+            errors += [
+                _query(
+                    f"{claim.name} raises after {_label(step)}",
+                    step,
+                    (step.enabled, each.defined),
+                    each.raises,
+                    claim.name,
+                )
+                for step, each in after
+                if each.raises is not False
+            ]
+        if spec.start.possible is False:
+            self.unencoded = self.unencoded or "whether there is an initial state of every size"
+        else:
+            errors.append(_query("every size starts", spec.start, (), neg(spec.start.possible)))
+        ordered = [*invariants, *(name for name in queries if name not in invariants)]
+        parts = (*steps, *(each for _, each in self.encoded))
+        return Conditions(
+            spec,
+            {**{name: queries[name] for name in ordered}, EVALUATION: tuple(errors)},
+            tuple(spec.world.axioms()),  # last, because encoding finds the named elements
+            domain,
+            assumptions,
+            invariants,
+            {_label(each): self._definitions(each) for each in steps},
+            {name: each for part in parts for name, each in part.counted.items()},
+            self.unencoded,
+        )
+
+    def _encode(self, claim: NormalClaim, step: Transition | None) -> EncodedClaim:
+        self.tick()
+        state = self.spec.now if step is None else step.after
+        only_raises = not (claim.kind.has_counterexamples or claim.kind is ClaimKind.ASSUME)
+        encoded = self.spec.claimed(claim, state, only_raises=only_raises)
+        self.encoded.append((step, encoded))
+        return encoded
+
+    def _in_pre_state(self, kind: ClaimKind) -> dict[str, Formula]:
+        encoded = {each.name: self._encode(each, None) for each in self.spec.of_kind(kind)}
+        return {name: conj(each.holds, each.defined) for name, each in encoded.items()}
+
+    def _after_steps(self, claim: NormalClaim) -> list[tuple[Transition, EncodedClaim]]:
+        spec = self.spec
+        steps = spec.steps if spec.claim(claim.name).over_steps else (spec.start, *spec.steps)
+        try:
+            return [(each, self._encode(claim, each)) for each in steps]
+        except EncodingError:
+            if claim.kind.has_counterexamples:
+                raise
+            # A cover or constraint that cannot be encoded leaves only `evaluation` unproved.
+            self.unencoded = self.unencoded or f"whether `{claim.name}` raises"
+            return []
+
+    def _definitions(self, step: Transition) -> tuple[Formula, ...]:
+        claims = (each.defined for after, each in self.encoded if after in {None, step})
+        return tuple(each for each in (step.axioms, *claims) if each is not True)
+
+
+def _label(step: Transition) -> str:
+    return step.action or "@init"
+
+
+def _query(
+    name: str,
+    step: Transition,
+    premise: tuple[Formula, ...],
+    failure: Formula,
+    raiser: str | None = None,
+) -> Query:
+    return Query(name, step.action is not None, premise, failure, raiser)

@@ -1,0 +1,119 @@
+"""Encode type membership and integer bounds as first-order predicates."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from modelcheck.ir.types import (
+    INT,
+    BoolType,
+    EnumType,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+    UnionType,
+)
+from modelcheck.symbolic.first_order.values import (
+    Cases,
+    Element,
+    MapFunction,
+    Member,
+    Nothing,
+    Number,
+    SetPredicate,
+    Struct,
+    Truth,
+    Value,
+    options,
+)
+from modelcheck.symbolic.smt.terms import Formula, Term, conj, conj_all, disj_all
+from modelcheck.symbolic.values.algebra import EncodingError
+
+
+def has_kind(value: Value, type_: Type) -> bool:
+    """Tell whether a value of one kind is of the type, without looking inside."""
+    match type_, value:
+        case BoolType(), _:
+            return isinstance(value, Truth)
+        case IntType(), _:
+            return isinstance(value, Number | Truth)
+        case NoneType(), _:
+            return isinstance(value, Nothing)
+        case SortType(name), Element(term):
+            return str(term.sort()) == name
+        case EnumType(name) | SortType(name), Member(own):
+            return own == name
+        case RecordType(name), Struct(own):
+            return own == name
+        case UnionType(kinds), _:
+            return any(has_kind(value, each) for each in kinds)
+        case SetType(), _:
+            return isinstance(value, SetPredicate)
+        case MapType(), _:
+            return isinstance(value, MapFunction)
+        case _:
+            return False
+
+
+def has_type(value: Value, type_: Type) -> Formula:
+    """Give whether a value is one of the type, its parts and bounds looked at."""
+    match type_, value:
+        case _, Cases(of):
+            told = [(guard, has_type(each, type_)) for guard, each in of]
+            every = all(does is True for _, does in told)
+            return every or disj_all(conj(guard, does) for guard, does in told)
+        case UnionType(kinds), _:
+            return disj_all(has_type(value, each) for each in kinds)
+        case IntType(), Number(number):
+            return in_bounds(type_, number)
+        case IntType(), Truth():
+            raise EncodingError("a Boolean as a number")  # noqa: EM101, TRY003  # short
+        case RecordType(name, fields), Struct(own, _, parts):
+            if own != name:
+                return False
+            return conj_all(has_type(part, of) for part, (_, of) in zip(parts, fields, strict=True))
+        case _:
+            return has_kind(value, type_)
+
+
+def widen_bounds(type_: Type, values: Iterable[Value]) -> Type:
+    """Give the type with bounds that have the integers in these values.
+
+    Of what is made in an expression, the type has the bounds of the field that is to have it.
+    """
+    held = [each for value in values for _, each in options(value)]
+    match type_:
+        case IntType():
+            numbers = [each.value for each in held if isinstance(each, Number)]
+            known = [each for each in numbers if isinstance(each, int)]
+            return IntType(min(known), max(known)) if known and len(known) == len(numbers) else INT
+        case RecordType(fields=fields):
+            parts = [
+                each.parts for each in held if isinstance(each, Struct) and has_kind(each, type_)
+            ]
+            found = [
+                (part, widen_bounds(of, [each[at] for each in parts]))
+                for at, (part, of) in enumerate(fields)
+            ]
+            return replace(type_, fields=tuple(found))
+        case UnionType(kinds):
+            return UnionType(
+                tuple(
+                    widen_bounds(of, [each for each in held if has_kind(each, of)]) for of in kinds
+                )
+            )
+        case _:
+            return type_
+
+
+def in_bounds(type_: IntType, number: int | Term) -> Formula:
+    """Give that an integer keeps the bounds of a type."""
+    return conj(
+        True if type_.low is None else number >= type_.low,
+        True if type_.high is None else number <= type_.high,
+    )

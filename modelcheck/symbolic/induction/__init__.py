@@ -1,0 +1,1 @@
+"""k-induction and its proof obligations."""

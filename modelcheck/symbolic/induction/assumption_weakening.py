@@ -1,0 +1,35 @@
+"""Weaken a comparison by one step, to test whether an assumption is tight."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from modelcheck.ir.expr import And, Arith, ArithOp, Compare, Expr, Literal, Relation
+from modelcheck.ir.types import INT
+
+_STRICT = {Relation.GT: Relation.GE, Relation.LT: Relation.LE}
+
+
+def weakenings(expr: Expr) -> Iterator[Expr]:
+    """Give the conditions that are one step weaker than `expr`; none if it is not a comparison."""
+    match expr:
+        case And(operands):
+            for place, each in enumerate(operands):
+                for one in weakenings(each):
+                    yield replace(expr, operands=(*operands[:place], one, *operands[place + 1 :]))
+        case Compare(op=(Relation.GT | Relation.LT) as op):
+            yield replace(expr, op=_STRICT[op])
+        case Compare(op=Relation.LE, right=right):
+            yield replace(expr, right=_offset(right, 1))
+        case Compare(op=Relation.GE, right=right):
+            yield replace(expr, right=_offset(right, -1))
+        case _:
+            return
+
+
+def _offset(expr: Expr, by: int) -> Expr:
+    if isinstance(expr, Literal) and isinstance(expr.value, int):
+        return replace(expr, value=expr.value + by)
+    op = ArithOp.ADD if by > 0 else ArithOp.SUB
+    return Arith(op, expr, Literal(abs(by), INT), span=expr.span)

@@ -1,0 +1,1 @@
+"""The interface to z3: terms, solvers, cancellation and SMT-LIB."""

@@ -1,0 +1,142 @@
+"""Serialise formulas with quantifiers and uninterpreted sorts as SMT-LIB 2 scripts.
+
+z3's own printer cannot rename sorts and functions, whose names may be reserved in SMT-LIB, and
+it writes terms that a strict parser rejects, such as a sum of one operand.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.symbolic.smt.smtlib import check_script, legal_name
+from modelcheck.symbolic.smt.solver import Answer, Deadline, Unknown
+from modelcheck.symbolic.smt.terms import Formula, Term, as_term, z3
+
+_OPERATORS: Final = {
+    z3.Z3_OP_TRUE: "true",
+    z3.Z3_OP_FALSE: "false",
+    z3.Z3_OP_NOT: "not",
+    z3.Z3_OP_AND: "and",
+    z3.Z3_OP_OR: "or",
+    z3.Z3_OP_XOR: "xor",
+    z3.Z3_OP_IMPLIES: "=>",
+    z3.Z3_OP_EQ: "=",
+    z3.Z3_OP_DISTINCT: "distinct",
+    z3.Z3_OP_ITE: "ite",
+    z3.Z3_OP_LE: "<=",
+    z3.Z3_OP_LT: "<",
+    z3.Z3_OP_GE: ">=",
+    z3.Z3_OP_GT: ">",
+    z3.Z3_OP_ADD: "+",
+    z3.Z3_OP_SUB: "-",
+    z3.Z3_OP_UMINUS: "-",
+    z3.Z3_OP_MUL: "*",
+    z3.Z3_OP_IDIV: "div",
+    z3.Z3_OP_MOD: "mod",
+}
+_ASSOCIATIVE: Final = frozenset({"and", "or", "+", "*"})
+_RESTARTS_S: Final = (0.5, 0.5, 0.5, 0.5, 1, 1, 1, 1, 2, 2, 4, 4, 8, 16)
+
+
+def quantified_script(formulas: Iterable[Formula], about: str) -> str:
+    """Return a script that asks whether all formulas are satisfiable; `about` is a comment.
+
+    The text depends only on the structure of the formulas and on the names of their symbols.
+    """
+    printer = _Printer()
+    terms = [as_term(each) for each in formulas if each is not True]
+    assertions = [f"(assert {printer.with_lets(each, 0)})" for each in terms]
+    logic = f"(set-logic {'UFLIA' if printer.is_linear else 'UFNIA'})"
+    return "\n".join((f"; {about}", logic, *printer.declarations, *assertions, "(check-sat)\n"))
+
+
+def decide_quantified(text: str, clock: Deadline, context: Term) -> Answer:
+    """Answer a script as `check_script` does, with restarts, since it may be undecidable.
+
+    The time that quantifier instantiation takes varies by orders of magnitude with the seed, and
+    with whether E-matching is on.  With a deadline, a last attempt has the time that is left.
+    """
+    for seed, seconds in enumerate(_RESTARTS_S):
+        soon = replace(clock, deadline=clock.now() + min(seconds, clock.seconds))
+        answer = check_script(text, soon, context, random_seed=seed, ematching=seed % 2 == 0)
+        if not isinstance(answer, Unknown) or clock.is_over:
+            return answer
+    if clock.deadline is None:
+        return Unknown(Reason.UNKNOWN, f"after {len(_RESTARTS_S)} attempts")
+    return check_script(text, clock, context)
+
+
+@dataclass(eq=False)
+class _Printer:
+    declarations: dict[str, None] = field(default_factory=dict[str, None])
+    is_linear: bool = True
+
+    def with_lets(self, root: Term, depth: int) -> str:
+        """Print a term under `depth` bound variables, with a `let` for each shared subterm."""
+        uses: Counter[int] = Counter()
+        order: list[Term] = []
+
+        def visit(term: Term) -> None:
+            uses[term.get_id()] += 1
+            if uses[term.get_id()] == 1:
+                for each in _operands(term):
+                    visit(each)
+                order.append(term)
+
+        visit(root)
+        texts: dict[int, str] = {}
+        lets: list[str] = []
+        for term in order:
+            text = self._node(term, [texts[each.get_id()] for each in _operands(term)], depth)
+            if uses[term.get_id()] > 1 and text.startswith("("):
+                name = f"?t{depth}_{len(lets)}"
+                lets.append(f"(let (({name} {text})) ")
+                text = name
+            texts[term.get_id()] = text
+        return f"{''.join(lets)}{texts[root.get_id()]}{')' * len(lets)}"
+
+    def _node(self, term: Term, operands: list[str], depth: int) -> str:
+        if z3.is_var(term):
+            return f"?x{depth - 1 - z3.get_var_index(term)}"
+        if z3.is_quantifier(term):
+            sorts = [self._sort(term.var_sort(at)) for at in range(term.num_vars())]
+            bound = " ".join(f"(?x{depth + at} {sort})" for at, sort in enumerate(sorts))
+            body = self.with_lets(term.body(), depth + len(sorts))
+            return f"({'forall' if term.is_forall() else 'exists'} ({bound}) {body})"
+        if z3.is_int_value(term):
+            value = term.as_long()
+            return str(value) if value >= 0 else f"(- {-value})"
+        head = self._head(term)
+        if head in _ASSOCIATIVE and len(operands) == 1:
+            return operands[0]
+        return f"({head} {' '.join(operands)})" if operands else head
+
+    def _head(self, term: Term) -> str:
+        function = term.decl()
+        if function.kind() == z3.Z3_OP_UNINTERPRETED:
+            name = f"|{legal_name(function.name())}|"
+            domain = " ".join(self._sort(function.domain(at)) for at in range(function.arity()))
+            result = self._sort(function.range())
+            self.declarations[f"(declare-fun {name} ({domain}) {result})"] = None
+            return name
+        operator = _OPERATORS[function.kind()]
+        if operator == "*":
+            self.is_linear &= sum(not z3.is_int_value(each) for each in term.children()) <= 1
+        self.is_linear &= operator not in {"div", "mod"}
+        return operator
+
+    def _sort(self, sort: Term) -> str:
+        if sort.kind() != z3.Z3_UNINTERPRETED_SORT:
+            return str(sort.name())
+        name = f"|{legal_name(sort.name())}|"
+        self.declarations[f"(declare-sort {name} 0)"] = None
+        return name
+
+
+def _operands(term: Term) -> list[Term]:
+    """Return the subterms in the same scope of bound variables."""
+    return list(term.children()) if z3.is_app(term) else []

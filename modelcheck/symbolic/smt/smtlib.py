@@ -1,0 +1,122 @@
+"""Serialise formulas as deterministic SMT-LIB 2 scripts, and check such scripts.
+
+The same formulas give the same text, whatever else was made before: constants are declared in
+the order in which they are met, and named as in the spec.
+
+Source: C. Barrett, P. Fontaine and C. Tinelli, "The SMT-LIB standard: version 2.6", 2017.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from modelcheck.symbolic.smt.solver import Answer, Deadline, ask_once
+from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, subterms_with_op, z3
+
+_SAFE_SYMBOL: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)
+"""Names that mean nothing in any theory: those of most parameters, and of the parts of states."""
+_LOGIC_OPERATORS: Final = frozenset(
+    {z3.Z3_OP_UNINTERPRETED, z3.Z3_OP_ANUM, z3.Z3_OP_MUL, z3.Z3_OP_IDIV, z3.Z3_OP_MOD}
+)
+"""The operations that tell which logic a formula is of, constants and numbers among them."""
+_RESERVED: Final = frozenset({"BINARY", "DECIMAL", "HEXADECIMAL", "NUMERAL", "STRING"})
+
+
+def to_smtlib(formulas: Iterable[Formula], about: str) -> str:
+    """Give a script that asks whether all formulas can be true; `about` is a line of comment."""
+    terms = [as_term(each) for each in formulas if each is not True]
+    nodes = [*subterms_with_op(_LOGIC_OPERATORS, terms)]
+    quotients = [each for each in nodes if _is_quotient(each)]
+    named = [(each, z3.Int(f"quotient {n}@")) for n, each in enumerate(quotients, start=1)]
+    pairs = [*_renamings(nodes), *named]
+    solver = z3.Solver()
+    solver.add(*(_replaced(each, pairs) for each in terms))
+    # Linear arithmetic has no division: what the quotient by a number is, is said of it.
+    for each, quotient in named:
+        dividend, divisor = _replaced(each.arg(0), pairs), each.arg(1)
+        product = divisor * quotient
+        solver.add(product <= dividend, dividend < product + divisor)
+    return f"; {about}\n(set-logic {_logic(nodes)})\n{solver.sexpr()}(check-sat)\n"
+
+
+def fresh_context() -> Term:
+    """Give a context of z3 for scripts: it shares nothing with that of the formulas."""
+    return z3.Context()
+
+
+def check_script(text: str, clock: Deadline, context: Term, **options: int) -> Answer:
+    """Let a solver that knows nothing else answer a script, in a context that is `fresh_context`.
+
+    Raises: `ValueError` where the text is not a script.
+    """
+    solver = z3.Solver(ctx=context)
+    solver.set(**options)
+    try:
+        solver.from_string(text)
+    except Z3Error as error:
+        raise ValueError(str(error)) from error
+    return ask_once(solver, clock)
+
+
+def sanitise_symbols(terms: list[Term]) -> list[Term]:
+    """Rename the constants whose names mean something in SMT-LIB, or cannot be written there."""
+    pairs = _renamings(subterms_with_op({z3.Z3_OP_UNINTERPRETED}, terms))
+    return [_replaced(each, pairs) for each in terms]
+
+
+def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
+    """Give the constants that need another name, with what they are then."""
+    pairs: list[tuple[Term, Term]] = []
+    names: set[str] = set()
+    for each in nodes:
+        if not z3.is_const(each) or each.decl().kind() != z3.Z3_OP_UNINTERPRETED:
+            continue
+        name = each.decl().name()
+        renamed = legal_name(name)
+        if renamed in names:
+            message = f"two constants would be called {renamed}"
+            raise ValueError(message)
+        names.add(renamed)
+        if renamed != name:
+            pairs.append((each, z3.Const(renamed, each.sort())))
+    return pairs
+
+
+def _replaced(term: Term, pairs: list[tuple[Term, Term]]) -> Term:
+    return z3.substitute(term, *pairs) if pairs else term
+
+
+def legal_name(name: str) -> str:
+    """Return a name that no theory reserves, and that can stand between bars."""
+    if not _SAFE_SYMBOL.fullmatch(name) or name in _RESERVED:
+        name = f"{name}@"
+    return name.replace("|", "/").replace("\\", "/")
+
+
+def _is_quotient(term: Term) -> bool:
+    """Tell whether it is a quotient by a number that is known, and positive."""
+    if not z3.is_app_of(term, z3.Z3_OP_IDIV):
+        return False
+    divisor = term.arg(1)
+    return bool(z3.is_int_value(divisor)) and divisor.as_long() > 0
+
+
+def _logic(nodes: list[Term]) -> str:
+    """Give the smallest logic of SMT-LIB that has these terms, without the quotients."""
+    is_integer, is_linear = False, True
+    for each in nodes:
+        if not z3.is_int(each):
+            continue
+        is_integer = True
+        match each.decl().kind():
+            case z3.Z3_OP_MUL:
+                is_linear &= sum(not z3.is_int_value(part) for part in each.children()) <= 1
+            case z3.Z3_OP_IDIV | z3.Z3_OP_MOD:
+                is_linear &= _is_quotient(each)
+            case _:
+                pass
+    if not is_integer:
+        return "QF_BV"
+    return "QF_LIA" if is_linear else "QF_NIA"

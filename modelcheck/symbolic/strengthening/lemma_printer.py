@@ -1,0 +1,332 @@
+"""Print inferred clauses as `@invariant(lemma=True)` methods.
+
+@invariant(lemma=True)
+def never_prepared_and_working(self, r: ResourceManager) -> bool:
+    \"\"\"It never happens that r is in prepared and rm[r] is WORKING.
+
+    If this were not so, `tm_commit` could break `tc_consistent`.
+    \"\"\"
+    return not (r in self.prepared and self.rm[r] == Participant.WORKING)
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import starmap
+from textwrap import indent, wrap
+from typing import Final, TypeAlias
+
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import (
+    And,
+    Compare,
+    Constant,
+    Expr,
+    FieldRead,
+    Generator,
+    Literal,
+    Local,
+    MakeRecord,
+    Not,
+    Or,
+    Quantified,
+    Quantifier,
+    Range,
+    Relation,
+    SetLiteral,
+)
+from modelcheck.ir.module import Claim, Module
+from modelcheck.ir.printer.document import render
+from modelcheck.ir.printer.expressions import expr_doc, show_expr
+from modelcheck.ir.stmt import Function, Parameter, Return
+from modelcheck.ir.traversal import rewrite, walk
+from modelcheck.ir.types import BOOL, INT, EnumType, IntType, IterableType, SetType, SortType
+from modelcheck.ir.values import Atom, is_tuple, sorted_canonically
+from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.symbolic.strengthening.english_printer import describe_clause
+from modelcheck.symbolic.strengthening.generalisation import (
+    BoundVariable,
+    Clause,
+    ClauseLiteral,
+    Kind,
+)
+from modelcheck.symbolic.strengthening.predicate_templates import Template
+from modelcheck.symbolic.strengthening.search import Lemma
+
+_Variable: TypeAlias = tuple[str, Kind]
+
+_Named: TypeAlias = tuple[str, SortType | EnumType]
+
+_WIDTH: Final = 76
+"""With its place in a class, a method fits into 80 columns."""
+_FEW: Final = 2
+"""So many words on each side are enough for a name."""
+_EQUALITY: Final = {Relation.EQ, Relation.NE}
+_OPPOSITE: Final = {
+    Relation.EQ: Relation.NE,
+    Relation.NE: Relation.EQ,
+    Relation.LT: Relation.GE,
+    Relation.GE: Relation.LT,
+    Relation.LE: Relation.GT,
+    Relation.GT: Relation.LE,
+}
+
+
+@dataclass(frozen=True, slots=True)
+class LemmaSource:
+    """A lemma as text, and as the claim that this text is."""
+
+    found: InferredLemma
+    claim: Claim
+
+
+def print_lemmas(
+    lemmas: Sequence[Lemma], phrases: Sequence[Template], module: Module
+) -> tuple[LemmaSource, ...]:
+    """Give the lemmas that are clauses as methods, with names that nothing in the spec has."""
+    taken = {each.name for each in (*module.claims, *module.actions, *module.fields)}
+    names: dict[str, str] = {}
+    found: list[LemmaSource] = []
+    for each in lemmas:
+        clause = each.clause
+        if clause is None:
+            continue
+        bound = {
+            name
+            for said in clause.said
+            for node in walk(phrases[said.phrase].condition)
+            if isinstance(node, Generator)
+            for name in node.targets
+        }
+        every = _variables(clause.variables, module, bound)
+        operands = _operands(clause, every, phrases)
+        names[each.goal.name] = name = _name(operands, taken)
+        condition = _of_numbers(_disjunction(operands), every)
+        variables = [(each, of) for each, of in every if not isinstance(of, IntType)]
+        taken.add(name)
+        said = _method(name, rewrite(condition, _in_python), variables)
+        claim = names.get(each.claim, each.claim)
+        for_what = f"`{each.action}` could break" if each.action else "a state could break"
+        numbers = [name for name, of in every if isinstance(of, IntType)]
+        what = describe_clause(*_split_implication(operands), numbers)
+        method = said.format(_documented(what, f"If this were not so, {for_what} `{claim}`."))
+        lemma = InferredLemma(name, method, _alone(condition, variables), claim, each.action)
+        parameters = tuple(starmap(Parameter, variables))
+        function = Function(name, parameters, (Return(condition),), BOOL)
+        found.append(
+            LemmaSource(lemma, Claim(ClaimKind.INVARIANT, function, over_steps=False, lemma=True))
+        )
+    return tuple(found)
+
+
+def _method(name: str, condition: Expr, variables: Sequence[_Named]) -> str:
+    """Give a method, with a place for its docstring."""
+    given = ", ".join(["self", *(f"{each}: {type_.name}" for each, type_ in variables)])
+    head = [f"def {name}({given}) -> bool:"]
+    if len(head[0]) > _WIDTH:
+        head = [f"def {name}(", f"    {given}", ") -> bool:"]
+    first, *others = render(expr_doc(condition), _WIDTH - len("return "))
+    body = [f"return {first}", *others]
+    if others and not isinstance(condition, Quantified | Not):  # which have brackets of their own
+        body = ["return (", *(f"    {line}" for line in (first, *others)), ")"]
+    lines = [
+        "@invariant(lemma=True)",
+        *head,
+        "{}",
+        *(f"    {line}".replace("{", "{{").replace("}", "}}") for line in body),
+    ]
+    return "\n".join(lines)
+
+
+def _documented(what: str, why: str) -> str:
+    """Give a docstring, as wide as the rest."""
+    first, *others = wrap(what, _WIDTH - len('"""'), break_long_words=False, break_on_hyphens=False)
+    reason = wrap(why, _WIDTH, break_long_words=False, break_on_hyphens=False)
+    return indent("\n".join([f'"""{first}', *others, "", *reason, '"""']), "    ")
+
+
+def _of_numbers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
+    """Give the condition for all numbers that its variables may be."""
+    generators: list[Generator] = []
+    for name, type_ in variables:
+        if isinstance(type_, IntType):
+            start, stop = (Literal(at, INT) for at in (type_.low, (type_.high or 0) + 1))
+            numbers = Range(start, stop, Literal(1, INT), IterableType(INT, ordered=True))
+            generators.append(Generator((name,), unpack=False, iterable=numbers, conditions=()))
+    if not generators:
+        return condition
+    return Quantified(Quantifier.ALL, condition, tuple(generators))
+
+
+def _alone(condition: Expr, variables: Sequence[_Named]) -> str:
+    """Give the condition as one expression."""
+    text = show_expr(rewrite(condition, _in_python))
+    rounds = "".join(f" for {each} in {type_.name}" for each, type_ in variables)
+    return f"all({text}{rounds})" if rounds else text
+
+
+def _variables(kinds: Sequence[Kind], module: Module, taken: Iterable[str]) -> list[_Variable]:
+    """Name variables as the author does, the most common name of a sort first."""
+    functions = [each.function for each in (*module.claims, *module.actions)]
+    used = Counter(
+        (parameter.type, parameter.name)
+        for each in functions
+        for parameter in each.parameters
+        if "." not in parameter.name
+    )
+    found: list[_Variable] = []
+    names = {*taken}
+    for kind in kinds:
+        known = [name for (type_, name), _ in used.most_common() if type_ == kind]
+        initial = "n" if isinstance(kind, IntType) else kind.name[0].lower()
+        more = (f"{initial}{number}" for number in range(1, len(kinds) + len(names) + 2))
+        name = next(each for each in (*known, initial, *more) if each not in names)
+        names.add(name)
+        found.append((name, kind))
+    return found
+
+
+# The condition
+
+
+def _operands(
+    clause: Clause, variables: Sequence[_Variable], phrases: Sequence[Template]
+) -> tuple[Expr, ...]:
+    """Give conditions of which one is so: first those on what it asks of, then the others."""
+
+    def of(said: ClauseLiteral) -> Expr:
+        def put(expr: Expr) -> Expr:
+            match expr:
+                case Local(name, type_) if name in places:
+                    given = said.arguments[places[name]]
+                    if isinstance(given, BoundVariable):
+                        return Local(variables[given.number][0], type_)
+                    return Literal(given, type_)
+                case _:
+                    return expr
+
+        phrase = phrases[said.phrase]
+        places = {each.name: at for at, each in enumerate(phrase.parameters)}
+        condition = rewrite(phrase.condition, put)
+        return _negate(condition) if said.is_so else condition
+
+    ordered_ = sorted(
+        clause.said, key=lambda each: (not phrases[each.phrase].is_plain, not each.is_so)
+    )
+    operands = tuple(map(of, ordered_))
+    return tuple(
+        part for each in operands for part in (each.operands if isinstance(each, Or) else (each,))
+    )
+
+
+def _disjunction(operands: tuple[Expr, ...]) -> Expr:
+    """Give that one of the conditions is so; of what is never so together, say that."""
+    if len(operands) == 1:
+        return operands[0]
+    never, otherwise = _split_implication(operands)
+    return Or(operands) if otherwise else Not(And(tuple(never)))
+
+
+def _split_implication(operands: Iterable[Expr]) -> tuple[list[Expr], list[Expr]]:
+    """Give the opposite of what is denied, and the rest."""
+    parts: tuple[list[Expr], list[Expr]] = ([], [])
+    for each in operands:
+        is_denied = _is_denied(each)
+        parts[not is_denied].append(_negate(each) if is_denied else each)
+    return parts
+
+
+def _negate(condition: Expr) -> Expr:
+    """Give the opposite of a condition, as a person writes it."""
+    match condition:
+        case Not(operand):
+            return operand
+        case Compare(op, left, right) if not isinstance(left.type, SetType) or op in _EQUALITY:
+            return Compare(_OPPOSITE[op], left, right)
+        case And(operands):
+            return Or(tuple(map(_negate, operands)))
+        case _:
+            return Not(condition)
+
+
+def _in_python(expr: Expr) -> Expr:
+    """Give names as they are in the source: `self.tm` for a field, `Coordinator.INIT`."""
+    match expr:
+        case FieldRead(name, old, type_):
+            return FieldRead(f"self.{name}", old, type_)
+        case Literal(Atom(of, name, _) as value, type_):
+            return Constant(f"{of}.{name}", value, type_)
+        case Literal(frozenset() as values, SetType(element) as type_) if values:
+            inner = tuple(_in_python(Literal(each, element)) for each in sorted_canonically(values))
+            return SetLiteral(inner, type_)
+        case _:
+            return expr
+
+
+# The name
+
+
+def _name(operands: Sequence[Expr], taken: set[str]) -> str:
+    """Give a name that says the same in short: `never_committed_and_working`."""
+    words = [(_is_denied(each), _word(each)) for each in operands]
+    denied, so = (
+        [*dict.fromkeys(word for is_not, word in words if word and is_not is each)]
+        for each in (True, False)
+    )
+    first, then = "_and_".join(denied[:_FEW]), "_or_".join(so[:_FEW])
+    if first and not then and any(map(_is_variable_equality, operands)):
+        then, first = f"only_one_{first}", ""
+    name = f"{first}_only_if_{then}" if first and then else then or f"never_{first}"
+    names = (name, *(f"{name}_{number}" for number in range(2, len(taken) + 3)))
+    return next(each for each in names if each not in taken)
+
+
+def _is_variable_equality(condition: Expr) -> bool:
+    """Tell whether it is `p == q`."""
+    match condition:
+        case Compare(Relation.EQ, Local(), Local()):
+            return True
+        case _:
+            return False
+
+
+def _is_denied(condition: Expr) -> bool:
+    """Tell whether a condition reads as that something is not so.
+
+    That is also said of a number that is small, as `len(log) < 2`, and of an order of elements.
+    """
+    match condition:
+        case Not() | Compare(Relation.NE):
+            return True
+        case Compare(Relation.EQ):
+            return False
+        case Compare(left=left) if isinstance(left.type, SetType):
+            return False
+        case Compare(op, Local(), Local() | Constant()):
+            return True
+        case Compare(op):
+            return op in {Relation.LT, Relation.LE}
+        case _:
+            return False
+
+
+def _word(condition: Expr) -> str:
+    """Give what a condition speaks of: a member of an enum, a record, or else a field."""
+    nodes = [*walk(condition)]
+    named = [
+        *(
+            each.value.name
+            for each in nodes
+            if isinstance(each, Literal) and isinstance(each.value, Atom)
+        ),
+        *(
+            each.type.name
+            for each in nodes
+            if isinstance(each, MakeRecord) and not is_tuple(each.type.name)
+        ),
+        *(each.name.rpartition(".")[2] for each in nodes if isinstance(each, FieldRead)),
+    ]
+    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", named[0]).lower() if named else ""

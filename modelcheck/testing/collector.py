@@ -1,0 +1,134 @@
+"""pytest collector for spec files; parses them without importing them.
+
+A file of specs is read as a text: only the process that checks it executes it.
+"""
+
+from __future__ import annotations
+
+import ast
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from modelcheck.api.asking import Checker
+from modelcheck.frontend.syntax.base_classes import BaseClassResolver, Classification
+from modelcheck.frontend.syntax.outline import outlines
+from modelcheck.frontend.syntax.parser import parse, read_source
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.testing.items import SharedCheck, SpecTest
+from modelcheck.testing.marks import parse_marks
+from modelcheck.testing.parametrization import (
+    check_patterns,
+    parameters_from_config,
+    parameters_from_marks,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+_CHECKER = pytest.StashKey[Checker]()
+_PATTERNS_CHECKED = pytest.StashKey[bool]()
+
+
+def is_spec(path: Path) -> bool:
+    """Tell whether the text of a file defines a spec, or may do so once it is Python.
+
+    Nothing is executed: where only that would tell, the file is left alone.
+    """
+    try:
+        return BaseClassResolver().of_file(path) is Classification.SPEC
+    except (SpecError, ConfigError):
+        return True
+
+
+def _python_files(root: Path) -> Iterator[Path]:
+    """Yield the Python files at or under `root`, skipping hidden folders and environments."""
+    if root.is_file():
+        yield root
+    for folder, subfolders, names in os.walk(root, followlinks=True):  # as pytest does
+        if "pyvenv.cfg" in names:
+            subfolders.clear()
+        subfolders[:] = sorted(each for each in subfolders if not each.startswith("."))
+        yield from (Path(folder, each) for each in sorted(names) if each.endswith(".py"))
+
+
+class SpecFile(pytest.File):
+    """A file with specs."""
+
+    def collect(self) -> Iterator[SpecTest]:
+        """Yield a test for each spec, each of its claims and each of its broken twins.
+
+        There are as many of each as there are models: parameters in marks or the configuration.
+        """
+        try:
+            tree = parse(read_source(self.path, str(self.path)))
+        except (SpecError, ConfigError):  # its check says what is wrong
+            tree = ast.Module([], [])
+        try:
+            marks = parse_marks(tree)
+            lines: list[str] = self.config.getini("spec_parameters")
+            models = [*parameters_from_marks(marks), *parameters_from_config(lines, self.path)]
+            if _PATTERNS_CHECKED not in self.config.stash:
+                self.config.stash[_PATTERNS_CHECKED] = True  # One error fails the whole run.
+                check_patterns(lines, self._project_specs())
+        except ValueError as error:
+            raise self.CollectError(str(error)) from None
+        for parameters in models or [{}]:
+            words = " ".join(f"{name}={value}" for name, value in parameters.items())
+            search = SharedCheck(self.path, tuple(parameters.items()), self._checker())
+            for each in self._tests(tree, search, f"[{words}]" if words else ""):
+                for mark in marks:
+                    each.add_marker(mark)
+                if each.twin is None and self.config.pluginmanager.hasplugin("xdist"):
+                    group = each.spec or each.name  # for `--dist loadgroup`
+                    each.add_marker(pytest.mark.xdist_group(group))
+                yield each
+
+    def _project_specs(self) -> Iterator[Path]:
+        """Yield the spec files of this run, then the others under pytest's root directory."""
+        yield self.path
+        start = self.config.invocation_params.dir
+        arguments = [
+            Path(os.path.normpath(start / each.partition("::")[0])) for each in self.config.args
+        ]
+        for root in (*arguments, self.config.rootpath):
+            for path in _python_files(root):
+                with suppress(OSError):
+                    if b"modelcheck" in path.read_bytes() and is_spec(path):
+                        yield path
+
+    def _checker(self) -> Checker:
+        """Give the process that checks all specs of this run; it ends with that."""
+        stash = self.config.stash
+        if _CHECKER not in stash:
+            stash[_CHECKER] = Checker()
+            self.config.add_cleanup(stash[_CHECKER].end)
+        return stash[_CHECKER]
+
+    def _tests(self, tree: ast.Module, search: SharedCheck, model: str) -> Iterator[SpecTest]:
+        found = outlines(tree)
+        for spec in found:
+            name = spec.name
+            yield self._test(f"{name}{model}", search, spec.line, name)
+            for claim, line in spec.claims:
+                yield self._test(f"{name}.{claim}{model}", search, line, name, claim=claim)
+            for twin, line in spec.twins:
+                yield self._test(f"{twin}{model}", search, line, name, twin=twin)
+        if not found:  # what its text hides, or what is wrong with it, its check tells
+            yield self._test(f"{self.path.stem}{model}", search, 1, None)
+
+    def _test(
+        self,
+        name: str,
+        search: SharedCheck,
+        line: int,
+        spec: str | None,
+        claim: str | None = None,
+        twin: str | None = None,
+    ) -> SpecTest:
+        return SpecTest.from_parent(  # pyright: ignore[reportUnknownMemberType]  # pytest's own
+            self, name=name, search=search, line=line, spec=spec, claim=claim, twin=twin
+        )
