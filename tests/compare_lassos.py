@@ -1,8 +1,8 @@
 """Compare the search for runs with the definition: `python tests/compare_lassos.py --seed K`.
 
 Formulas, fair sets and small graphs are made up, the same for a seed on every machine; see
-`lassos_found.py` for how the answer is known.  Each difference is printed; in the end, how much was
-compared.  The exit code is 1 if there was one.
+`brute_force_lassos.py` for how the answer is known.  Each difference is printed; in the end, how
+much was compared.  The exit code is 1 if there was one.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ import sys
 from collections import Counter
 from typing import Final
 
-from lassos_found import compare, compare_only_run
-from made_up.pen import Pen, roll_of
-from made_up.runs import only_run, question
+from fuzz.ltl_graphs import only_run, question
+from fuzz.source.draw import Pen, roll_of
+from support.oracles.brute_force_lassos import compare, compare_only_run
 
 ONLY_RUNS: Final = 10
 """How many graphs with a single fair run are made up for each other one: they are quick."""

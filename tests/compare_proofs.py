@@ -24,9 +24,10 @@ from tempfile import TemporaryDirectory
 from textwrap import indent
 from typing import Final
 
-import methods
-from made_up import counted, partiality, protocols, ranks, specs
-from made_up.pen import Pen, roll_of
+from fuzz import partial_operations, protocols, ranked_protocols, threshold_protocols
+from fuzz.source import specs
+from fuzz.source.draw import Pen, roll_of
+from support.oracles import method_comparison as methods
 from tabulate import tabulate
 
 from modelcheck.commands.check import check
@@ -91,14 +92,14 @@ FAMILIES: Final = (
     ),
     Family(
         "protocols that count, proved for every N and F",
-        counted.counted,
+        threshold_protocols.counted,
         tuple((("N", str(n)), ("F", str(f))) for n in range(1, 4) for f in range(n + 1)),
         ("N", "F"),
     ),
     Family("anything that the language has", _of_everything, ((),)),
     Family(
         "protocols of processes and ranks, proved for every number of them",
-        ranks.ranked,
+        ranked_protocols.ranked,
         tuple(
             (("Proc", str(processes)), ("Rank", str(count)), ("QUORUM", str(quorum)))
             for processes in range(1, 4)
@@ -110,7 +111,7 @@ FAMILIES: Final = (
     ),
     Family(
         "protocols with partial operations, proved for every number of processes",
-        partiality.partial_protocol,
+        partial_operations.partial_protocol,
         tuple((("Proc", str(size)),) for size in range(1, 4)),
         ("Proc",),
         finds_for_all=False,
@@ -164,7 +165,7 @@ FOR_ALL: Final = Suite(
 - An internal error, such as a failed cross-check, counts as a refuted proof.
 
 Protocols with partial operations have nested and emptied dicts, optional records, records beyond
-their bounds, and choices inside short circuits. `tests/made_up/partiality.py` generates them.
+their bounds, and choices inside short circuits. `tests/fuzz/partial_operations.py` generates them.
 """,
     finds_lemmas=False,
 )

@@ -20,16 +20,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from agreeing import Row, compare
-from agreeing_page import line_of, lines_in, page, spec_in
-from asking_tlc import ask_tlc
-from engines import natively, program_of
-from graph_modules import CONFIG, about_states, module_of
-from graph_specs import spec_of
-from library import SPECS
-from library import names as library_names
-from made_up.pen import Pen, roll_of
-from made_up.runs import Question, question
+from fuzz.ltl_graphs import Question, question
+from fuzz.source.draw import Pen, roll_of
+from support.engines import natively, program_of
+from support.graph_specs import spec_of
+from support.graph_tla import CONFIG, about_states, module_of
+from support.oracles.tlc import ask_tlc
+from support.oracles.tlc_comparison import Row, compare
+from support.spec_library import SPECS
+from support.spec_library import names as library_names
+from support.tlc_report import line_of, lines_in, page, spec_in
 
 from modelcheck.explicit.engines.reference import explore
 from modelcheck.explicit.jit.compiler import OptLevel

@@ -20,8 +20,8 @@ from typing import Final
 
 import pytest
 from hypothesis import settings
-from reviewed import Golden
-from schema import faults
+from support.golden import Golden
+from support.json_schema import faults
 
 from modelcheck.report import json_diagnostics
 

@@ -1,4 +1,4 @@
-# What every push compares of a part, compared of all: see tests/depth.py.
+# What every push compares of a part, compared of all: see tests/support/thoroughness.py.
 name: thorough
 
 on:

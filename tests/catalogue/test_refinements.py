@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from engines import program_of
+from support.engines import program_of
 
 from modelcheck.explicit.engines.native import NativeOptions, explore
 from modelcheck.explicit.engines.reference import Options

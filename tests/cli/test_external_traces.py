@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from asking_tlc import needs_tlc
+from support.oracles.tlc import needs_tlc
 
 from modelcheck.cli.main import run
 

@@ -6,7 +6,7 @@ import shlex
 from pathlib import Path
 
 import pytest
-from rooms import SPEC, changed, write_room
+from support.sample_specs import SPEC, changed, write_room
 
 from modelcheck.cli.main import run
 

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from rooms import MANIFEST, SPEC, changed, write_room
+from support.sample_specs import MANIFEST, SPEC, changed, write_room
 
 from modelcheck.cli.main import run
 from modelcheck.commands.replay import find_trace

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from rooms import changed
+from support.sample_specs import changed
 
 from modelcheck.cli.main import run
 

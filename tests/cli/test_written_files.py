@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from rooms import MANIFEST, SPEC, changed, write_room
+from support.sample_specs import MANIFEST, SPEC, changed, write_room
 
 from modelcheck.cli.main import run
 from modelcheck.host.atomic_write import write_atomically

@@ -13,7 +13,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
-from pages import DOCS, PAGES, ROOT, Session, blocks, files, sessions
+from support.doc_examples import DOCS, PAGES, ROOT, Session, blocks, files, sessions
 
 from modelcheck import lang
 from modelcheck.cli.main import run

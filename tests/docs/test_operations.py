@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from operations import ENGINES, NODES, forms, page
+from support.operations_page import ENGINES, NODES, forms, page
 
 PAGE = Path(__file__).parents[2] / "docs" / "operations.md"
 

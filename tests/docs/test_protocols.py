@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from library import BY_SPEC, SPECS, opened, spec_of
+from support.spec_library import BY_SPEC, SPECS, opened, spec_of
 
 from modelcheck.commands.common.loader import own_parameters
 from modelcheck.commands.doc import build_spec_doc

@@ -5,7 +5,7 @@ from __future__ import annotations
 import doctest
 
 import pytest
-from pages import DOCS, ROOT
+from support.doc_examples import DOCS, ROOT
 
 from modelcheck.api import check
 from modelcheck.api.worker import handle_request

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from schema import faults, page, schema
+from support.json_schema import faults, page, schema
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "json.md"

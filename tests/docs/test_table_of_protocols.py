@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from library import main, spec_of
 from protocols import README, known, replaced, table
+from support.spec_library import main, spec_of
 
 
 def test_the_table_of_protocols_is_up_to_date() -> None:

@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from findings import diagnostics_of, expected_in, places_of
-from reviewed import Golden
+from support.expected_diagnostics import diagnostics_of, expected_in, places_of
+from support.golden import Golden
 
 from modelcheck.source.render import render
 from modelcheck.source.span import SourceFile

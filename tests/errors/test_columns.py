@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from findings import diagnostics_of
+from support.expected_diagnostics import diagnostics_of
 
 from modelcheck.source.render import render
 from modelcheck.source.span import SourceFile

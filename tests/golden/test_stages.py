@@ -5,11 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from depth import IS_FULL
-from library import BY_SPEC, main, spec_of, twins
-from library import SPECS as PATHS
-from reached import otherwise
-from reviewed import Golden
+from support.golden import Golden
+from support.nearby_states import otherwise
+from support.spec_library import BY_SPEC, main, spec_of, twins
+from support.spec_library import SPECS as PATHS
+from support.thoroughness import IS_FULL
 
 from modelcheck.export.tla.module import export
 from modelcheck.ir.module import Typed

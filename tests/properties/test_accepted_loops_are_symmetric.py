@@ -12,9 +12,9 @@ from pathlib import Path
 from textwrap import indent
 
 import pytest
-from depth import examples
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
+from support.thoroughness import examples
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower

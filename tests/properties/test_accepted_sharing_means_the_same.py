@@ -10,11 +10,11 @@ from __future__ import annotations
 from textwrap import indent
 
 import pytest
-from agreement import Comparison
-from depth import examples
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
-from reached import Reachable
+from support.nearby_states import Reachable
+from support.oracles.semantics_comparison import Comparison
+from support.thoroughness import examples
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower

@@ -6,10 +6,10 @@ from functools import cache
 from typing import TypeAlias
 
 import pytest
-from depth import examples
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
-from orbits import Canonical, renamings
+from support.oracles.brute_force_orbits import Canonical, renamings
+from support.thoroughness import examples
 
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
 from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state, permute_value

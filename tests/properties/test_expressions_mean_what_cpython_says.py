@@ -9,9 +9,9 @@ from enum import Enum
 from typing import Any, NamedTuple, TypeAlias, cast
 
 import pytest
-from depth import examples
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.thoroughness import examples
 
 from modelcheck.ir.expr import (
     And,

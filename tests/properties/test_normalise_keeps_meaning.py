@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, ParamSpec
 
 import pytest
-from bodies import ELEMENTS, actions, claims, states
-from builder import module
-from depth import examples
+from fuzz.ir_bodies import ELEMENTS, actions, claims, states
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
+from support.ir_builder import module
+from support.thoroughness import examples
 
 from modelcheck.ir.printer.modules import show_normal, show_typed
 from modelcheck.ir.verifier import verify_module

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from asking_tlc import Answer, ask_tlc, needs_tlc
-from engines import program_of
+from support.engines import program_of
+from support.oracles.tlc import Answer, ask_tlc, needs_tlc
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.reference import explore

@@ -7,11 +7,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from agreeing import compare_verdicts
-from asking_tlc import UnansweredError, needs_tlc
-from depth import IS_FULL, made_up
-from made_up.pen import Pen, roll_of
-from made_up.specs import written
+from fuzz.source.draw import Pen, roll_of
+from fuzz.source.specs import written
+from support.oracles.tlc import UnansweredError, needs_tlc
+from support.oracles.tlc_comparison import compare_verdicts
+from support.thoroughness import IS_FULL, made_up
 
 from modelcheck.commands.common.loader import program_of
 from modelcheck.explicit.cpython.claims import check_assumptions

@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from agreeing import differences
-from asking_tlc import needs_tlc
-from library import SPECS, names
+from support.oracles.tlc import needs_tlc
+from support.oracles.tlc_comparison import differences
+from support.spec_library import SPECS, names
 
 FAIR: Final = sorted(Path(__file__).with_name("specs").glob("*.py"))
 LIBRARY: Final = {

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TypeAlias, TypedDict
 
 import pytest
-from pages import PAGES, files, sessions
+from support.doc_examples import PAGES, files, sessions
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]

@@ -1,0 +1,123 @@
+"""`mc gate` takes known verdicts, as long as nothing that decides them has changed."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from multiprocessing import get_context
+from pathlib import Path
+
+import pytest
+from support.sample_specs import MANIFEST, SPEC, changed, write_room
+
+from modelcheck.cli.main import run
+from modelcheck.explicit.jit.cache import CACHE_DIR_ENV
+
+
+@pytest.fixture
+def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Give a spec that a gate has looked at, with a cache of its own."""
+    monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
+    (tmp_path / "specs").mkdir()
+    path = write_room(tmp_path / "specs")
+    assert run(["gate", str(path), "--workers", "1", "--quiet"]) == 0
+    return path
+
+
+def known(path: Path, capsys: pytest.CaptureFixture[str], *words: str, code: int = 0) -> list[bool]:
+    """Run the gate again, and tell of each run whether its verdict was known."""
+    capsys.readouterr()
+    assert run(["gate", str(path), "--workers", "1", "--json", *words]) == code
+    return [each["known"] for each in json.loads(capsys.readouterr().out)["runs"]]
+
+
+def test_what_did_not_change_is_not_run_again(
+    room: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert known(room, capsys) == [True, True]
+    assert known(room, capsys, "--fresh") == [False, False]
+    assert known(room, capsys, "--max-states", "1", code=20) == [False, False]
+    assert known(room, capsys, "--all") == [True, True, False]
+    assert run(["gate", str(room)]) == 0
+    assert f"2 verdicts were known: `mc gate {room} --fresh`" in capsys.readouterr().out
+
+
+def test_another_text_is_run(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    write_room(room.parent, changed(SPEC, "self.on.discard(lamp)", "self.on -= {lamp}"))
+    assert known(room, capsys) == [False, False]
+    write_room(room.parent)
+    assert known(room, capsys) == [True, True]
+
+
+def test_a_comment_in_the_manifest_changes_nothing_and_a_value_its_run(
+    room: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(room.parent, manifest=f"# The room.\n\n{MANIFEST}")
+    assert known(room, capsys) == [True, True]
+    write_room(room.parent, manifest=changed(MANIFEST, "stateDepth = 2", "stateDepth = 3"))
+    assert known(room, capsys, code=14) == [True, False]
+    assert known(room, capsys, code=14) == [True, False]  # what is red is run each time
+
+
+def test_a_module_that_is_imported_counts(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (room.parent / "sizes.py").write_text("MOST = 1\n", encoding="utf-8")
+    spec = changed(SPEC, "from modelcheck.lang", "from sizes import MOST\n\nfrom modelcheck.lang")
+    write_room(room.parent, changed(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
+    assert known(room, capsys) == [False, False]
+    assert known(room, capsys) == [True, True]
+    (room.parent / "sizes.py").write_text("MOST = 0\n", encoding="utf-8")
+    assert known(room, capsys, code=14) == [False, False]
+
+
+def test_a_spec_that_reads_the_environment_is_always_run(
+    room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LAMPS", "1")
+    spec = changed(
+        SPEC, "from modelcheck.lang", "import os\nfrom typing import Final\n\nfrom modelcheck.lang"
+    )
+    spec = changed(spec, "class Lamp", 'MOST: Final = int(os.environ["LAMPS"])\n\n\nclass Lamp')
+    write_room(room.parent, changed(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
+    assert known(room, capsys) == [False, False]
+    assert known(room, capsys) == [False, False]
+
+
+def test_a_broken_cache_is_none(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    for each in Path(os.environ[CACHE_DIR_ENV]).iterdir():
+        each.write_bytes(each.read_bytes()[:-1])
+    assert known(room, capsys) == [False, False]
+    assert known(room, capsys) == [True, True]
+
+
+def test_nothing_is_kept_where_the_cache_is_off(
+    room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(CACHE_DIR_ENV, "off")
+    assert known(room, capsys) == [False, False]
+    assert known(room, capsys) == [False, False]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="no process begins there as a copy of this one")
+@pytest.mark.filterwarnings("ignore:.*fork")
+def test_two_gates_at_once_on_one_cache_are_both_right(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
+    path = write_room(tmp_path)
+    (tmp_path / "attic").mkdir()
+    other = changed(MANIFEST, "stateDepth = 1", "stateDepth = 9")
+    paths = [path, path, write_room(tmp_path / "attic", manifest=other)]
+    words = ["--workers", "1", "--report", "json", "-o"]
+    calls = [["gate", str(each), *words, f"{tmp_path}/{n}.json"] for n, each in enumerate(paths)]
+    gates = [get_context("fork").Process(target=run, args=(each,)) for each in calls]
+    for each in gates:
+        each.start()
+    for each in gates:
+        each.join()
+    found = [json.loads(Path(each[-1]).read_text(encoding="utf-8")) for each in calls]
+    assert [each["exit_code"] for each in found] == [0, 0, 14]
+    assert [[one["distinct"] for one in each["runs"]] for each in found] == [[3, 4]] * 3
+    assert run(calls[0]) == 0
+    again = json.loads(Path(calls[0][-1]).read_text(encoding="utf-8"))
+    assert [each["known"] for each in again["runs"]] == [True, True]

@@ -1,0 +1,640 @@
+"""`mc gate` fails closed: each of these changes makes it red, with a sentence and a place."""
+
+from __future__ import annotations
+
+import json
+import signal
+import subprocess
+import sys
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import psutil
+import pytest
+from support.sample_specs import CLAIMED, FEW, MANIFEST, SPEC, changed, write_room
+
+from modelcheck.cli.main import run
+from modelcheck.gate import runner
+from modelcheck.gate.job import Job
+from modelcheck.gate.runner import run_job
+from modelcheck.report.results.gate import GateRow
+from modelcheck.semantics.results.verdict import Limits, Reason
+
+MC = str(Path(sys.executable).with_name("mc"))
+
+
+def gate(path: Path, *words: str) -> int:
+    """Run the gate in this process."""
+    return run(["gate", str(path), "--workers", "1", *words])
+
+
+def said(capsys: pytest.CaptureFixture[str], folder: Path) -> str:
+    """Give what was printed, without the folder's name."""
+    captured = capsys.readouterr()
+    return (captured.err + captured.out).replace(f"{folder}/", "")
+
+
+def test_what_is_as_declared_is_green(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    write_room(tmp_path)
+    assert gate(tmp_path) == 0
+    text = said(capsys, tmp_path)
+    assert "2 runs of 1 spec: all as declared, in " in text
+    assert f"1 slow model was not run: `mc gate {tmp_path} --all` runs all\n" in text
+    assert " red" not in text
+
+
+def test_slow_models_are_run_if_all_are_asked_for(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path)
+    assert gate(tmp_path, "--all", "--json") == 0
+    runs = json.loads(capsys.readouterr().out)["runs"]
+    assert [each["model"] for each in runs] == ["default", "default", "large"]
+    assert [each["distinct"] for each in runs] == [3, 4, 4]
+    assert [each["orbits"] for each in runs] == [2, 3, 2]
+
+
+def test_a_claim_that_is_said_to_be_proved_is_proved_again(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    manifest = changed(MANIFEST, "covers =", 'proved = ["one_lamp", "evaluation"]\ncovers =')
+    assert gate(write_room(tmp_path, manifest=manifest)) == 0
+    capsys.readouterr()
+    spec = changed(SPEC, "on: set[Lamp]\n", "on: set[Lamp]\n    is_broken: bool\n")
+    spec = changed(spec, "self.on = set()\n", "self.on = set()\n        self.is_broken = False\n")
+    spec = changed(spec, "len(self.on) == 0)", "len(self.on) == 0 or self.is_broken)")
+    assert gate(write_room(tmp_path, spec, manifest)) == 14
+    text = said(capsys, tmp_path)
+    assert "`one_lamp` stands under `proved`, and no induction over one step proves it" in text
+    assert "`evaluation`" not in text
+
+
+def test_a_claim_that_is_said_to_be_proved_for_every_size_is_held_to_that(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    spec, manifest = tmp_path / "few.py", tmp_path / "few.toml"
+    spec.write_text(FEW, encoding="utf-8")
+    declared = 'holds = ["few", "small"]\nuntested = []\nproved = [{}]\nforAll = ["N"]\n'
+    manifest.write_text(declared.format('"few", "evaluation"'), encoding="utf-8")
+    assert gate(spec) == 0
+    capsys.readouterr()
+    manifest.write_text(declared.format('"few", "small"'), encoding="utf-8")
+    assert gate(spec) == 14
+    text = said(capsys, tmp_path)
+    assert "`small` stands under `proved`, and no induction over one step proves it for" in text
+    assert "--for-all N --k 1 --property small" in text
+    assert "`few`" not in text
+
+
+def test_where_nothing_is_compiled_all_but_the_orbits_is_compared(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "llvmlite.binding", None)
+    path = write_room(tmp_path)
+    assert gate(path, "--json") == 0
+    captured = capsys.readouterr()
+    notes = [
+        "the python engine explores: llvmlite is not installed",
+        "`orbits` is not compared: only compiled code counts them",
+    ]
+    assert captured.err == "".join(f"note: {each}\n" for each in notes)
+    report = json.loads(captured.out)
+    assert report["notes"] == notes
+    assert [(each["distinct"], each["orbits"]) for each in report["runs"]] == [(3, None), (4, None)]
+    write_room(tmp_path, manifest=changed(MANIFEST, "stateDepth = 2", "stateDepth = 3"))
+    assert gate(path) == 14
+
+
+def test_a_spec_that_is_not_python_is_told_so_before_it_needs_a_manifest(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, changed(SPEC, "class Room(Spec):", "class Room(Spec:"), manifest=None)
+    assert gate(tmp_path) == 150
+    assert "error[MC104]: this is not Python" in said(capsys, tmp_path)
+
+
+@pytest.mark.parametrize("form", ["json", "junit", "sarif", "github", "markdown", "text"])
+def test_a_gate_that_is_killed_leaves_the_runs_that_it_has_made(
+    form: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    path, report, during = write_room(tmp_path), tmp_path / "report", list[str]()
+
+    def look(job: Job, limits: Limits, workers: int | None) -> GateRow:
+        during.append(report.read_text(encoding="utf-8"))
+        return run_job(job, limits, workers)
+
+    monkeypatch.setattr(runner, "run_job", look)
+    assert gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
+    assert all("the run goes on, or was killed" in each for each in during)
+    if form == "json":
+        killed = json.loads(during[1])
+        assert (killed["exit_code"], killed["as_declared"]) == (None, False)
+        assert [(each["spec"], each["distinct"]) for each in killed["runs"]] == [
+            (f"{path}::Room", 3)
+        ]
+    if form == "junit":
+        root = ET.fromstring(during[1])  # noqa: S314  # it is ours
+        assert (len([*root.iter("testcase")]), len([*root.iter("error")])) == (2, 1)
+    if form in {"text", "markdown"}:
+        assert ["success" in each for each in during] == [False, True]
+
+
+_CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "code", "place", "sentence"),
+    [
+        pytest.param(
+            _CLAIM,
+            _CLAIM.replace("@invariant", "@cover"),
+            150,
+            "room.py:",
+            "`one_lamp` is not a claim of `Bright`",
+            id="a claim is deleted that a twin breaks",
+        ),
+        pytest.param(
+            _CLAIM,
+            _CLAIM + _CLAIM.replace("one_lamp", "no_more_than_one"),
+            14,
+            "room.toml:8:1",
+            "the claim `no_more_than_one` holds, and the manifest does not say so",
+            id="a claim is added",
+        ),
+        pytest.param(
+            "self.on.add(lamp)\n\n    @action\n    def switch_off",
+            "self.on = {lamp}\n\n    @action\n    def switch_off",
+            0,
+            "",
+            "all as declared",
+            id="another body that means the same",
+        ),
+        pytest.param(
+            "        require(len(self.on) == 0)\n",
+            "        require(len(self.on) <= 1)\n",
+            14,
+            "room.toml:3:1",
+            '`result` is "success" in the manifest, and "safety failure" in the run',
+            id="a threshold is weakened",
+        ),
+        pytest.param(
+            "        require(len(self.on) == 0)\n",
+            "        require(len(self.on) < 0)\n",
+            14,
+            "room.toml:9:12",
+            "`light` stands under `covers`, and it is not reached",
+            id="nothing happens any more",
+        ),
+        pytest.param(
+            "    def switch_on(self, lamp: Lamp) -> None:\n        self.on.add(lamp)\n",
+            "    def switch_on(self, lamp: Lamp) -> None:\n        self.on = {lamp}\n",
+            14,
+            "room.toml:17:14",
+            "`one_lamp` stands under `violated`, and it holds",
+            id="a twin is repaired",
+        ),
+        pytest.param(
+            "class Bright(Room)",
+            "class Brighter(Room)",
+            14,
+            "room.toml:11:2",
+            "`Room` has no twin `Bright`; it has `Brighter`",
+            id="a twin is renamed",
+        ),
+        pytest.param(
+            "    @cover\n    def light",
+            "    @cover\n    def lit",
+            14,
+            "room.toml:9:12",
+            "`Room` has no cover `light`; it has `lit`",
+            id="a cover is renamed",
+        ),
+        pytest.param("size=2", "size=1", 14, "room.toml:4:1", "`distinctStates`", id="a parameter"),
+        pytest.param(
+            'breaks="one_lamp"',
+            'breaks=("one_lamp", "deadlock")',
+            14,
+            "room.toml:17:1",
+            "the manifest says that `Bright` violates `one_lamp`",
+            id="a twin declares more",
+        ),
+        pytest.param(
+            '@variant(breaks="one_lamp")\n',
+            "",
+            150,
+            "room.py:",
+            "give each spec a file and a manifest of its own, or mark the twins with @variant",
+            id="a twin is not marked any more",
+        ),
+        pytest.param(
+            "class Room(Spec):", "class Room(Spec:", 150, "room.py:", "MC104", id="syntax"
+        ),
+    ],
+)
+def test_a_change_of_the_spec_is_seen(
+    before: str,
+    after: str,
+    code: int,
+    place: str,
+    sentence: str,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    write_room(tmp_path, spec=changed(SPEC, before, after))
+    found = gate(tmp_path)
+    text = said(capsys, tmp_path)
+    assert place in text, text
+    assert sentence in text, text
+    assert found == code
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "code", "place", "sentence"),
+    [
+        ("States = 3", "States = 4", 14, ":4:1", "`distinctStates` is 4 in the manifest, and 3 in"),
+        ("totalStates = 9", "totalStates = 8", 14, ":5:1", "`totalStates` is 8 in the manifest"),
+        ("stateDepth = 1", "stateDepth = 0", 14, ":6:1", "`stateDepth` is 0 in the manifest"),
+        ("orbits = 2", "orbits = 3", 14, ":7:1", "`orbits` is 3 in the manifest, and 2 in the run"),
+        ("orbits = 2\n", "", 14, ":1:2", "has no `orbits`"),
+        ('["one_lamp"]', "[]", 14, ":8:1", "the claim `one_lamp` holds, and the manifest does"),
+        ('["one_lamp"]', '["one_lamp", "dark"]', 14, ":8:23", "`Room` has no claim `dark`"),
+        ('holds = ["one_lamp"]\n', "", 2, ":1:2", "[models.default] has no `holds`"),
+        ("light = 1", "light = 2", 14, ":9:12", "`covers.light` is 2 steps in the manifest"),
+        ("covers = { light = 1 }\n", "", 14, ":1:2", "the cover `light` is reached after 1 step"),
+        ("covers = {", "unreachable = ['light']\nx = {", 2, ":10:1", "`x` is not a key of"),
+        (
+            "covers = { light = 1 }",
+            "unreachable = ['light']",
+            14,
+            ":9:17",
+            "`light` stands under `unreachable`, and is reached after 1 step",
+        ),
+        ("one_lamp = 2", "one_lamp = 3", 14, ":17:14", "`violated.one_lamp` is 3 steps"),
+        ("violated = { one_lamp = 2 }\n", "", 14, ":11:2", "violates nothing, its `breaks`"),
+        ("light = 1", "lihgt = 1", 14, ":9:12", "did you mean `light`?"),
+        ("covers", "dead = ['switch_off']\ncovers", 14, ":9:10", "is taken 6 times"),
+        ("covers", "dead = ['jump']\ncovers", 14, ":9:10", "`Room` has no action `jump`"),
+        (
+            "[models.default.twins.Bright]",
+            "[models.two]\ntime = 'slow'\nholds = []",
+            14,
+            ":1:2",
+            "the twin",
+        ),
+        ('"fast"', '"slow"', 2, "room.toml", "no model of `room.toml` is fast"),
+        ('"slow"\nparameters = { Lamp', '"fast"\nparameters = { Lmap', 2, ":22:1", "`Lmap`"),
+        (
+            '"slow"\nparameters = { Lamp = 3',
+            '"fast"\nparameters = { Lamp = 0',
+            2,
+            ":22:1",
+            "have 0",
+        ),
+        ('"fast"', '"fast"\nparameters = { Lamp = 3 }', 2, ":3:1", "`default` is what `mc check"),
+        ('"success"', '"assumption failure"', 14, ":3:1", "`result` is"),
+    ],
+)
+def test_a_change_of_the_manifest_is_seen(
+    before: str,
+    after: str,
+    code: int,
+    place: str,
+    sentence: str,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    write_room(tmp_path, manifest=changed(MANIFEST, before, after))
+    found = gate(tmp_path)
+    text = said(capsys, tmp_path)
+    assert place in text, text
+    assert sentence in text, text
+    assert found == code
+
+
+def test_a_limit_that_is_reached_is_red(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    write_room(tmp_path)
+    assert gate(tmp_path, "--max-states", "2") == 20
+    text = said(capsys, tmp_path)
+    assert "room.toml:1:2" in text
+    assert "the run of `type_bounds.py::Room` did not come to its end: reason max-states" in text
+
+
+def test_what_a_constraint_cuts_off_is_red(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    constraint = (
+        "    @constraint\n    def dark(self) -> bool:\n        return len(self.on) == 0\n\n"
+    )
+    spec = changed(SPEC, "    @cover", f"{constraint}    @cover")
+    write_room(tmp_path, spec=changed(spec, "cover, init", "constraint, cover, init"))
+    assert gate(tmp_path) == 20
+    assert 'add `within = ["dark"]`' in said(capsys, tmp_path)
+
+
+def test_an_action_that_is_never_taken_is_red_unless_declared(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    body = "        require(len(self.on) > 2)\n        self.on = set()\n\n"
+    jump = f"    @action\n    def jump(self) -> None:\n{body}"
+    spec = changed(SPEC, "    @invariant", f"{jump}    @invariant")
+    write_room(tmp_path, spec=spec)
+    assert gate(tmp_path) == 14
+    assert "the action `jump` is never taken, and the manifest does not" in said(capsys, tmp_path)
+    dead = MANIFEST.replace("covers", "dead = ['jump']\ncovers")
+    write_room(tmp_path, spec=spec, manifest=dead)
+    assert gate(tmp_path) == 0
+
+
+def test_a_cover_that_is_not_reached_is_red_unless_declared(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    cover = "    @cover\n    def dazzling(self) -> bool:\n        return len(self.on) > 2\n\n"
+    spec = changed(SPEC, "    @cover", f"{cover}    @cover")
+    write_room(tmp_path, spec=spec)
+    assert gate(tmp_path) == 14
+    assert "the cover `dazzling` is not reached, and the manifest" in said(capsys, tmp_path)
+    known = MANIFEST.replace("covers", "unreachable = ['dazzling']\ncovers")
+    write_room(tmp_path, spec=spec, manifest=known)
+    assert gate(tmp_path) == 0
+
+
+def test_a_renamed_spec_leaves_its_manifest_behind(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path).rename(tmp_path / "house.py")
+    (tmp_path / "pyproject.toml").write_text("[project]", encoding="utf-8")
+    assert gate(tmp_path) == 2
+    text = said(capsys, tmp_path)
+    assert "`house.py` has no manifest: there is no `house.toml`" in text
+    assert "`room.toml` is the manifest of no spec: there is none in `type_bounds.py`" in text
+    assert "pyproject" not in text
+
+
+@pytest.mark.parametrize(
+    ("declared", "slow", "code", "said_of_it"),
+    [
+        ("leastSpecs = 1\nleastRuns = 2", (), 0, ""),
+        ("leastSpecs = 2", (), 14, "modelcheck.toml:2:1\n  |\n2 | leastSpecs = 2"),
+        ("leastSpecs = 2", (), 14, "`leastSpecs` is 2, and `house` has 1"),
+        ("leastRuns = 3", (), 14, "`leastRuns` is 3, and `house` has 2"),
+        ("leastRuns = 3", ("--all",), 0, ""),
+    ],
+)
+def test_a_folder_may_declare_how_much_it_has_at_least(
+    declared: str,
+    slow: tuple[str, ...],
+    code: int,
+    said_of_it: str,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    (tmp_path / "house").mkdir()
+    write_room(tmp_path / "house")
+    (tmp_path / "house" / "modelcheck.toml").write_text(f"[folder]\n{declared}\n")
+    assert gate(tmp_path, *slow) == code
+    assert said_of_it in said(capsys, tmp_path)
+
+
+def test_a_refused_spec_is_not_also_a_missing_run(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, spec=changed(SPEC, "class Room(Spec):", "class Room(Spec:"))
+    (tmp_path / "modelcheck.toml").write_text("[folder]\nleastSpecs = 1\nleastRuns = 2\n")
+    assert gate(tmp_path) == 150
+    assert "leastRuns" not in said(capsys, tmp_path)
+
+
+def test_what_a_folder_leaves_out_is_said_and_its_manifest_is_no_stray(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, manifest=CLAIMED)
+    (tmp_path / "draft.py").write_text(SPEC, encoding="utf-8")
+    (tmp_path / "draft.toml").write_text(MANIFEST, encoding="utf-8")
+    (tmp_path / "modelcheck.toml").write_text(
+        "[folder]\nleastSpecs = 1\nleastRuns = 2\nleaveOut = ['draft.py']\n"
+    )
+    assert gate(tmp_path, "--json") == 0
+    captured = capsys.readouterr()
+    note = f"passed over `{tmp_path}/draft.py`: left out by {tmp_path}/modelcheck.toml"
+    assert captured.err == f"note: {note}\n"
+    assert json.loads(captured.out)["notes"] == [note]
+
+
+@pytest.mark.parametrize("name", ["empty", "none", "none.py"])
+def test_a_folder_without_specs_is_red(
+    name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "empty").mkdir()
+    assert gate(tmp_path / name) == 2
+    assert "error[MC10" in capsys.readouterr().err
+
+
+def test_what_is_wrong_with_one_spec_spoils_no_other(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path)
+    (tmp_path / "attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
+    (tmp_path / "attic.toml").write_text(MANIFEST, encoding="utf-8")
+    assert gate(tmp_path) == 150
+    text = said(capsys, tmp_path)
+    assert "attic.py:2" in text
+    assert "2 runs of 2 specs: 1 not as declared" in text
+
+
+def test_junit_tells_failures_from_errors(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
+    (tmp_path / "attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
+    report = tmp_path / "gate.xml"
+    assert gate(tmp_path, "--report", "junit", "-o", str(report)) == 150
+    attic, room = ET.parse(report).getroot()  # noqa: S314  # our own
+    assert [attic.get(key) for key in ("tests", "failures", "errors")] == ["1", "0", "1"]
+    counts = [room.get(key) for key in ("tests", "failures", "errors", "skipped")]
+    assert counts == ["3", "1", "0", "1"]
+    first, second, slow = room
+    assert (slow.get("name"), slow[0].tag) == ("Room (large)", "skipped")
+    assert (first.get("classname"), first.get("name")) == (f"{tmp_path}/room.py", "Room (default)")
+    assert first.find("failure") is None
+    failure = second.find("failure")
+    assert failure is not None
+    assert failure.get("message") == "`distinctStates` is 5 in the manifest, and 4 in the run"
+    assert failure.text is not None
+    assert "room.toml:13: [MC322]" in failure.text
+    assert "2 runs of 2 specs: 2 not as declared" in said(capsys, tmp_path)
+
+
+def test_github_is_told_file_and_line(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "summary.md"))
+    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
+    assert gate(tmp_path, "--report", "github") == 14
+    assert said(capsys, tmp_path) == (
+        "::error file=room.py,line=42,col=7,endLine=42,endColumn=13,"
+        "title=MC322 in room.py%3A%3ABright (default)"
+        "::`distinctStates` is 5 in the manifest, and 4 in the run; "
+        "look at what has changed: "
+        "`mc check room.py::Bright --keep-going --symmetry off`\n"
+        f"::notice::1 slow model was not run: `mc gate {tmp_path} --all` runs all\n"
+    )
+    summary = (tmp_path / "summary.md").read_text(encoding="utf-8")
+    assert "2 runs, 1 not as declared" in summary
+
+
+def test_the_summary_of_a_job_shows_how_a_claim_is_violated(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, changed(SPEC, "require(len(self.on) == 0)", "require(len(self.on) <= 1)"))
+    assert gate(tmp_path, "--report", "markdown") == 14
+    text = said(capsys, tmp_path)
+    assert "2 runs, 1 not as declared" in text
+    assert "### `type_bounds.py::Room`: violated" in text
+    assert "```mermaid" in text
+
+
+def test_json_has_what_was_found_and_how_it_differs(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
+    assert gate(tmp_path, "--json") == 14
+    report = json.loads(said(capsys, tmp_path))
+    assert (report["schema"], report["exit_code"], report["as_declared"]) == (
+        "modelcheck/1",
+        14,
+        False,
+    )
+    assert report["not_run"] == [{"spec": "room.py::Room", "model": "large"}]
+    room, bright = report["runs"]
+    assert (room["exit_code"], room["findings"]) == (0, [])
+    assert (bright["spec"], bright["result"], bright["distinct"]) == (
+        "room.py::Bright",
+        "safety failure",
+        4,
+    )
+    (finding,) = bright["findings"]
+    assert (finding["code"], finding["file"], finding["line"]) == ("MC322", "room.toml", 13)
+
+
+def test_processes_side_by_side_say_the_same(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
+    assert gate(tmp_path, "--json") == 14
+    alone = json.loads(capsys.readouterr().out)
+    words = [MC, "gate", str(tmp_path), "--workers", "2", "--fresh"]
+    done = subprocess.run([*words, "--json"], capture_output=True, text=True, check=False)
+    beside = json.loads(done.stdout)
+    assert done.returncode == 14
+    for report in (alone, beside):
+        for each in (report, *report["runs"]):
+            del each["seconds"]
+    assert beside == alone
+
+
+def test_runs_that_need_more_memory_or_died_are_run_again_alone(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def cut_off(jobs: list[Job], *_: object) -> dict[int, GateRow]:
+        short = run_job(jobs[0], Limits(memory_bytes=1), 1)
+        assert short.stopped is Reason.MEMORY
+        return {0: short}
+
+    monkeypatch.setattr(runner, "_run_parallel", cut_off)
+    path = write_room(tmp_path)
+    assert run(["gate", str(path), "--workers", "2", "--quiet"]) == 0
+    assert said(capsys, tmp_path).startswith("2 runs of 1 spec: all as declared\n")
+
+
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM])
+def test_a_gate_that_is_ended_keeps_the_rows_that_are_done(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    how: signal.Signals,
+) -> None:
+    def interrupted(job: Job, limits: Limits, workers: int | None) -> GateRow:
+        if job.class_name == "Bright":
+            signal.raise_signal(how)
+        return run_job(job, limits, workers)
+
+    monkeypatch.setattr(runner, "run_job", interrupted)
+    write_room(tmp_path)
+    assert gate(tmp_path, "--all", "--json") == 20
+    runs = json.loads(capsys.readouterr().out)["runs"]
+    assert [each["result"] for each in runs] == ["success", None, None]
+    assert [each["reason"] for each in runs] == [None, "interrupted", "interrupted"]
+
+
+def test_ctrl_c_ends_the_processes_as_well(tmp_path: Path) -> None:
+    free = changed(SPEC, "        require(len(self.on) == 0)\n", "").replace("size=2", "size=40")
+    write_room(tmp_path, spec=free)
+    words = [MC, "gate", str(tmp_path), "--workers", "2", "--json", "--memory", "2G"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as process:
+        workers: list[psutil.Process] = []
+        while len(workers) < 2:
+            assert process.poll() is None
+            started = psutil.Process(process.pid).children()
+            workers = [each for each in started if "spawn_main" in "".join(each.cmdline())]
+        process.send_signal(signal.SIGINT)
+        out, _ = process.communicate(timeout=60)
+    assert process.returncode == 20
+    reasons = [each["reason"] for each in json.loads(out)["runs"]]
+    assert reasons == ["interrupted", "interrupted"]
+    psutil.wait_procs(workers, timeout=60)
+    assert not [each for each in workers if each.is_running()]
+
+
+EMPTY_CLAIM = """    @invariant
+    def dark_after_two(self) -> bool:
+        return len(self.on) < 2 or len(self.on) == 2
+
+"""
+
+
+@pytest.mark.parametrize(
+    ("untested", "code", "sentence"),
+    [
+        (
+            "",
+            0,
+            "note: no state puts `dark_after_two` to the test: if that is known, add `untested",
+        ),
+        ("untested = []", 14, "no state puts `dark_after_two` to the test, and the manifest"),
+        ('untested = ["dark_after_two"]', 0, "all as declared"),
+        ('untested = ["dark_after_two", "one_lamp"]', 14, "it is put to the test"),
+        ('untested = ["dark"]', 14, "`Room` has no claim `dark`"),
+    ],
+)
+def test_a_claim_that_says_nothing_is_red_where_the_manifest_speaks_of_it(
+    untested: str, code: int, sentence: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    held = changed(MANIFEST, '["one_lamp"]', '["one_lamp", "dark_after_two"]')
+    manifest = changed(held, "covers", f"{untested}\ncovers")
+    spec = changed(SPEC, "    @cover", f"{EMPTY_CLAIM}    @cover")
+    write_room(tmp_path, spec=spec, manifest=manifest)
+    found = gate(tmp_path)
+    text = said(capsys, tmp_path)
+    assert sentence in text, text
+    assert found == code
+
+
+def test_the_longest_run_begins_first_and_keeps_its_place(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    begun: list[int | None] = []
+
+    def in_turn(
+        work: Callable[..., GateRow], pieces: Mapping[int, tuple[Job, Limits, int]], _: int
+    ) -> Iterator[tuple[int, GateRow]]:
+        for number, piece in pieces.items():
+            begun.append(piece[0].expected.generated)
+            yield number, work(*piece)
+
+    monkeypatch.setattr(runner, "run_in_parallel", in_turn)
+    path = write_room(tmp_path)
+    assert run(["gate", str(path), "--workers", "2", "--fresh", "--json"]) == 0
+    assert begun == [17, 9]
+    runs = json.loads(capsys.readouterr().out)["runs"]
+    assert [each["generated"] for each in runs] == [9, 17]

@@ -1,0 +1,60 @@
+"""The action for GitHub's workflows: its script, as a job runs it."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from modelcheck.commands.init import starter_files
+
+ROOT = Path(__file__).parents[3]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="the action brings its own shell there")
+def test_the_action_shows_what_is_wrong_at_its_line_and_ends_as_the_check(tmp_path: Path) -> None:
+    for path, text in starter_files("lease").items():
+        (tmp_path / path).parent.mkdir(exist_ok=True)
+        (tmp_path / path).write_text(text, encoding="utf-8")
+    script = ROOT / ".github" / "actions" / "check" / "check"
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    job = {"PATH": path, "SPECS": ".", "OPTIONS": "--max-states 2", "GITHUB_STEP_SUMMARY": "sum.md"}
+    done = subprocess.run(
+        ["bash", script],  # noqa: S607  # that of the system, as a job has it
+        cwd=tmp_path,
+        env={**os.environ, **job},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 20
+    assert "::error file=" in done.stdout
+    assert "inconclusive" in (tmp_path / "sum.md").read_text(encoding="utf-8")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="the action brings its own shell there")
+@pytest.mark.parametrize(
+    ("options", "words"),
+    [("", []), ("--time 60\n\n  -p N=2*3\r\n*\n", ["--time", "60", "-p", "N=2*3", "*"])],
+)
+def test_the_action_passes_every_line_of_its_options(
+    options: str, words: list[str], tmp_path: Path
+) -> None:
+    stub = tmp_path / "mc"
+    stub.write_text("#!/bin/sh\nprintf '[%s]\\n' \"$@\"\n")
+    stub.chmod(0o755)
+    path = f"{tmp_path}{os.pathsep}{os.environ['PATH']}"
+    done = subprocess.run(
+        ["/bin/bash", ROOT / ".github" / "actions" / "check" / "check"],  # 3.2 on macOS
+        cwd=tmp_path,
+        env={"PATH": path, "SPECS": "my specs", "OPTIONS": options},
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    arguments = done.stdout.splitlines()
+    assert arguments[:2] == ["[check]", "[my specs]"]
+    assert arguments[8:] == [f"[{each}]" for each in words]

@@ -1,0 +1,469 @@
+"""No change that loses or weakens a check leaves the gate green without a word.
+
+Each case is what a careless colleague or a bad merge makes of a folder with two specs whose
+manifests have every key: the gate is then red, or a note names what is lost.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final, TypeAlias
+
+import pytest
+from support.sample_specs import MANIFEST, changed
+from support.sample_specs import SPEC as PLAIN
+
+from modelcheck.cli.main import run
+
+Change: TypeAlias = Callable[[Path], object]
+
+LIMITS: Final = "MOST = 1\nOTHER = 1\n"
+
+ROOM: Final = changed(PLAIN, "\n\nclass Lamp", "from limits import MOST\n\n\nclass Lamp").replace(
+    "<= 1", "<= MOST"
+)
+
+HOUSE: Final = '''"""A room whose power may fail."""
+
+from __future__ import annotations
+
+from modelcheck.lang import action, invariant
+from room import Lamp, Room
+
+
+class House(Room):
+    """One lamp at a time, or none."""
+
+    @action
+    def fail(self) -> None:
+        """Switch everything off, as a fault does."""
+        self.on = set()
+
+    @invariant
+    def not_all(self) -> bool:
+        """One lamp stays dark."""
+        if len(self.on) == 0:
+            return True
+        return self.on != set(Lamp)
+'''
+
+ROOM_MANIFEST: Final = 'claims = "fa4d7fd2"\n\n' + MANIFEST.replace('"slow"', '"fast"').replace(
+    'holds = ["one_lamp"]\n', 'holds = ["one_lamp"]\nuntested = []\n'
+)
+
+HOUSE_MANIFEST: Final = """claims = "9da565cc"
+
+[models.default]
+time = "fast"
+result = "success"
+distinctStates = 3
+totalStates = 12
+stateDepth = 1
+orbits = 2
+holds = ["one_lamp", "not_all"]
+untested = []
+covers = { light = 1 }
+"""
+
+FOLDER: Final = "[folder]\nleastSpecs = 2\nleastRuns = 4\nleaveOut = []\n"
+
+FILES: Final = {
+    "limits.py": LIMITS,
+    "room.py": ROOM,
+    "room.toml": ROOM_MANIFEST,
+    "house.py": HOUSE,
+    "house.toml": HOUSE_MANIFEST,
+    "modelcheck.toml": FOLDER,
+}
+
+
+def edit(name: str, before: str, after: str) -> Change:
+    """Replace a text of a file."""
+
+    def change(folder: Path) -> None:
+        text = (folder / name).read_text(encoding="utf-8")
+        (folder / name).write_text(changed(text, before, after), encoding="utf-8")
+
+    return change
+
+
+def delete(*names: str) -> Change:
+    return lambda folder: [(folder / name).unlink() for name in names]
+
+
+def rename(before: str, after: str) -> Change:
+    def change(folder: Path) -> None:
+        (folder / after).parent.mkdir(exist_ok=True)
+        (folder / before).rename(folder / after)
+
+    return change
+
+
+def copy(before: str, after: str) -> Change:
+    return lambda folder: shutil.copy(folder / before, folder / after)
+
+
+def write(name: str, text: str) -> Change:
+    def change(folder: Path) -> None:
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).write_text(text, encoding="utf-8")
+
+    return change
+
+
+def merged(name: str, line: str) -> Change:
+    """Leave the marks of a conflict around a line."""
+    return edit(name, line, f"<<<<<<< HEAD\n{line}=======\n{line}>>>>>>> theirs\n")
+
+
+def all_of(*changes: Change) -> Change:
+    return lambda folder: [each(folder) for each in changes]
+
+
+def part(text: str, first: str, end: str = "") -> str:
+    """Give the part of a text from `first` to before `end`."""
+    start = text.index(first)
+    return text[start : text.index(end, start) if end else len(text)]
+
+
+def gate(folder: Path) -> int:
+    return run(["gate", str(folder), "--workers", "1"])
+
+
+ONE_LAMP: Final = part(ROOM, "    @invariant", "    @cover")
+NOT_ALL: Final = part(HOUSE, "    @invariant")
+FAIL: Final = part(HOUSE, "    @action", "    @invariant")
+OFF: Final = part(ROOM, "    @action\n    def switch_off", "    @invariant")
+BRIGHT: Final = part(ROOM, "\n\n@variant")
+LIT: Final = "return self.on != set(Lamp)"
+TWIN: Final = part(ROOM_MANIFEST, "[models.default.twins", "[models.large")
+LARGE: Final = part(ROOM_MANIFEST, "[models.large")
+
+OTHER_CLAIMS: Final = "the claims of `House` are not those that the manifest was written for"
+ROOMS_CLAIMS: Final = "the claims of `Room` are not those that the manifest was written for"
+
+WEAKER: Final = '''    @invariant
+    def one_lamp(self) -> bool:
+        """At most one lamp burns."""
+        return len(self.on) <= 2
+
+'''
+
+CHANGES: Final[dict[str, tuple[Change, str]]] = {
+    # files
+    "a spec is deleted with its manifest": (
+        delete("house.py", "house.toml"),
+        "`leastSpecs` is 2",
+    ),
+    "a spec is deleted": (delete("house.py"), "`house.toml` is the manifest of no spec"),
+    "a spec is emptied": (write("house.py", ""), "`house.toml` is the manifest of no spec"),
+    "a manifest is deleted": (delete("house.toml"), "`house.py` has no manifest"),
+    "a manifest is emptied": (write("house.toml", ""), "the manifest has no `models`"),
+    "the folder's manifest is deleted": (
+        delete("modelcheck.toml"),
+        "nobody would miss a spec that is deleted with its manifest",
+    ),
+    "the folder's manifest is renamed": (
+        rename("modelcheck.toml", "modelchecks.toml"),
+        "nobody would miss a spec that is deleted with its manifest",
+    ),
+    "a spec is renamed": (rename("house.py", "home.py"), "`home.py` has no manifest"),
+    "a spec and its manifest get another suffix": (
+        all_of(rename("house.py", "house.py.orig"), rename("house.toml", "house.toml.orig")),
+        "`leastSpecs` is 2",
+    ),
+    "a spec is moved to a hidden folder": (
+        all_of(rename("house.py", ".old/house.py"), rename("house.toml", ".old/house.toml")),
+        "`leastSpecs` is 2",
+    ),
+    "a spec is there twice": (
+        all_of(copy("house.py", "home.py"), copy("house.toml", "home.toml")),
+        "`home.py`, `house.py` have the same text",
+    ),
+    "a spec is replaced by another": (
+        all_of(copy("room.py", "house.py"), copy("room.toml", "house.toml")),
+        "`house.py`, `type_bounds.py` have the same text",
+    ),
+    "a spec is added, and not counted": (
+        all_of(write("home.py", HOUSE.replace("House", "Home")), copy("house.toml", "home.toml")),
+        "write `leastSpecs = 3` and `leastRuns = 5`",
+    ),
+    # the folder's manifest
+    "more is left out": (
+        edit("modelcheck.toml", "leaveOut = []", 'leaveOut = ["house.*"]'),
+        "`leastSpecs` is 2",
+    ),
+    "more is left out, and less counted": (
+        write("modelcheck.toml", '[folder]\nleastSpecs = 1\nleastRuns = 3\nleaveOut = ["h*"]\n'),
+        "passed over `house.py`, `house.toml`: left out by",
+    ),
+    "less is counted": (
+        edit("modelcheck.toml", "leastRuns = 4", "leastRuns = 3"),
+        "write `leastRuns = 4`",
+    ),
+    "a key of the folder is misspelt": (
+        edit("modelcheck.toml", "leastRuns", "leastRun"),
+        "did you mean `leastRuns`?",
+    ),
+    # claims
+    "a claim is deleted": (edit("house.py", NOT_ALL, ""), "`House` has no claim `not_all`"),
+    "a claim is commented out": (
+        edit("house.py", NOT_ALL, "".join(f"# {each}\n" for each in NOT_ALL.splitlines())),
+        "`House` has no claim `not_all`",
+    ),
+    "a claim is deleted, in the manifest too": (
+        all_of(edit("house.py", NOT_ALL, ""), edit("house.toml", ', "not_all"', "")),
+        OTHER_CLAIMS,
+    ),
+    "a claim is renamed": (
+        edit("house.py", "def not_all", "def not_every"),
+        "`House` has no claim `not_all`",
+    ),
+    "a claim loses its mark": (edit("house.py", "    @invariant\n", ""), "`not_all`"),
+    "a claim gets another mark": (
+        all_of(
+            edit("house.py", "import action, invariant", "import action, cover"),
+            edit("house.py", "@invariant", "@cover"),
+        ),
+        "`House` has no claim `not_all`",
+    ),
+    "or True": (edit("house.py", LIT, f"{LIT} or True"), OTHER_CLAIMS),
+    "a premise that is never true": (
+        edit("house.py", LIT, "return len(self.on) < 2 or self.on != set(Lamp)"),
+        "no state puts `not_all` to the test",
+    ),
+    "a premise that is true more often": (
+        edit("house.py", "if len(self.on) == 0:", "if len(self.on) <= 1:"),
+        OTHER_CLAIMS,
+    ),
+    "a claim returns early": (
+        edit("house.py", "if len(self.on) == 0:", "if len(self.on) != 0:"),
+        OTHER_CLAIMS,
+    ),
+    ">= for ==": (edit("room.py", "self.on) == 1", "self.on) >= 1"), ROOMS_CLAIMS),
+    "a claim of the base class is overridden by a weaker one": (
+        edit("house.py", "    @invariant\n", f"{WEAKER}    @invariant\n"),
+        OTHER_CLAIMS,
+    ),
+    "a claim is weakened where it is inherited from": (
+        edit("room.py", "<= MOST", "<= MOST + 1"),
+        OTHER_CLAIMS,
+    ),
+    "two claims of one name": (
+        edit("house.py", NOT_ALL, f"{NOT_ALL}\n{NOT_ALL.replace(LIT, 'return True')}"),
+        "`not_all`",
+    ),
+    "a claim slips into another class": (
+        all_of(
+            edit("room.py", ONE_LAMP, ""),
+            edit("room.py", "class Room(Spec)", f"{ONE_LAMP}class Room(Spec)"),
+        ),
+        "`one_lamp`",
+    ),
+    "a claim slips into another method": (
+        edit("house.py", NOT_ALL, "".join(f"    {each}\n" for each in NOT_ALL.splitlines())),
+        "`not_all`",
+    ),
+    "a claim slips out of its class": (
+        edit("house.py", NOT_ALL, "".join(f"{each[4:]}\n" for each in NOT_ALL.splitlines())),
+        "`not_all`",
+    ),
+    "a claim is only for type checkers": (
+        all_of(
+            edit(
+                "house.py", "\n\nclass House", "from typing import TYPE_CHECKING\n\n\nclass House"
+            ),
+            edit(
+                "house.py",
+                NOT_ALL,
+                "    if TYPE_CHECKING:\n"
+                + "".join(f"    {each}\n" for each in NOT_ALL.splitlines()),
+            ),
+        ),
+        "`if TYPE_CHECKING:` is neither a field",
+    ),
+    "a claim is replaced after its class": (
+        write("house.py", f"{HOUSE}\n\nHouse.not_all = lambda self: True\n"),
+        "`not_all` is replaced or deleted after its class was made",
+    ),
+    "a claim is replaced by another one": (
+        write("house.py", f"{HOUSE}\n\nHouse.not_all = Room.one_lamp\n"),
+        "`not_all` is replaced or deleted after its class was made",
+    ),
+    "a claim is deleted after its class": (
+        write("house.py", f"{HOUSE}\n\ndel House.not_all\n"),
+        "`not_all` is replaced or deleted after its class was made",
+    ),
+    "a claim helps proofs only": (
+        edit("house.py", "@invariant", "@invariant(lemma=True)"),
+        OTHER_CLAIMS,
+    ),
+    "a constraint leaves states out": (
+        all_of(
+            edit("house.py", "import action,", "import action, constraint,"),
+            edit(
+                "house.py",
+                "    @invariant\n",
+                "    @constraint\n    def dark(self) -> bool:\n        return len(self.on) == 0\n\n"
+                "    @invariant\n",
+            ),
+        ),
+        'add `within = ["dark"]`',
+    ),
+    # what the claims use
+    "a constant is larger": (edit("limits.py", "MOST = 1", "MOST = 2"), ROOMS_CLAIMS),
+    "a constant is smaller": (edit("limits.py", "MOST = 1", "MOST = 0"), "`one_lamp`"),
+    "a sort is smaller": (edit("room.py", "size=2", "size=1"), "`distinctStates` is 3"),
+    "another constant is imported": (
+        edit("room.py", "import MOST", "import OTHER as MOST"),
+        ROOMS_CLAIMS,
+    ),
+    "an import is shadowed by a constant": (
+        edit("room.py", "\n\nclass Lamp", "\nMOST = 9\n\n\nclass Lamp"),
+        "`MOST`",
+    ),
+    "a module is shadowed by a package": (
+        write("limits/__init__.py", "MOST = 9\nOTHER = 1\n"),
+        ROOMS_CLAIMS,
+    ),
+    "a builtin is shadowed": (
+        edit(
+            "room.py",
+            "\n\nclass Lamp",
+            "\n\ndef len(_: set[Lamp]) -> int:\n    return 0\n\n\nclass Lamp",
+        ),
+        ROOMS_CLAIMS,
+    ),
+    # steps
+    "an action is deleted": (edit("room.py", OFF, ""), "`totalStates` is 9"),
+    "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates` is 12"),
+    "an action loses its mark": (
+        edit("house.py", "    @action\n", ""),
+        "`fail` is called by nothing",
+    ),
+    "a guard is False": (
+        edit("room.py", "require(len(self.on) == 0)", "require(len(self.on) < 0)"),
+        "the action `switch_on` is never taken",
+    ),
+    "a guard is False, and the action known to be dead": (
+        all_of(
+            edit(
+                "house.py", "self.on = set()", "require(len(self.on) > 2)\n        self.on = set()"
+            ),
+            edit("house.py", "import action, invariant", "import action, invariant, require"),
+            edit("house.toml", "untested", 'dead = ["fail"]\nuntested'),
+        ),
+        "`totalStates` is 12",
+    ),
+    # twins
+    "a twin is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no twin `Bright`"),
+    "a twin is deleted, in the manifest too": (
+        all_of(edit("room.py", BRIGHT, ""), edit("room.toml", TWIN, "")),
+        "`leastRuns` is 4",
+    ),
+    "a twin is deleted in the manifest": (
+        edit("room.toml", TWIN, ""),
+        "`Bright`",
+    ),
+    "a twin breaks nothing": (edit("room.py", 'breaks="one_lamp"', "breaks=()"), "`Bright`"),
+    "a twin is mended": (
+        edit("room.py", BRIGHT, BRIGHT.replace("self.on.add(lamp)", "self.on = {lamp}")),
+        "`one_lamp` stands under `violated`, and it holds",
+    ),
+    "a twin is renamed": (edit("room.py", "class Bright", "class Light"), "has no twin `Bright`"),
+    # the manifest of a spec
+    "a model is deleted": (edit("room.toml", LARGE, ""), "`leastRuns` is 4"),
+    "a model is slow": (
+        edit("room.toml", LARGE, LARGE.replace("fast", "slow")),
+        "`leastRuns` is 4",
+    ),
+    "a model is smaller": (edit("room.toml", "Lamp = 3", "Lamp = 2"), "`distinctStates` is 4"),
+    "a model is that of another": (
+        edit(
+            "room.toml",
+            LARGE,
+            part(ROOM_MANIFEST, "[models.default]", "[models.default.twins").replace(
+                "default", "large"
+            ),
+        ),
+        "the model `large` of `room.toml` has the parameters of `default`",
+    ),
+    "a result is another": (
+        edit("room.toml", '"success"', '"safety failure"'),
+        '`result` is "safety failure"',
+    ),
+    "a claim is not listed": (edit("house.toml", ', "not_all"', ""), "the claim `not_all` holds"),
+    "a key is misspelt": (edit("house.toml", "untested", "untestd"), "did you mean `untested`?"),
+    "the key of the claims is misspelt": (edit("house.toml", "claims", "claim"), "`claims`?"),
+    "what is untested is no longer looked at": (
+        edit("house.toml", "untested = []\n", ""),
+        "write `untested = []`",
+    ),
+    "what is claimed is no longer looked at": (
+        edit("house.toml", part(HOUSE_MANIFEST, "claims", "[models"), ""),
+        'write `claims = ""` at the top of `house.toml`',
+    ),
+    # merges
+    "a conflict in a spec": (merged("house.py", "    @invariant\n"), "house.py:"),
+    "a conflict in a module": (merged("limits.py", "MOST = 1\n"), "limits.py:"),
+    "a conflict in a manifest": (merged("house.toml", "stateDepth = 1\n"), "house.toml:"),
+    "a conflict in the folder's manifest": (
+        merged("modelcheck.toml", "leastRuns = 4\n"),
+        "modelcheck.toml:",
+    ),
+    "both sides of a conflict": (
+        edit("house.toml", "stateDepth = 1\n", "stateDepth = 1\nstateDepth = 1\n"),
+        "house.toml:",
+    ),
+}
+
+
+@pytest.fixture
+def specs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.chdir(tmp_path)
+    for name, text in FILES.items():
+        write(name, text)(tmp_path)
+    return Path()
+
+
+@pytest.mark.parametrize("name", CHANGES)
+def test_what_a_careless_change_loses_is_said(
+    name: str, specs: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    change, sentence = CHANGES[name]
+    change(specs)
+    code = gate(specs)
+    captured = capsys.readouterr()
+    text = captured.err + captured.out
+    said = text if code else "".join(part(text, "note: ").splitlines(keepends=True))
+    assert sentence in said, text
+
+
+HARMLESS: Final[dict[str, Change]] = {
+    "nothing": all_of(),
+    "the ends of lines": lambda folder: [
+        (folder / name).write_bytes(text.replace("\n", "\r\n").encode())
+        for name, text in FILES.items()
+    ],
+    "a byte-order mark": lambda folder: [
+        (folder / name).write_text(text, encoding="utf-8-sig") for name, text in FILES.items()
+    ],
+    "a comment": edit(
+        "house.py", "        if len(self.on) == 0:", "        # dark\n        if len(self.on) == 0:"
+    ),
+    "the order of methods": all_of(
+        edit("house.py", FAIL, ""), edit("house.py", NOT_ALL, f"{NOT_ALL}\n{FAIL}")
+    ),
+}
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_a_change_that_loses_nothing_is_green_without_a_note(
+    name: str, specs: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    HARMLESS[name](specs)
+    assert gate(specs) == 0, capsys.readouterr()
+    captured = capsys.readouterr()
+    assert captured.err == ""

@@ -1,0 +1,317 @@
+"""`mc gate --write`: manifests made from what is found, and brief ones."""
+
+from __future__ import annotations
+
+import sys
+import tomllib
+from pathlib import Path
+
+import pytest
+from support.sample_specs import CLAIMED, MANIFEST, SPEC, changed, write_room
+
+from modelcheck.cli.main import run
+
+
+def write(path: Path, *words: str) -> int:
+    """Write manifests in this process."""
+    return run(["gate", str(path), "--workers", "1", "--write", *words])
+
+
+def gate(path: Path) -> int:
+    """Run the gate in this process."""
+    return run(["gate", str(path), "--workers", "1"])
+
+
+def test_a_spec_gets_a_manifest_that_the_gate_accepts(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, manifest=None)
+    assert write(path, "--yes") == 0
+    assert "+covers = { light = 1 }" in capsys.readouterr().out
+    text = path.with_suffix(".toml").read_text(encoding="utf-8")
+    by_hand = CLAIMED[: CLAIMED.index("[models.large]")]  # a person wrote the slow model as well
+    head, twin = by_hand.split("[models.default.twins.Bright]")
+    expected = [*head.split("\n"), *twin.replace("untested = []\n", "").split("\n")]
+    kept = [line for line in text.split("\n") if line != "[models.default.twins.Bright]"]
+    assert sorted(filter(None, kept)) == sorted(filter(None, expected))
+    assert gate(path) == 0
+    assert write(path) == 0
+    assert capsys.readouterr().out.endswith("every manifest says what is found\n")
+
+
+def test_what_is_there_keeps_its_comments_and_its_order(tmp_path: Path) -> None:
+    text = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7  # as we thought")
+    text = changed(text, 'holds = ["one_lamp"]', "holds = [\n    # lamps\n    'gone',\n]")
+    path = write_room(tmp_path, manifest=f"# The room.\n{text}")
+    assert write(path, "--yes") == 0
+    now = changed(MANIFEST, "stateDepth = 1", "stateDepth = 1  # as we thought")
+    now = changed(now, 'holds = ["one_lamp"]', 'holds = [\n    # lamps\n    "one_lamp",\n]')
+    assert path.with_suffix(".toml").read_text(encoding="utf-8") == f"# The room.\n{now}"
+    assert gate(path) == 0
+
+
+def test_nothing_is_written_that_nobody_has_agreed_to(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    text = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7")
+    path = write_room(tmp_path, manifest=text)
+    assert write(path) == 14
+    said = capsys.readouterr()
+    assert "-stateDepth = 7\n+stateDepth = 1\n" in said.out
+    assert said.err == "note: nothing is written: `--yes` writes 1 manifest\n"
+    assert path.with_suffix(".toml").read_text(encoding="utf-8") == text
+
+
+def test_a_twin_that_is_gone_leaves_the_manifest(tmp_path: Path) -> None:
+    path = write_room(tmp_path, SPEC[: SPEC.index("@variant(")])
+    assert write(path, "--yes") == 0
+    assert "Bright" not in path.with_suffix(".toml").read_text(encoding="utf-8")
+    assert gate(path) == 0
+
+
+def test_a_refused_spec_keeps_its_manifest(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, changed(SPEC, "self.on.add(lamp)", "self.off.add(lamp)"))
+    assert write(path, "--yes") == 150
+    assert "`off` is not a field" in capsys.readouterr().err
+    assert path.with_suffix(".toml").read_text(encoding="utf-8") == MANIFEST
+
+
+JAMS = """        require(lamp not in self.on)
+        self.on.add(lamp)
+
+    @action
+    def switch_off(self, lamp: Lamp) -> None:
+        require(len(self.on) == 0)
+        self.on.discard(lamp)
+"""
+
+
+@pytest.mark.parametrize("manifest", [None, MANIFEST, 'holds = ["one_lamp"]'])
+def test_no_manifest_is_made_of_a_twin_that_breaks_what_it_does_not_declare(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], manifest: str | None
+) -> None:
+    jams = f"{SPEC[: SPEC.rindex('        self.on.add(lamp)')]}{JAMS}"
+    path = write_room(tmp_path, jams, manifest)
+    for _ in range(2):  # the second time, the verdict is known
+        assert write(path, "--yes") == 14
+        said = "`Bright` violates `one_lamp`, `deadlock`, and its `breaks` names `one_lamp`"
+        assert said in capsys.readouterr().err
+    assert path.with_suffix(".toml").exists() == (manifest is not None)
+    write_room(tmp_path, changed(jams, '"one_lamp"', '("one_lamp", "deadlock")'), manifest)
+    assert write(path, "--yes") == 0
+    assert gate(path) == 0
+
+
+def test_names_in_any_script_and_folders_with_blanks_are_written(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    folder = tmp_path / "meine Räume"
+    folder.mkdir()
+    spec = SPEC.replace("one_lamp", "eine_lampe_日本").replace("Bright", "Grell_é")
+    path = write_room(folder, spec, manifest=None)
+    assert gate(path) == 2
+    assert f"`mc gate '{path}' --write`" in capsys.readouterr().err
+    assert write(path, "--yes") == 0
+    assert '[models.default.twins."Grell_é"]' in path.with_suffix(".toml").read_text("utf-8")
+    assert gate(path) == 0
+
+
+DARK = """    @invariant
+    def dark(self) -> bool:
+        return len(self.on) < 2
+"""
+BRIEF = 'holds = ["one_lamp"]\n'
+
+
+@pytest.mark.parametrize("text", [BRIEF, f"[models.default]\n{BRIEF}"])
+def test_a_manifest_may_say_only_what_holds(tmp_path: Path, text: str) -> None:
+    path = write_room(tmp_path, manifest=text)
+    assert gate(path) == 0  # the twin breaks what it declares
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "sentence"),
+    [
+        ("len(self.on) <= 1", "len(self.on) <= 0", "it is violated after 1 step"),
+        ("    @cover", f"{DARK}\n    @cover", "the claim `dark` holds"),
+        ("return len(self.on) == 1", "return len(self.on) == 2", "`light` is not reached"),
+        ("        self.on.add(lamp)\n\n    @action", "        self.on = set()\n\n    @action",
+         "`light` is not reached"),
+        ("def switch_on(self, lamp: Lamp) -> None:\n        self.on.add(lamp)\n",
+         "def switch_off(self, lamp: Lamp) -> None:\n        self.on = set()\n",
+         "`Bright` violates nothing, and its `breaks` names `one_lamp`"),
+    ],
+)  # fmt: skip
+def test_a_brief_manifest_sees_what_its_claims_lose(
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+    before: str,
+    after: str,
+    sentence: str,
+) -> None:
+    path = write_room(tmp_path, changed(SPEC, before, after), BRIEF)
+    assert gate(path) == 14
+    assert sentence in capsys.readouterr().err
+
+
+def test_a_brief_manifest_stays_brief(tmp_path: Path) -> None:
+    path = write_room(tmp_path, manifest='holds = ["gone"]  # all of them\n')
+    assert write(path, "--yes") == 0
+    assert path.with_suffix(".toml").read_text(encoding="utf-8") == (
+        'holds = ["one_lamp"]  # all of them\n'
+    )
+    assert gate(path) == 0
+
+
+def test_pages_say_what_holds_as_long_as_it_is_so(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    folder = tmp_path / "house"
+    folder.mkdir()
+    path = write_room(folder)
+    text = '[folder]\nleastSpecs = 1\nleastRuns = 1  # at least\npages = "../verified"\n'
+    (folder / "modelcheck.toml").write_text(text, encoding="utf-8")
+    assert gate(folder) == 14
+    assert "verified.md` is not what the gate has found" in capsys.readouterr().err
+    assert write(folder, "--yes") == 0
+    assert "leastRuns = 2  # at least\n" in (folder / "modelcheck.toml").read_text()
+    page = (tmp_path / "verified.md").read_text(encoding="utf-8")
+    assert "| `one_lamp` | At most one lamp burns. | everywhere |" in page
+    assert "| `Bright` | Switch on whatever else is on. | `one_lamp` |" in page
+    assert "<td>Switch on whatever else is on.</td>" in (tmp_path / "verified.html").read_text()
+    assert gate(folder) == 0
+    write_room(folder, changed(SPEC, "At most one lamp burns.", "There is little light."))
+    assert gate(path) == 0  # pages are about whole folders
+    assert gate(folder) == 14
+
+
+def test_pages_have_all_specs_where_some_verdicts_were_known(tmp_path: Path) -> None:
+    folder = tmp_path / "house"
+    folder.mkdir()
+    (folder / "modelcheck.toml").write_text('[folder]\npages = "verified"\n', encoding="utf-8")
+    write_room(folder, manifest=changed(MANIFEST, "stateDepth = 1", "stateDepth = 7"))
+    (folder / "room.py").rename(folder / "attic.py")
+    (folder / "room.toml").rename(folder / "attic.toml")
+    write_room(folder)
+    assert gate(folder) == 14  # in the attic, only the twin is as declared
+    assert write(folder, "--yes") == 0
+    assert gate(folder) == 0
+
+
+HEAD = '[models.default]\nholds = ["one_lamp"]\n'
+COUNTS = 'time = "fast", result = "success", distinctStates = 1, totalStates = 1, stateDepth = 1'
+FULL = f"{COUNTS}, holds = []".split(", ")
+DEFAULT_ONLY = MANIFEST[: MANIFEST.index("\n[models.large]")]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{HEAD}\n[models.default.covers]\nlight = 1\n",
+        f"{HEAD}covers.light = 1\n",
+        f'{HEAD}"covers" = {{ "light" = 1 }}',
+    ],
+)
+def test_a_correct_manifest_is_left_alone_in_any_toml_notation(tmp_path: Path, text: str) -> None:
+    path = write_room(tmp_path, manifest=text)
+    assert write(path) == 0
+    path.with_suffix(".toml").write_text(changed(text, "= 1", "= 5"), encoding="utf-8")
+    assert write(path, "--yes") == 0
+    assert path.with_suffix(".toml").read_text(encoding="utf-8").rstrip() == text.rstrip()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "\n".join(f"models.default.{each}" for each in FULL),
+        "[models]\n" + "\n".join(f"default.{each}" for each in FULL),
+        f"[models]\ndefault = {{ {', '.join(FULL)} }}",
+        f"models = {{ default = {{ {', '.join(FULL)} }} }}",
+        "[models.default.covers]\ngone = 1\n[models.default]\n" + "\n".join(FULL),
+        "[models.default]\ncovers.gone = 1\ncovers.lost = 2\n" + "\n".join(FULL),
+        "\n".join(f"models.default.{each}" for each in ["covers.a = 1", "covers.b = 2", *FULL]),
+        "[models.default]\ntwins = {}\n" + "\n".join(FULL),
+        DEFAULT_ONLY.replace("Bright", "Gone"),
+    ],
+)
+def test_a_stale_manifest_is_updated_in_any_toml_notation(tmp_path: Path, text: str) -> None:
+    path = write_room(tmp_path, manifest=f"# Kept.\n{text}  # Kept too.")
+    assert write(path, "--yes") == 0
+    written = path.with_suffix(".toml").read_text(encoding="utf-8")
+    assert tomllib.loads(written) == tomllib.loads(DEFAULT_ONLY)
+    assert written.startswith("# Kept.\n")
+    assert "Gone" in text or "# Kept too." in written
+    assert gate(path) == 0
+
+
+def test_a_comment_above_a_table_stays_above_that_table(tmp_path: Path) -> None:
+    right = changed(MANIFEST, "[models.large]", "# Takes an hour.\n[models.large]")
+    stale = changed(right, "covers = { light = 1 }\n", "")
+    stale = changed(stale, "[models.default.twins.Bright]", "[models.default.twins.Gone]")
+    path = write_room(tmp_path, manifest=stale)
+    assert write(path, "--yes") == 0
+    assert path.with_suffix(".toml").read_text(encoding="utf-8") == right
+
+
+@pytest.mark.parametrize(
+    ("before", "edited"),
+    [(BRIEF.replace("one", "no"), "# Mine.\n"), (None, BRIEF), ("holds = []", None)],
+)
+def test_an_edit_made_while_the_prompt_waits_is_kept(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    before: str | None,
+    edited: str | None,
+) -> None:
+    path = write_room(tmp_path, manifest=before)
+    manifest = path.with_suffix(".toml")
+
+    def edit_and_confirm(*_: object, **__: object) -> bool:
+        if edited is None:
+            manifest.unlink()
+        else:
+            manifest.write_text(edited, encoding="utf-8")
+        return True
+
+    monkeypatch.setattr(sys.stdin, "isatty", lambda: True)
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    monkeypatch.setattr("click.confirm", edit_and_confirm)
+    assert write(path) == 2
+    assert "room.toml`, which has changed since it was read" in capsys.readouterr().err
+    assert (manifest.read_text(encoding="utf-8") if manifest.exists() else None) == edited
+
+
+def test_recording_a_violation_of_the_spec_itself_gives_a_warning(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, manifest=None)
+    assert write(path, "--yes") == 0
+    assert capsys.readouterr().err == ""  # only the variant is violated
+    write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), None)
+    for words, code in [((), 14), (("--yes",), 0)]:
+        assert write(path, *words) == code
+        said = capsys.readouterr().err
+        assert "::Room (default) violates `one_lamp`, and it is not a variant" in said
+        assert "records this as the expected result" in said
+    assert write(path) == 0
+    assert capsys.readouterr().err == ""  # it is declared by now
+
+
+def test_dropping_a_violated_claim_from_a_brief_manifest_gives_a_warning(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), BRIEF)
+    assert write(path, "--yes") == 0
+    said = capsys.readouterr().err
+    assert "violates `one_lamp`, and it is not a variant: the gate keeps failing" in said
+    assert gate(path) == 14
+
+
+def test_a_new_table_has_one_blank_line_above_it(tmp_path: Path) -> None:
+    path = write_room(tmp_path, manifest=None)
+    assert write(path, "--yes") == 0
+    text = path.with_suffix(".toml").read_text(encoding="utf-8")
+    assert (text.count("\n\n["), text.count("\n\n\n")) == (2, 0)

@@ -1,0 +1,256 @@
+"""No limit turns a failing command green, wherever it cuts the work.
+
+Every spec here fails, and only at the end of its search.  Time, memory and Ctrl-C are injected at
+the n-th point where the checker polls its limits, so no test depends on a clock.
+"""
+
+from __future__ import annotations
+
+import json
+import signal
+import time
+
+import pytest
+from support.thoroughness import examples
+
+from modelcheck.cli.main import run
+from modelcheck.explicit import limits
+from modelcheck.symbolic.smt import cancellation, solver
+
+SPEC = """
+from modelcheck.lang import *
+
+class Worker(Symmetric, size=3): ...
+
+class Everybody(Spec):
+    done: set[Worker]
+
+    @init
+    def start(self) -> None:
+        self.done = set()
+
+    @action(fair="weak")
+    def work(self, w: Worker) -> None:
+        require(w not in self.done)
+        self.done.add(w)
+
+    @final
+    def over(self) -> bool:
+        return len(self.done) == len(Worker)
+
+    @invariant
+    def any_number(self) -> bool:
+        return len(self.done) <= len(Worker)
+
+class Underspecified(Everybody):
+    @action
+    def work(self, w: Worker) -> None:
+        require(len(self.done) < 3 and (w not in self.done or len(self.done) > 1))
+        self.done.add(w)
+
+    @action
+    def restart(self) -> None:
+        require(len(self.done) == 3)
+        self.done = set()
+
+class Unsafe(Everybody):
+    @invariant
+    def wrong(self) -> bool:
+        return len(self.done) < 3
+
+class Lazy(Everybody):
+    @action(fair="weak")
+    def work(self, w: Worker) -> None:
+        require(w not in self.done and len(self.done) < 2)
+        self.done.add(w)
+
+    @final
+    def over(self) -> bool:
+        return len(self.done) >= 2
+
+class Starving(Lazy):
+    @temporal
+    def wrong(self) -> Formula:
+        return eventually(lambda: len(self.done) == 3)
+
+class Unfair(Lazy):
+    @refines(Everybody, fair=True)
+    def wrong(self, abstract: Everybody) -> None:
+        abstract.done = self.done.copy()
+"""
+
+# The variant violates `wrong` too, without declaring it.
+WITH_VARIANT = """
+from modelcheck.lang import *
+
+class Worker(Symmetric, size=3): ...
+
+class Finishes(Spec):
+    done: set[Worker]
+
+    @init
+    def start(self) -> None:
+        self.done = set()
+
+    @action(fair="weak")
+    def work(self, w: Worker) -> None:
+        self.done.add(w)
+
+    @invariant
+    def any_number(self) -> bool:
+        return len(self.done) <= len(Worker)
+
+@variant(breaks="nobody")
+class Undeclared(Finishes):
+    @action(fair="weak")
+    def work(self, w: Worker) -> None:
+        self.done.add(w)
+        if len(self.done) == 3:
+            self.done = set()
+
+    @invariant
+    def nobody(self) -> bool:
+        return not self.done
+
+    @temporal
+    def wrong(self) -> Formula:
+        return eventually(lambda: len(self.done) == 3)
+"""
+
+ENGINES = ("--engine python", "--workers 1", "--workers 1 --symmetry off")
+COMMANDS = [
+    *(f"check s.py::{c} {e}" for c in ("Unsafe", "Starving", "Unfair") for e in ENGINES),
+    *(f"check v.py --variant all {e}" for e in ENGINES),
+    "bmc s.py::Unsafe",
+    "bmc s.py::Starving",
+    "bmc v.py --variant all",
+    "prove s.py::Unsafe",
+    "prove s.py::Unsafe --find",
+    "prove s.py::Unsafe --for-all Worker",
+    "simulate s.py::Unsafe --runs 5 --seed 1",
+    "sweep s.py::Starving -p Worker=3..4 --workers 1",
+    "sweep s.py::Unfair -p Worker=3..4 --workers 1",
+    "mutate s.py::Underspecified --workers 1 --floor 100",
+    "mutate s.py::Unsafe --workers 1",
+    "gate v.py --fresh --workers 1",
+]
+MOST_CUTS = examples(5, 100)
+
+
+@pytest.fixture(autouse=True)
+def _specs(tmp_path, monkeypatch):
+    (tmp_path / "s.py").write_text(SPEC)
+    (tmp_path / "v.py").write_text(WITH_VARIANT)
+    (tmp_path / "v.toml").write_text('holds = ["any_number"]\n')
+    monkeypatch.chdir(tmp_path)
+
+
+class Cutter:
+    """Count the polls of the limits, and exhaust one limit at poll number `at`."""
+
+    def __init__(self, monkeypatch):
+        self.reset(None, None)
+        monotonic = time.monotonic
+        monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1e6 * self.is_over("time"))
+        for module in (limits, cancellation):
+            monkeypatch.setattr(module, "own_bytes", lambda: self.is_over("memory") << 50)
+        for owner, name in ((limits.LimitMonitor, "reached"), (solver.Deadline, "tick")):
+            monkeypatch.setattr(owner, name, self._polling(getattr(owner, name)))
+        monkeypatch.setattr(limits, "run_with_watchdog", self._watched)
+
+    def reset(self, limit, at):
+        self.limit, self.at, self.polls, self.phases = limit, at, 0, []
+
+    def is_over(self, limit):
+        return limit == self.limit and self.polls >= self.at
+
+    def _poll(self):
+        self.polls += 1
+        if self.limit == "interrupt" and self.polls == self.at:
+            signal.raise_signal(signal.SIGINT)
+
+    def _polling(self, method):
+        def poll(*arguments):
+            self._poll()
+            return method(*arguments)
+
+        return poll
+
+    def _watched(self, work, look):
+        self._poll()
+        self.phases.append(self.polls)
+        if (error := look()) is not None:
+            raise error
+        return work()
+
+
+def spread(points):
+    """Return evenly spaced points, the last one among them."""
+    return points[:: -(len(points) // MOST_CUTS + 1)]
+
+
+def assert_not_green(command, capsys):
+    code = run([*command.split(), "--report", "json"])
+    output = capsys.readouterr()
+    assert code in {12, 13, 14, 20}, f"{command}\n{output.out}{output.err}"
+    for line in output.out.splitlines():
+        for claim in json.loads(line).get("properties", ()):
+            assert claim["name"] != "wrong" or claim["verdict"] in {"violated", "inconclusive"}
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_no_limit_on_states_or_depth_makes_a_failing_command_green(command, capsys):
+    name = command.split()[0]
+    limits = [] if name in {"prove", "simulate"} else [f"--max-depth {n}" for n in range(1, 4)]
+    if name in {"check", "sweep", "mutate", "gate"}:
+        limits += [f"--max-states {n}" for n in range(1, 8)]
+    for limit in ["", *limits]:
+        assert_not_green(f"{command} {limit}", capsys)
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_green(
+    command, capsys, monkeypatch
+):
+    command += " --time 1000" + " --memory 1000G" * (not command.startswith("simulate"))
+    cutter = Cutter(monkeypatch)
+    assert_not_green(command, capsys)
+    points = {*spread(range(1, cutter.polls + 1)), *spread(cutter.phases)}
+    assert len(points) > 1
+    for limit in ("time", "memory", "interrupt"):
+        for at in sorted(points):
+            cutter.reset(limit, at)
+            assert_not_green(command, capsys)
+
+
+def test_a_fair_refinement_is_inconclusive_when_the_search_without_symmetry_is_cut(capsys):
+    assert run(["check", "s.py::Unfair", "--workers", "1", "--max-states", "5"]) == 20
+    report = " ".join(capsys.readouterr().out.split())
+    assert "inconclusive wrong" in report
+    assert "all 5 states" not in report
+    assert "liveness check incomplete after 5 states: the limit on states came first" in report
+
+
+def test_mutate_reports_an_interrupt_instead_of_a_lower_score(capsys, monkeypatch):
+    command = ["mutate", "s.py::Everybody", "--workers", "1"]
+    cutter = Cutter(monkeypatch)
+    assert run(command) == 0
+    capsys.readouterr()
+    for at in spread(range(1, cutter.polls + 1)):
+        cutter.reset("interrupt", at)
+        assert run(command) == 20
+        output = capsys.readouterr()
+        assert "interrupted" in output.err
+        assert "score" not in output.out
+
+
+def test_mutate_is_inconclusive_when_a_limit_ends_the_check_of_the_spec_itself(capsys):
+    assert run(["mutate", "s.py::Unsafe", "--workers", "1", "--max-depth", "2"]) == 20
+    assert "itself is incomplete" in capsys.readouterr().err
+
+
+def test_mutate_says_that_the_spec_itself_is_violated(capsys):
+    assert run(["mutate", "s.py::Unsafe", "--workers", "1"]) == 12
+    output = capsys.readouterr()
+    assert "the spec itself violates `wrong`" in output.err
+    assert "score" not in output.out

@@ -1,0 +1,89 @@
+"""Folders that are gone, files that the system has no more of, names that nobody expects."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from support.sample_specs import MANIFEST, write_room
+
+from modelcheck.cli.main import run
+
+MC = str(Path(sys.executable).with_name("mc"))
+
+
+def in_shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
+    words = ["/bin/sh", "-c", command]
+    return subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize("call", ["check room.py --json", "gate --json", "check ../room.py --json"])
+def test_a_working_folder_that_is_gone_is_said(call: str, tmp_path: Path) -> None:
+    write_room(tmp_path)
+    found = in_shell(f"mkdir gone; cd gone; rmdir ../gone; {shlex.quote(MC)} {call}", tmp_path)
+    assert found.returncode == 2
+    assert "Traceback" not in found.stderr
+    assert json.loads(found.stdout)["reason"] == "refused"
+
+
+def test_a_spec_is_found_by_its_full_path_wherever_the_call_is_made(tmp_path: Path) -> None:
+    room = shlex.quote(str(write_room(tmp_path)))
+    call = f"{shlex.quote(MC)} check {room}"
+    assert in_shell(f"mkdir gone; cd gone; rmdir ../gone; {call}", tmp_path).returncode == 0
+
+
+@pytest.mark.parametrize("call", ["check .", "gate room.py --workers 2"])
+def test_a_few_open_files_are_enough(call: str, tmp_path: Path) -> None:
+    write_room(tmp_path)
+    found = in_shell(f"ulimit -n 8; exec {shlex.quote(MC)} {call}", tmp_path)
+    assert (found.returncode, found.stderr) == (0, "")
+
+
+def test_a_summary_that_cannot_be_written_changes_no_result(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "none" / "summary.md"))
+    room = write_room(tmp_path)
+    assert run(["gate", str(room), "--workers", "1", "--report", "github"]) == 0
+    (note,) = capsys.readouterr().err.splitlines()
+    assert note.startswith("note: the summary of the job cannot be written to ")
+
+
+def test_names_stay_on_their_lines(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    large = '[models."a\\nlarge\\u001b[2J"]'
+    write_room(tmp_path, manifest=MANIFEST.replace("[models.large]", large))
+    Path("room.py").rename("a\nroom\x1b[2J.py")
+    Path("room.toml").rename("a\nroom\x1b[2J.toml")
+    assert run(["gate", ".", "--all", "--workers", "1", "--fresh"]) == 0
+    _, file, *rows, _, _ = capsys.readouterr().out.splitlines()
+    assert file == "a\\nroom\\x1b[2J.py"
+    assert [row.split()[1] for row in rows] == ["default", "default", "a\\nlarge\\x1b[2J"]
+    assert run(["check", "."]) == 0
+    assert capsys.readouterr().out == "a\\nroom\\x1b[2J.py::Room: holds\n"
+    assert run(["check", "a\nroom\x1b[2J.py", "-p", "None=1"]) == 2
+    assert "\x1b" not in capsys.readouterr().err
+
+
+def test_standard_output_by_its_name_is_added_to(tmp_path: Path) -> None:
+    write_room(tmp_path)
+    log = tmp_path / "all.log"
+    log.write_text("before\n", encoding="utf-8")
+    call = f"{shlex.quote(MC)} check room.py --report json -o /dev/stdout >> all.log"
+    assert in_shell(call, tmp_path).returncode == 0
+    before, report = log.read_text(encoding="utf-8").splitlines()
+    assert (before, json.loads(report)["verdict"]) == ("before", "holds")
+
+
+def test_a_pipe_gets_one_report_and_no_other_text(tmp_path: Path) -> None:
+    write_room(tmp_path)
+    call = f"mkfifo pipe; cat pipe > read & {shlex.quote(MC)} check room.py --json -o pipe; wait"
+    found = in_shell(call, tmp_path)
+    assert found.returncode == 0
+    assert (tmp_path / "read").read_text(encoding="utf-8") == found.stdout

@@ -1,0 +1,168 @@
+"""Ctrl-C ends every command with what was found until then, at whatever moment it comes."""
+
+from __future__ import annotations
+
+import signal
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from types import FrameType
+
+import pexpect
+import pytest
+
+from modelcheck.cli.main import run
+
+ROOT = Path(__file__).parents[3]
+RING = """\
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from annotated_types import Interval
+
+from modelcheck.lang import Spec, action, init, invariant
+
+N: Final[int] = 4
+
+
+class Ring(Spec):
+    token: Annotated[int, Interval(ge=0, le=9)]
+
+    @init
+    def start(self) -> None:
+        self.token = 0
+
+    @action
+    def pass_on(self) -> None:
+        self.token = (self.token + 1) % 10
+
+    @invariant
+    def small(self) -> bool:
+        return self.token < 6 + N
+"""
+
+
+@pytest.fixture
+def ring(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
+    path = tmp_path / "ring.py"
+    path.write_text(RING, encoding="utf-8")
+    monkeypatch.setenv("MODELCHECK_CACHE", "")
+    yield str(path)
+    sys.setprofile(None)
+
+
+def calls_of(words: list[str], interrupted_at: int = 0) -> int:
+    """Run `mc`, with Ctrl-C at a call of a function, if any; count the calls until then."""
+    calls = 0
+
+    def count(frame: FrameType, event: str, arg: object) -> None:  # noqa: ARG001  # Python's signature
+        nonlocal calls
+        calls += 1
+        if calls == interrupted_at:
+            sys.setprofile(None)
+            signal.raise_signal(signal.SIGINT)
+
+    sys.setprofile(count)
+    try:
+        run(words)
+    finally:
+        sys.setprofile(None)
+    return calls
+
+
+# Where Python lists a folder at that moment, it says that it did not come to the end.
+@pytest.mark.filterwarnings("ignore:unclosed scandir iterator:ResourceWarning")
+# And where it ends a generator that was left early, it drops the exception: the interrupt is noted.
+@pytest.mark.filterwarnings(
+    "ignore:Exception ignored in. <generator:pytest.PytestUnraisableExceptionWarning"
+)
+@pytest.mark.parametrize(
+    "words",
+    [
+        lambda ring: ["check", ring, "--engine", "python"],
+        lambda ring: ["check", ring],
+        lambda ring: ["simulate", ring, "--runs", "20"],
+        lambda ring: ["sweep", ring, "-p", "N=4..5", "--engine", "python"],
+        lambda ring: ["prove", ring],
+        lambda ring: ["bmc", ring],
+    ],
+    ids=["python", "native", "simulate", "sweep", "prove", "bmc"],
+)
+def test_an_interrupt_at_any_call_is_told(
+    ring: str, words: Callable[[str], list[str]], capsys: pytest.CaptureFixture[str]
+) -> None:
+    called = words(ring)
+    for _ in range(3):  # what is loaded or looked at once is not counted
+        run(called)
+    calls = calls_of(called)
+    capsys.readouterr()
+    for part in (0.1, 0.35, 0.6, 0.85):
+        calls_of(called, interrupted_at=int(calls * part))
+        shown = capsys.readouterr()
+        assert "interrupted" in shown.out + shown.err, part
+
+
+HOLES = """\
+from typing import Annotated
+
+from annotated_types import Interval
+
+from modelcheck.lang import Ordered, Spec, action, init, invariant
+
+
+class Pigeon(Ordered, size=13):
+    pass
+
+
+class Holes(Spec):
+    hole: dict[Pigeon, Annotated[int, Interval(ge=0, le=11)]]
+
+    @init
+    def start(self) -> None:
+        self.hole = {each: 0 for each in Pigeon}
+
+    @action
+    def move(self, who: Pigeon) -> None:
+        self.hole[who] = (self.hole[who] + 1) % 12
+
+    @invariant
+    def some_meet(self) -> bool:
+        return any(self.hole[a] == self.hole[b] for a in Pigeon for b in Pigeon if a < b)
+"""
+"""Its formulas are soon made, and no solver comes to an end with them."""
+
+
+@pytest.mark.parametrize(
+    ("after_s", "words"),
+    [
+        (0.0, ["specs/isis.py", "-p", "Receiver=3"]),
+        (0.4, ["specs/isis.py", "-p", "Receiver=3"]),  # while formulas are made
+        (1.2, ["holes.py"]),  # while z3 looks for an answer
+    ],
+)
+def test_an_interrupt_of_a_long_proof_ends_it(
+    after_s: float, words: list[str], tmp_path: Path
+) -> None:
+    (tmp_path / "specs").symlink_to(ROOT / "specs")
+    (tmp_path / "holes.py").write_text(HOLES, encoding="utf-8")
+    program = (
+        "import sys, modelcheck.cli.main as mc\n"
+        "class Telling:\n"
+        "    def find_spec(self, name, *_):\n"
+        "        if name == 'click': print('begun', flush=True)\n"
+        "sys.meta_path.insert(0, Telling())\n"
+        "mc.main()\n"
+    )
+    command = ["-c", program, "prove", *words]
+    child: pexpect.spawn[str] = pexpect.spawn(
+        sys.executable, command, cwd=str(tmp_path), encoding="utf-8", timeout=120
+    )
+    child.expect("begun")
+    with pytest.raises(pexpect.TIMEOUT):
+        child.expect("proved", timeout=after_s)
+    child.kill(signal.SIGINT)
+    child.expect("interrupted")
+    child.expect(pexpect.EOF)
+    child.close()
+    assert child.exitstatus == 20

@@ -1,0 +1,192 @@
+"""`--report html`: one file that a browser shows, whatever stands in the spec."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+from html.parser import HTMLParser
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+from support.sample_specs import FEW, SPEC, write_room
+from support.special_text import HOSTILE, VISIBLE
+
+from modelcheck.cli.main import run
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser, Page
+
+SPECS = Path(__file__).parents[3] / "specs"
+
+
+@pytest.fixture(autouse=True)
+def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    write_room(tmp_path)
+    text = SPEC.replace("At most one lamp burns.", HOSTILE).replace(
+        "Switch a lamp on in the dark.", HOSTILE
+    )
+    assert text.count(HOSTILE) == 2
+    Path("hostile.py").write_text(text, encoding="utf-8")
+
+
+class Elements(HTMLParser):
+    """Counts the elements of a page, and keeps what its attributes name."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__()
+        self.tags: list[str] = []
+        self.attributes: list[tuple[str, str | None]] = []
+        self.feed(text)
+        self.close()
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        self.tags.append(tag)
+        self.attributes += attrs
+
+
+def page(words: str, code: int = 12) -> str:
+    assert run([*words.split(), "--report", "html", "-o", "run.html"]) == code
+    return Path("run.html").read_text(encoding="utf-8")
+
+
+def test_what_a_spec_says_adds_no_element_to_the_page() -> None:
+    plain = Elements(page("check room.py::Bright"))
+    hostile = Elements(page("check hostile.py::Bright"))
+    assert hostile.tags == plain.tags
+    assert not [name for name, _ in hostile.attributes if name.startswith("on")]
+
+
+def test_the_page_needs_no_network() -> None:
+    text = page("check room.py::Bright")
+    assert "default-src 'none'" in text
+    loading = {"src", "href", "srcset", "data", "action"}
+    assert not [each for each in Elements(text).attributes if each[0] in loading]
+    assert "@import" not in text
+    assert "url(http" not in text
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "said"),
+    [
+        ("check room.py", 0, "Holds:"),
+        ("check room.py --max-depth 0", 20, "Inconclusive:"),
+        (f"check {SPECS / 'bracha_broadcast.py'} -p N=3", 10, "enough_processes is false"),
+        ("check none.py", 2, "no verdict (refused)"),
+        ("bmc room.py::Bright --max-depth 3", 12, "Violated:"),
+        ("prove room.py", 0, "by induction over 1 step"),
+        ("simulate room.py::Bright --runs 20", 12, "Violated:"),
+        ("sweep room.py -p Lamp=1..2", 0, "<strong>holds</strong>"),
+    ],
+)
+def test_each_end_of_a_run_has_its_page(words: str, code: int, said: str) -> None:
+    text = page(words, code)
+    assert said in text
+    assert text.startswith("<!doctype html>")
+    assert text.endswith("</html>\n")
+    assert text.count("</html>") == 1
+
+
+def test_a_run_that_a_proof_finds_is_that_of_its_own_parameters() -> None:
+    Path("few.py").write_text(FEW, encoding="utf-8")
+    text = page("prove few.py --for-all N --property small")
+    assert "N = 5" in text
+    assert "N=3" not in text
+
+
+def test_all_specs_of_a_folder_are_on_one_page(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["check", ".", "--report", "html"]) == 0
+    text = capsys.readouterr().out
+    assert text.count("<!doctype html>") == 1
+    assert "hostile.py::Room" in text
+    assert "room.py::Room" in text
+
+
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Browser]:
+    api = pytest.importorskip("playwright.sync_api", reason="playwright is not installed")
+    path = shutil.which("chromium") or shutil.which("google-chrome")
+    if path is None:
+        pytest.skip("there is no Chromium: the page was not opened in a browser")
+    quiet = ["--disable-quic", "--disable-background-networking", "--disable-component-update"]
+    with api.sync_playwright() as playwright:
+        started = playwright.chromium.launch(executable_path=path, args=[*quiet, "--disable-sync"])
+        yield started
+        started.close()
+
+
+@pytest.fixture
+def opened(browser: Browser) -> Iterator[Page]:
+    """An empty page, which must come to its end without a complaint."""
+    tab = browser.new_page(viewport={"width": 1280, "height": 900})
+    complaints: list[str] = []
+    tab.on("console", lambda message: complaints.append(message.text))
+    tab.on("pageerror", lambda error: complaints.append(str(error)))
+    tab.on("dialog", lambda dialog: complaints.append(dialog.message))
+    yield tab
+    tab.close()
+    assert complaints == []
+
+
+def test_a_browser_shows_what_is_hostile_as_text(opened: Page) -> None:
+    page("check hostile.py::Bright")
+    opened.goto(Path("run.html").absolute().as_uri())
+    assert VISIBLE in opened.inner_text("h1")
+    page("check hostile.py", 0)
+    opened.goto(Path("run.html").absolute().as_uri())
+    opened.click("summary")
+    assert opened.inner_text(".side .says") == VISIBLE
+    assert VISIBLE in opened.inner_text(".known")
+
+
+def test_the_keyboard_goes_through_the_run(opened: Page) -> None:
+    page("check room.py::Bright")
+    opened.goto(Path("run.html").absolute().as_uri())
+    slider = opened.get_by_role("slider", name="Step")
+    assert opened.inner_text(".bar h2").startswith("Step 2: Lamp2 switch_on")
+    assert "the claim is broken" in (slider.get_attribute("aria-valuetext") or "")
+    opened.keyboard.press("ArrowLeft")
+    assert opened.inner_text(".bar h2").startswith("Step 1: Lamp1 switch_on")
+    assert opened.inner_text(".truths td:nth-child(2)") == "true"
+    slider.focus()
+    opened.keyboard.press("ArrowDown")
+    assert opened.inner_text(".bar h2").startswith("Step 2")
+    assert opened.url.endswith("#Bright.one_lamp/2")
+
+
+def test_after_the_last_step_of_a_loop_comes_its_first(opened: Page) -> None:
+    page(f"check {SPECS / 'perfect_links.py'}::WeaklyFairLink", 13)
+    opened.goto(Path("run.html").absolute().as_uri())
+    assert "steps 2 to 3 are taken for ever" in opened.inner_text(".again")
+    assert opened.inner_text(".bar h2").startswith("Step 3")
+    opened.keyboard.press("ArrowRight")
+    assert opened.inner_text(".bar h2").startswith("Step 2")
+
+
+@pytest.mark.parametrize(
+    ("words", "code"),
+    [
+        ("check hostile.py::Bright -p Lamp=8", 12),
+        (f"check {SPECS / 'virtual_synchrony.py'}::AcceptFromExcluded", 12),
+        ("sweep room.py -p Lamp=1..6", 0),
+    ],
+)
+def test_a_phone_needs_no_scrolling_to_the_side(opened: Page, words: str, code: int) -> None:
+    page(words, code)
+    opened.set_viewport_size({"width": 390, "height": 800})
+    opened.goto(Path("run.html").absolute().as_uri())
+    assert opened.evaluate("document.documentElement.scrollWidth") <= 390
+
+
+def test_a_screen_reader_hears_what_stands_in_the_picture(opened: Page) -> None:
+    page(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
+    opened.goto(Path("run.html").absolute().as_uri())
+    steps = opened.get_by_role("region", name="The run, a step a line").get_by_role("listitem")
+    assert "log + Message" in (steps.nth(12).text_content() or "")
+    assert "the claim is broken" in (steps.nth(12).text_content() or "")
+
+
+def test_a_step_adds_little_to_the_page() -> None:
+    text = page(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
+    assert len(text.encode()) / text.count("<li data-step=") * 60 < 1_000_000

@@ -1,0 +1,309 @@
+"""`--report itf`, `mermaid` and `dot`: one run for other programs, whatever stands in the spec."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Any, Final
+from xml.etree import ElementTree as ET
+
+import pytest
+from support.sample_specs import SPEC, write_room
+from support.special_text import HOSTILE, VISIBLE
+
+from modelcheck.cli.main import run
+
+FORMS: Final = ("itf", "mermaid", "dot")
+ODD: Final = "a;end #x%%{y}&lt;'.py"
+"""A name that a file may have everywhere."""
+
+POST: Final = '''"""A letter that may be lost again and again."""
+
+from __future__ import annotations
+
+from typing import Annotated, NamedTuple
+
+from annotated_types import Interval, MaxLen
+
+from modelcheck.lang import *
+
+
+class Person(Symmetric, size=2):
+    """Who writes."""
+
+
+class Letter(NamedTuple):
+    """From one to another."""
+
+    writer: Person
+    reader: Person
+
+
+class Post(Spec):
+    """Letters are written, and read or lost."""
+
+    bag: set[Letter]
+    stamps: Annotated[int, Interval(ge=0, le=9007199254740993)]
+    read: dict[Person, Annotated[list[Person], MaxLen(1)]]
+
+    @init
+    def start(self) -> None:
+        self.bag = set()
+        self.stamps = 9007199254740993
+        self.read = {p: [] for p in Person}
+
+    @action
+    def write(self, a: Person, b: Person) -> None:
+        require(a != b and len(self.bag) == 0)
+        self.bag.add(Letter(a, b))
+
+    @action
+    def fetch(self, b: Person, a: Person) -> None:
+        require(Letter(a, b) in self.bag and len(self.read[b]) == 0)
+        self.bag.remove(Letter(a, b))
+        self.read[b].append(a)
+
+    @action
+    def lose(self) -> None:
+        require(len(self.bag) > 0)
+        self.bag = set()
+
+
+class Read(Post):
+    """A letter that is read."""
+
+    @invariant
+    def unread(self) -> bool:
+        """Nobody reads."""
+        return all(len(self.read[p]) == 0 for p in Person)
+
+
+class Endless(Post):
+    """Letters that are never read."""
+
+    @action(fair="weak")
+    def write(self, a: Person, b: Person) -> None:
+        super().write(a, b)
+
+    @action(fair="weak")
+    def lose(self) -> None:
+        super().lose()
+
+    @temporal
+    def arrives(self) -> Formula:
+        """Somebody reads in the end."""
+        return eventually(lambda: any(len(self.read[p]) > 0 for p in Person))
+
+
+class Still(Post):
+    """Nobody has to write."""
+
+    @temporal
+    def arrives(self) -> Formula:
+        """Somebody reads in the end."""
+        return eventually(lambda: any(len(self.read[p]) > 0 for p in Person))
+
+
+class Broken(Post):
+    """An error in a step."""
+
+    @action
+    def lose(self) -> None:
+        require(len(self.bag) > 0)
+        self.stamps = 1 // (self.stamps - self.stamps)
+'''
+
+
+@pytest.fixture(autouse=True)
+def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    write_room(tmp_path)
+    Path("post.py").write_text(POST, encoding="utf-8")
+    Path(ODD).write_text(SPEC.replace("At most one lamp burns.", HOSTILE), encoding="utf-8")
+
+
+def report(form: str, *words: str, code: int) -> str:
+    assert run([*words, "--report", form, "-o", "run"]) == code
+    text = Path("run").read_text(encoding="utf-8")
+    assert text.endswith("\n")
+    return text
+
+
+def read_itf(text: str) -> dict[str, Any]:
+    """Read a trace by what Apalache's ADR-015 says of it; a wrong one fails."""
+    trace = json.loads(text)
+    assert {"vars", "states"} <= trace.keys() <= {"#meta", "params", "vars", "states", "loop"}
+    assert trace["#meta"]["varTypes"].keys() == set(trace["vars"])
+    for state in trace["states"]:
+        assert isinstance(state.pop("#meta", {}), dict)
+        assert state.keys() == set(trace["vars"])
+        for value in state.values():
+            check_expression(value)
+    if "loop" in trace:
+        assert trace["loop"] in range(len(trace["states"]))
+    return trace
+
+
+def check_expression(value: object) -> None:
+    match value:
+        case str() | bool():  # Apalache writes truth values so, though the ADR forgets them
+            pass
+        case list():
+            for each in value:
+                check_expression(each)
+        case {"#bigint": str(digits)} if len(value) == 1:
+            assert re.fullmatch("-?[0-9]+", digits)
+        case {"#set": list(items)} | {"#tup": list(items)} if len(value) == 1:
+            check_expression(items)
+        case {"#map": list(pairs)} if len(value) == 1:
+            for key, each in pairs:
+                check_expression([key, each])
+        case dict():
+            assert not [name for name in value if name.startswith("#")]
+            check_expression(list(value.values()))
+        case _:
+            pytest.fail(f"{value!r} is not an expression")
+
+
+NAME: Final = r"p\d+|mc"
+TEXT: Final = r"(?:[\w .,()=+/'-]|#\d+;|<br/>)+"
+ROW: Final = re.compile(
+    rf"  (?:title {TEXT}|participant (?:{NAME})(?: as {TEXT})?|loop for ever|end"
+    rf"|Note over (?:{NAME})(?:,(?:{NAME}))?: {TEXT}|p\d+(?:-\)|--\)|-x)p\d+: {TEXT})",
+    re.ASCII,
+)
+
+
+def read_mermaid(text: str) -> list[str]:
+    """Give the rows of a diagram as they are shown; one that could mean something else fails."""
+    first, *rows = text.rstrip("\n").split("\n")
+    assert first == "sequenceDiagram"
+    assert [row for row in rows if not ROW.fullmatch(row)] == []
+    shown = [row.strip().replace("<br/>", " ") for row in rows]
+    return [re.sub(r"#(\d+);", lambda found: chr(int(found[1])), row) for row in shown]
+
+
+def read_dot(text: str) -> list[str]:
+    """Give what Graphviz draws as text."""
+    program = shutil.which("dot")
+    if program is None:
+        pytest.skip("there is no Graphviz: the graph was not drawn")
+    drawn = subprocess.run(  # our own words
+        [program, "-Tsvg"], input=text.encode(), capture_output=True, check=True
+    )
+    assert not [line for line in drawn.stderr.split(b"\n") if b"rror" in line]
+    root = ET.fromstring(drawn.stdout)  # noqa: S314  # drawn here
+    return ["".join(each.itertext()) for each in root.iter("{http://www.w3.org/2000/svg}text")]
+
+
+def test_a_trace_has_each_state_in_the_informal_trace_format() -> None:
+    trace = read_itf(report("itf", "check", "post.py::Read", code=12))
+    start, sent, fetched = trace["states"]
+    unread = [["Person1", []], ["Person2", []]]
+    stamps = {"#bigint": "9007199254740993"}
+    assert start == {"bag": {"#set": []}, "stamps": stamps, "read": {"#map": unread}}
+    (letter,) = sent["bag"]["#set"]
+    assert letter == {"is": "Letter", "writer": letter["writer"], "reader": letter["reader"]}
+    assert [letter["reader"], [letter["writer"]]] in fetched["read"]["#map"]
+    assert trace["#meta"]["property"] == "unread"
+    assert "loop" not in trace
+
+
+def test_a_diagram_has_an_arrow_for_each_message() -> None:
+    rows = read_mermaid(report("mermaid", "check", "post.py::Read", code=12))
+    assert rows[:3] == [
+        "title post.py::Read: unread is violated",
+        "participant p0 as Person1",
+        "participant p1 as Person2",
+    ]
+    assert [row for row in rows if "Letter" in row] == [
+        "p0-)p1: Letter(Person1, Person2) (sent in step 1)"
+    ]
+    assert rows[-1] == "Note over p0,p1: violated: Nobody reads."
+
+
+def test_the_steps_that_repeat_are_a_loop_in_each_form() -> None:
+    words = ("check", "post.py::Endless")
+    trace = read_itf(report("itf", *words, code=13))
+    first, _, last = trace["states"]
+    assert first == last
+    assert trace["loop"] == 1  # by the first state, it would be there twice in a row
+    rows = read_mermaid(report("mermaid", *words, code=13))
+    inside = rows[rows.index("loop for ever") + 1 : rows.index("end")]
+    assert len([row for row in inside if row.startswith("Note")]) == 2
+    assert "  1 -> 0 [" in report("dot", *words, code=13)
+
+
+def test_a_run_that_ends_stays_in_its_last_state() -> None:
+    words = ("check", "post.py::Still")
+    trace = read_itf(report("itf", *words, code=13))
+    assert trace["loop"] == len(trace["states"]) - 1
+    assert "Note over p0: the run ends here" in read_mermaid(report("mermaid", *words, code=13))
+    assert '0 -> 0 [label="for ever"' in report("dot", *words, code=13)
+
+
+def test_a_step_that_fails_is_told_though_it_has_no_state() -> None:
+    words = ("check", "post.py::Broken")
+    trace = read_itf(report("itf", *words, code=75))
+    assert trace["#meta"]["failed"]["action"] == "lose"
+    assert len(trace["states"]) == 2
+    assert any("error: " in row for row in read_mermaid(report("mermaid", *words, code=75)))
+    assert "error: " in report("dot", *words, code=75)
+
+
+def test_what_a_spec_says_stays_text_in_a_trace() -> None:
+    about = read_itf(report("itf", "check", f"{ODD}::Bright", code=12))["#meta"]
+    assert about["source"] == f"{ODD}::Bright"
+    assert about["description"] == VISIBLE
+
+
+def test_what_a_spec_says_stays_text_in_a_diagram() -> None:
+    rows = read_mermaid(report("mermaid", "check", f"{ODD}::Bright", code=12))
+    assert rows[0] == f"title {ODD}::Bright: one_lamp is violated"
+    assert rows[-1] == f"Note over p0,p1: violated: {VISIBLE}"
+
+
+def test_what_a_spec_says_stays_text_in_a_graph() -> None:
+    drawn = read_dot(report("dot", "check", f"{ODD}::Bright", code=12))
+    assert drawn[0] == f"{ODD}::Bright: one_lamp is violated"
+    assert VISIBLE in " ".join(drawn)
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "said"),
+    [
+        ("check room.py", 0, "light is reached"),
+        ("check room.py --max-depth 0", 20, "inconclusive, with no run to show"),
+        ("check post.py::Post --property deadlock", 0, "holds, with no run to show"),
+        ("check none.py", 2, "no verdict (refused)"),
+        ("bmc room.py::Bright --max-depth 3", 12, "one_lamp is violated"),
+        ("simulate room.py::Bright --runs 20", 12, "one_lamp is violated"),
+        ("prove room.py", 0, "no run to show"),
+    ],
+)
+def test_each_end_of_a_run_has_its_report(words: str, code: int, said: str) -> None:
+    read_itf(report("itf", *words.split(), code=code))
+    assert said in read_mermaid(report("mermaid", *words.split(), code=code))[0]
+    assert said in report("dot", *words.split(), code=code)
+
+
+def test_several_specs_have_a_run_each(capsys: pytest.CaptureFixture[str]) -> None:
+    words = ["check", "room.py", "--variant", "all"]
+    for form in FORMS:
+        assert run([*words, "--report", form]) == 0
+    shown = capsys.readouterr().out
+    first, second, *rest = shown.split("\n")
+    assert [read_itf(each)["#meta"]["status"] for each in (first, second)] == [
+        "reached",
+        "violated",
+    ]
+    diagrams, graphs = "\n".join(rest).split("digraph", 1)
+    fenced = re.findall("```mermaid\n(.*?)```", diagrams, re.DOTALL)
+    assert [read_mermaid(each)[0] for each in fenced] == [
+        "title room.py::Room: light is reached",
+        "title room.py::Bright: one_lamp is violated",
+    ]
+    assert graphs.count("digraph") == 1

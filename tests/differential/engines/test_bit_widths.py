@@ -1,0 +1,122 @@
+"""Compiled code compares the entries of a dict as Python does, however many bits they take."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.engines import natively, program_of
+
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+
+SPEC = '''"""Processes deliver one value each."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from modelcheck.lang import Spec, Symmetric, action, final, init, invariant, require
+
+
+class Process(Symmetric, size=3):
+    """A process."""
+
+
+class Value(Enum):
+    """What is delivered."""
+
+    ZERO = 0
+    ONE = 1
+
+
+class Agreeing(Spec):
+    """All deliver the same."""
+
+    delivered: dict[Process, Value]
+
+    @init
+    def start(self) -> None:
+        self.delivered = {}
+
+    @action
+    def deliver(self, p: Process) -> None:
+        require(p not in self.delivered)
+        self.delivered[p] = Value.ONE
+
+    @final
+    def done(self) -> bool:
+        return len(self.delivered) == len(Process)
+
+    @invariant
+    def agreement(self, p: Process, q: Process) -> bool:
+        return (
+            p not in self.delivered
+            or q not in self.delivered
+            or self.delivered[p] == self.delivered[q]
+        )
+'''
+
+
+# LLVM 22 compiles `x >> 2 == x & 1` on integers of 3 bits, which is what is left of this claim,
+# to a comparison of x with x rotated: modelcheck/explicit/codegen/llvm/emitter.py, NOTE(widths).
+@pytest.mark.parametrize("size", range(2, 10))
+def test_entries_that_are_equal_are_found_equal_at_every_width(size: int, tmp_path: Path) -> None:
+    path = tmp_path / "agreeing.py"
+    path.write_text(SPEC, encoding="utf-8")
+    program = program_of(path, "Agreeing", Process=str(size))
+    options = Options(keep_going=True)
+    assert natively(program, options, workers=1) == explore_in_python(program, options)
+
+
+CHOSEN: Final = '''
+"""A lamp that is lit or not, by two choices, beside much else."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Annotated, Final
+
+from annotated_types import Interval
+from modelcheck.lang import Ordered, Spec, action, init, invariant, one, oneof
+
+
+class Rank(Ordered, size=2):
+    """A place."""
+
+
+LIMIT: Final[int] = 3
+FIRST: Final = one(Rank)
+
+
+class Lamp(Spec):
+    lit: Annotated[int, Interval(ge=0, le=1)]
+    table: dict[Rank, bool]
+    bags: dict[Rank, Annotated[Counter[Rank], Interval(le=2)]]
+
+    @init
+    def start(self) -> None:
+        self.lit = 1
+        self.table = {FIRST: True, FIRST: False}
+        self.bags = {r: Counter() for r in Rank}
+
+    @action
+    def press(self) -> None:
+        self.lit = oneof([0, 1]) if oneof([False, True]) else min(max(LIMIT, 0), 1)
+        self.table = {FIRST: True, FIRST: False}
+        self.bags = {r: Counter() for r in Rank}
+
+    @invariant
+    def is_lit(self) -> bool:
+        return self.lit == 1
+'''
+
+
+# LLVM 22 takes what the choice of 0 or 1 gives for 1 here, if it reads that from a constant array:
+# modelcheck/explicit/codegen/llvm/module.py, NOTE(tables).
+def test_a_number_that_is_chosen_among_constants_is_that_number(tmp_path: Path) -> None:
+    path = tmp_path / "lamp.py"
+    path.write_text(CHOSEN, encoding="utf-8")
+    program, options = program_of(path, "Lamp"), Options(keep_going=True)
+    assert natively(program, options, workers=1) == explore_in_python(program, options)

@@ -1,0 +1,480 @@
+"""Bodies in which class, typed IR, normal form or compiled code once parted, or might: they agree.
+
+Each is the body of an action, run from every state that it leads to, or of a claim.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from textwrap import dedent, indent
+from typing import Final, TypeAlias
+
+import pytest
+from support.engines import natively
+from support.nearby_states import Reachable, otherwise
+from support.oracles.semantics_comparison import Comparison
+from support.oracles.smt_comparison import Formulas, visited
+
+from modelcheck.commands.common.loader import program_of
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.passes.normal_form import normalise
+from modelcheck.symbolic.encoding.encoder import encode_system
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
+
+SPEC = '''
+"""A spec around a body."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from enum import Enum
+from typing import Annotated, Final, NamedTuple
+
+from annotated_types import Interval, MaxLen
+from modelcheck.lang import (
+    Map, Ordered, Spec, Symmetric, action, constraint, cover, fail, final, init, invariant, oneof,
+    require, subsets, the,
+)
+
+
+class Node(Ordered, size=3):
+    """A sort."""
+
+
+class Proc(Symmetric, size=2):
+    """Another."""
+
+
+class Colour(Enum):
+    """Colours."""
+
+    RED = "red"
+    BLUE = "blue"
+
+
+class Ack(NamedTuple):
+    """A record of one field."""
+
+    node: Node
+
+
+class Vote(NamedTuple):
+    """A record of two fields."""
+
+    node: Node
+    yes: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Job:
+    """A record whose fields have to be named."""
+
+    node: Node
+    urgent: bool
+
+
+class Made(Spec):
+    n: Annotated[int, Interval(ge=0, le=2)]
+    table: dict[Node, Annotated[int, Interval(ge=0, le=2)]]
+    grid: dict[Node, dict[Node, bool]]
+    log: Annotated[list[Node], MaxLen(2)]
+    logs: dict[Node, Annotated[list[Node], MaxLen(2)]]
+    acks: Annotated[list[Ack], MaxLen(2)]
+    maybe: set[Node] | None
+    leader: Node | None
+    bag: Annotated[Counter[Node], Interval(le=2)]
+    low: Annotated[int, Interval(ge=0, le=0)] | Annotated[int, Interval(ge=5, le=6)]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+        self.table = {min(Node): 1}
+        self.grid = {max(Node): {}}
+        self.log = [max(Node)]
+        self.logs = {}
+        self.acks = [Ack(max(Node))]
+        self.maybe = None
+        self.leader = None
+        self.bag = Counter()
+        self.low = 0
+
+    @action
+    def act(self) -> None:
+'''
+
+BODIES = [
+    # The default of `setdefault` and `pop` is evaluated whether it is needed or not.
+    "self.table.setdefault(oneof(Node), oneof([0, 2]))",
+    "self.table.setdefault(min(Node), 1 // 0)",
+    "self.table.pop(max(Node), oneof([0, 1]))",
+    "self.table.pop(min(Node), self.table[max(Node)])",
+    "self.n = self.table.pop(min(Node), oneof([0, 1]))",
+    # What `pop` gives instead may be of another type.
+    "self.table.pop(min(Node), None)",
+    """
+    found = self.table.pop(oneof(Node), None)
+    if found is not None:
+        self.n = found + 1
+    """,
+    # A key with a choice in it is chosen once, and after the place was found.
+    "self.table.pop(oneof(Node), 0)",
+    "self.n = self.table.pop(oneof(Node))",
+    "self.grid[min(Node)].setdefault(oneof(Node), True)",
+    "self.grid[oneof(Node)].setdefault(oneof(Node), oneof([False, True]))",
+    "self.grid[min(Node)][oneof(Node)] = True",
+    "self.logs[min(Node)][oneof([0, 1])] = oneof(Node)",
+    "if len(self.log) < 2:\n    self.log.insert(oneof([0, 1]), oneof(Node))",
+    "self.log.pop(oneof([0, -1]))",
+    "del self.grid[oneof(Node)]",
+    "self.table[oneof(Node)] += oneof([0, 1])",
+    # What is cleared has to be there.
+    "self.grid[oneof(Node)].clear()",
+    "self.logs[min(Node)].clear()",
+    "for node in self.table:\n    self.grid[node].clear()",
+    # Each option of a union has a way of its own into the store and back.
+    "self.maybe = None if self.maybe is not None else {oneof(Node)}",
+    "self.low = 6 if self.low == 0 else 0",
+    # What stands before `as` has shown what the name is.
+    """
+    match self.leader:
+        case Node() as n:
+            self.log = [n]
+        case None:
+            self.leader = max(Node)
+    """,
+    # `update` keeps counts that have fallen below zero, other operations on bags do not.
+    "self.bag[min(Node)] -= 1\nself.bag.update([max(Node)])",
+    "self.bag[min(Node)] -= 1\nself.bag += Counter([max(Node)])",
+    # `require(False)` ends the step: what the other branch has set is there afterwards.
+    """
+    if self.leader is None:
+        self.leader = oneof(Node)
+        last = min(Node)
+    elif len(self.log) > 1:
+        self.log = []
+        require(False)
+    else:
+        last = self.leader
+    self.log.append(last)
+    """,
+    """
+    if self.leader is None:
+        self.leader = oneof(Node)
+    if self.leader == max(Node):
+        require(False)
+    else:
+        other = max(Node)
+    self.log = [self.leader, other]
+    """,
+    # A choice without options disables the step, unless it is not made or something raised before.
+    """
+    if len(self.log) > 0:
+        self.log.pop()
+    self.leader = oneof(self.log) if len(self.log) > 0 else max(Node)
+    """,
+    "self.n = self.table[max(Node)] + oneof(self.table[node] for node in self.log[1:])",
+    """
+    if self.n > 0:
+        self.n = oneof(self.table[node] for node in self.log[1:]) + self.table[max(Node)]
+    self.n += 1
+    """,
+    # The last case takes what is left where there is a case for everything.
+    """
+    match self.leader:
+        case Node() as node:
+            found = [node]
+        case None:
+            found = [max(Node)]
+    self.log = found
+    self.leader = None if self.leader is not None else oneof(Node)
+    """,
+    """
+    match oneof((Colour.RED, Colour.BLUE)):
+        case Colour.RED:
+            found = max(Node)
+        case Colour.BLUE:
+            found = min(Node)
+    self.leader = found
+    """,
+    # The names of a case are bound before its guard is tested, and stay bound if that is false.
+    """
+    last = min(Node)
+    match Vote(max(Node), self.n == 0):
+        case Vote(last, True) if len(self.log) > 1:
+            self.log = [last]
+        case Vote(_, False):
+            self.n = 0
+        case _:
+            self.log = [last, last]
+    self.leader = last
+    """,
+    """
+    last: Node | None = None
+    if last is None:
+        match self.acks[0]:
+            case Ack(last) if len(self.log) > 1:
+                self.log = [last]
+            case _:
+                self.log.append(max(Node))
+        self.leader = last
+    """,
+    # A case takes the subject apart as it was, also where it binds a name of it.
+    """
+    node = max(Node)
+    votes = {max(Node): Vote(min(Node), True), min(Node): Vote(max(Node), False)}
+    match votes[node]:
+        case Vote(node, yes):
+            self.leader = node
+            self.n = 1 if yes else 0
+    """,
+    # A record of one field is taken apart.
+    "for (node,) in self.acks:\n    self.leader = node",
+    # What is asserted is known from there on; where it is false, the run has an error.
+    """
+    if self.leader is None:
+        self.leader = oneof(Node)
+    else:
+        assert self.leader != max(Node), "the last one leads"
+        assert self.leader is not None
+        self.log = [self.leader]
+    """,
+    # Where nothing is left, the next round takes something away all the same, and raises.
+    """
+    while len(self.log) > self.n - 1:
+        self.log.pop()
+    """,
+    # `while` goes on for as long as its condition is true, however many rounds there could be.
+    """
+    self.log = [oneof(Node), oneof(Node)]
+    while len(self.log) > 0:
+        first = self.log.pop(0)
+        if first == max(Node):
+            continue
+        self.n = min(self.n + 1, 2)
+        if first == self.leader:
+            break
+        self.leader = first
+    """,
+    """
+    i = oneof((0, 1, 5))
+    while self.n < 2 and i != 5:
+        self.n += 1
+        i += 3
+    """,
+    """
+    i, last = oneof((-1, 0, 3)), self.n
+    while last >= i:
+        last -= 2
+    self.n = last + 2
+    while len(self.log) < last + 2:
+        self.log.append(min(Node))
+    """,
+    """
+    while self.leader != max(Node) and self.n <= 1:
+        self.n = self.n + 1
+        self.leader = oneof(Node)
+    """,
+    """
+    left = set(oneof(subsets(Node)))
+    while left:
+        node = oneof(left)
+        left.remove(node)
+        left -= {max(Node)}
+        self.table[node] = len(left)
+    """,
+    # What has equal keys stays in its order, also the other way round.
+    """
+    nodes = [oneof(Node), oneof(Node), oneof(Node)]
+    if self.n == 0:
+        self.log = sorted(nodes, key=lambda node: node == max(Node), reverse=True)[:2]
+    elif self.n == 1:
+        nodes.sort(key=lambda node: self.table.get(node, 0))
+        self.log = nodes[1:]
+    else:
+        nodes.sort(reverse=True)
+        self.log = nodes[1:]
+    self.n = (self.n + 1) % 3
+    """,
+    # Keys that tell elements apart put them in one order, whatever holds them.
+    """
+    self.table = {node: oneof((0, 1)) for node in Node}
+    items = sorted(self.table.items(), key=lambda item: (item[1], item[0]))
+    self.log = [node for node, _ in items][1:]
+    """,
+    "self.log = sorted(set(Node), key=lambda node: (node != max(Node), node), reverse=True)[:2]",
+    # `False` is before `True`.
+    """
+    votes = {Vote(node, oneof((False, True))) for node in [min(Node), max(Node)]}
+    last = max((vote.yes, vote.node) for vote in votes)
+    self.leader = last[1]
+    self.n = 1 if (self.n > 0, 2) <= (last[0], self.n) else 0
+    """,
+    # A bag has each of its elements with its count, as a dict has.
+    """
+    self.bag[oneof(Node)] += 1
+    self.table = {node: count for node, count in self.bag.items() if count > 1}
+    self.n = min(sum(self.bag.values()), 2)
+    self.bag = Counter() if self.bag.total() > 2 else self.bag
+    """,
+    # A part of a pair may be asked for by a number that is not written there.
+    """
+    pair = (min(Node), max(Node))
+    self.leader = pair[self.n]
+    self.n = oneof((0, 1, 2))
+    """,
+    # The parts of a key are a key of their own in each round.
+    """
+    costs = {(a, b): oneof((0, 1)) if a < b else 0 for a in Node for b in Node}
+    others = {pair: 2 for pair in costs}
+    for (a, b), cost in costs.items():
+        others[b, a] = cost
+    self.table = {node: others[node, min(Node)] for node in Node}
+    """,
+    # True is what has elements, a number that is not 0, and what is not `None`.
+    """
+    if not self.log and (self.leader or self.n):
+        self.log = [self.leader] if self.leader else []
+    elif all(self.table.values()) and not (self.acks and self.bag):
+        self.table[oneof(Node)] = oneof((0, 1))
+        self.log.clear()
+    self.leader = None if self.leader else oneof(Node)
+    self.bag = Counter(self.log) if self.n else Counter([max(Node)])
+    self.n = 0 if self.n else 2
+    """,
+    # The first of what comes in an order.
+    """
+    first = next((node for node in self.log if node != min(Node)), None)
+    self.leader = first or next(node for node in Node if self.n == 0)
+    self.n = 0 if bool(self.log) and next(iter(self.log)) == first else 1
+    self.log = [oneof(Node), oneof(Node)]
+    """,
+    # Fields that have to be named are.
+    """
+    jobs = {Job(node=node, urgent=oneof((False, True))) for node in Node}
+    match min(jobs, key=lambda job: (not job.urgent, job.node)):
+        case Job(node=node, urgent=True):
+            self.leader = node
+        case Job():
+            self.leader = None
+    """,
+]
+
+
+CLAIMS = [
+    # Defaults are evaluated whether they are needed or not.
+    "return max(self.log, default=self.log[1]) in self.table",
+    "return the([self.n], default=1 // self.n) == 0",
+    "return self.table.get(min(Node), 1 // self.n) > 0",
+    # The default is of another type than the elements, and not compared with them.
+    "first = min(self.log, default=None)\nreturn first is None or first == min(Node)",
+    "last = max(set(self.log), default=None)\nreturn last is None or last in self.log",
+    # Some values are never the same, or never there.
+    "return self.leader not in self.log",
+    "return [] <= self.log and not self.log < []",
+    # A record of other fields is never one of these.
+    """
+    sent: Counter[Ack | Vote] = Counter(self.acks)
+    vote = Vote(min(Node), True)
+    return sent[vote] == 0 and vote not in sent
+    """,
+    # What is empty as it is written has elements of no type, and no rounds.
+    "return all(len(made[:1]) == self.n for _, made in {node: [] for node in []}.items())",
+    """
+    empty: dict[Node, list[Node]] = {}
+    return all(len(made[:1]) == self.n for _, made in empty.items())
+    """,
+    """
+    empty: list[list[Node]] = []
+    return all(len(made[:1]) == self.n for made in reversed(empty))
+    """,
+    """
+    empty: list[set[Node]] = []
+    return all(len(made | {min(Node)}) == self.n for made in empty)
+    """,
+]
+
+BUMP = """
+if self.n < 2:
+    self.n += 1
+self.log = [min(Node), max(Node)][: oneof([0, 1, 2])]
+self.table = {node: 1 for node in oneof(subsets(Node))}
+"""
+
+NUMBERS: Final[tuple[IntEncoding, ...]] = (BitVectorEncoding(), UnboundedIntEncoding())
+
+Made: TypeAlias = Callable[..., LoadedSpec]
+"""Gives the spec with an action of this body, and with a claim of some kind."""
+
+pytestmark = pytest.mark.xdist_group("bodies")  # each spec is opened once, not once per worker
+
+
+def written(body: str, claim: str | None, kind: str) -> str:
+    """Give the text of a spec with an action of this body, and a claim of some kind."""
+    text = SPEC + indent(dedent(body), " " * 8) + "\n"
+    if claim is not None:
+        text += f"\n    @{kind}\n    def holds(self) -> bool:\n" + indent(dedent(claim), " " * 8)
+    return text + "\n"
+
+
+@pytest.fixture(scope="module")
+def made(tmp_path_factory: pytest.TempPathFactory) -> Made:
+    """Give what opens specs, each of them once."""
+
+    @cache
+    def spec(body: str, claim: str | None = None, kind: str = "invariant") -> LoadedSpec:
+        path = tmp_path_factory.mktemp("bodies") / "made.py"
+        path.write_text(written(body, claim, kind), encoding="utf-8")
+        return lower(load_spec_file(path, {}), "Made")
+
+    return spec
+
+
+@pytest.mark.parametrize("body", [*BODIES, BUMP])
+def test_the_three_meanings_of_a_body_agree(body: str, made: Made) -> None:
+    assert Comparison(Reachable(made(body))).explore(100).steps > 0
+
+
+@pytest.mark.parametrize("claim", CLAIMS)
+def test_the_three_meanings_of_a_claim_agree(claim: str, made: Made) -> None:
+    explored = Comparison(Reachable(made(BUMP, claim)), made(BUMP).module).explore(100)
+    assert explored.truths
+
+
+@pytest.mark.parametrize("body", [*BODIES, BUMP])
+def test_a_body_as_formulas_has_the_steps_of_its_class(body: str, made: Made) -> None:
+    normal = normalise(made(body).module)
+    states = visited(normal.module, 3)
+    for numbers in NUMBERS:
+        Formulas(encode_system(normal, numbers)).agree(states)
+
+
+@pytest.mark.parametrize("claim", CLAIMS)
+def test_a_claim_as_formulas_says_what_its_class_says(claim: str, made: Made) -> None:
+    known = made(BUMP).module
+    alone = normalise(otherwise(made(BUMP, claim).module, known))  # the steps have been compared
+    states = [(state, ()) for state, _ in visited(known, 6)]
+    for numbers in NUMBERS:
+        Formulas(encode_system(alone, numbers)).agree(states)
+
+
+@pytest.mark.parametrize("body", BODIES)
+def test_a_compiled_body_gives_the_result_of_its_class(body: str, made: Made) -> None:
+    program = program_of(made(body))
+    options = Options(keep_going=True)
+    assert natively(program, options, workers=1) == explore_in_python(program, options)
+
+
+@pytest.mark.parametrize("kind", ["invariant", "cover", "constraint", "final"])
+@pytest.mark.parametrize("claim", CLAIMS)
+def test_a_compiled_claim_gives_the_result_of_its_class(claim: str, kind: str, made: Made) -> None:
+    program = program_of(made(BUMP, claim, kind))
+    options = Options(keep_going=True)
+    cares = (OptLevel.QUICK, OptLevel.FULL) if kind == "invariant" else (OptLevel.QUICK,)
+    found = natively(program, options, workers=1, cares=cares)
+    assert found == explore_in_python(program, options)

@@ -1,0 +1,241 @@
+"""Initial states that are made by choices: compiled code gives what running the class gives.
+
+Everything is compared that the engines say: counts, verdicts, and the runs that are shown.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Final
+from unittest.mock import patch
+
+import pytest
+from support.engines import means, natively, program_of
+
+from modelcheck.explicit.abi.claim_bits import assign_claim_bits
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.search.fallback import ReferenceFallback
+from modelcheck.explicit.search.initial_states import BAD_START, enumerate_initial_states
+from modelcheck.semantics.results.verdict import Result
+
+SPEC: Final = '''
+"""Digits that are chosen, and then turned."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+from modelcheck.lang import (
+    Ordered, Spec, Symmetric, action, constraint, cover, init, invariant, oneof, require, subsets,
+)
+
+
+class Wheel({sort}, size=3):
+    """It shows a digit."""
+
+
+class Lock(Spec):
+    shows: dict[Wheel, Annotated[int, Interval(ge=0, le=3)]]
+    loose: set[Wheel]
+
+    @init
+    def start(self) -> None:
+{body}
+
+    @action
+    def turn(self, w: Wheel) -> None:
+        self.shows[w] = (self.shows[w] + 1) % 4
+
+    @invariant
+    def not_all_three(self) -> bool:
+        return any(self.shows[w] != 3 for w in Wheel)
+
+    @invariant
+    def not_loose(self, w: Wheel) -> bool:
+        return self.shows[w] != 2 or w not in self.loose
+
+    @cover
+    def falls(self) -> bool:
+        return sum(self.shows[w] for w in Wheel) == 5
+'''
+BODIES: Final = {
+    "each": """
+        self.shows = {w: oneof(range(3)) for w in Wheel}
+        self.loose = set()""",
+    "different": """
+        self.shows = {w: oneof(range(4)) for w in Wheel}
+        require(all(a == b or self.shows[a] != self.shows[b] for a in Wheel for b in Wheel))
+        self.loose = set(oneof(subsets(Wheel, max=1)))""",
+    "again": """
+        # Many choices lead to one state.
+        first, second = oneof(range(4)), oneof(range(3))
+        require(first > second)
+        self.shows = {w: (first + second) % 4 for w in Wheel}
+        self.loose = {oneof(Wheel)} if first == 3 else set()""",
+    "late": """
+        # Only the last ones violate something.
+        self.loose = set(oneof(subsets(Wheel)))
+        self.shows = {w: 0 for w in Wheel}
+        if len(self.loose) == 3:
+            self.shows = {w: oneof({1, 3}) for w in Wheel}""",
+    "many": """
+        # More choices than compiled code writes down, of nothing mostly.
+        total = 0
+        for each in range(70):
+            total += oneof({each % 2, 0}) if each > 66 else oneof({0})
+        self.shows = {w: total for w in Wheel}
+        self.loose = set()""",
+}
+WRONG: Final = {
+    "none": """
+        self.shows = {w: oneof(range(2)) for w in Wheel}
+        require(sum(self.shows[w] for w in Wheel) > 3)
+        self.loose = set()""",
+    "raises": """
+        self.shows = {w: oneof(range(2)) for w in Wheel}
+        self.loose = set()
+        require(all(4 // (3 - self.shows[w] - self.shows[v]) > 0 for w in Wheel for v in Wheel))
+        one = 3 - sum(self.shows[w] for w in Wheel)
+        require(3 // one > 0)""",
+    "leaves its bound": """
+        self.shows = {w: oneof(range(3)) * 2 for w in Wheel}
+        self.loose = set()""",
+}
+
+
+def lock(folder: Path, body: str, sort: str = "Ordered") -> Program:
+    path = folder / "lock.py"
+    text = SPEC.replace("{sort}", sort).replace("{body}", body.removeprefix("\n"))
+    path.write_text(text, encoding="utf-8")
+    return program_of(path, "Lock")
+
+
+@pytest.fixture(autouse=True)
+def compiled() -> object:
+    with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", 0):
+        yield
+
+
+@pytest.mark.parametrize("keep_going", [False, True], ids=["first", "all"])
+@pytest.mark.parametrize("body", BODIES.values(), ids=BODIES)
+def test_chosen_starts_are_those_of_the_class(body: str, tmp_path: Path, keep_going: bool) -> None:
+    program, options = lock(tmp_path, body), Options(keep_going=keep_going)
+    assert natively(program, options, workers=1) == explore_in_python(program, options)
+
+
+@pytest.mark.parametrize("body", WRONG.values(), ids=WRONG)
+def test_what_is_wrong_with_a_start_is_left_to_the_class(body: str, tmp_path: Path) -> None:
+    with pytest.raises(Unsupported) as left:
+        natively(lock(tmp_path, body), Options(), workers=1)
+    assert left.value.why == BAD_START
+
+
+@pytest.mark.parametrize("body", [*BODIES.values(), WRONG["raises"]], ids=[*BODIES, "raises"])
+def test_random_runs_begin_where_those_of_the_class_do(body: str, tmp_path: Path) -> None:
+    program, runs = lock(tmp_path, body), SimulationOptions(runs=5, max_length=5, seed=3)
+    found = simulate(program, runs, walking=partial(NativeStepper, names=None, native=means()))
+    assert replace(found, engine="python") == simulate(program, runs)
+
+
+def test_that_the_class_makes_many_starts_is_said(tmp_path: Path) -> None:
+    body = """
+        self.shows = {w: oneof(range(3)) for w in Wheel}
+        self.loose = set()
+        require(len({a * 100 for a in range(100)}) > 1)"""
+    program, options = lock(tmp_path, body), Options()
+    found = explore(program, options, means(is_symmetric=False))
+    assert found.note is not None
+    assert found.note.startswith("Lock: the class makes the initial states, which takes long: a `")
+    assert found.note.endswith(", in line 26; bound the numbers more closely")
+    assert replace(found, engine="python", note=None) == explore_in_python(program, options)
+
+
+@pytest.mark.parametrize("body", ["each", "different", "late"])
+def test_one_start_per_orbit_is_stored(body: str, tmp_path: Path) -> None:
+    program, options = lock(tmp_path, BODIES[body], "Symmetric"), Options(keep_going=True)
+    found = explore(program, options, means())
+    assert found.symmetry.group_order == 6
+    whole = explore_in_python(program, options)
+    assert found.figures.distinct < whole.figures.distinct
+    assert _told(found) == _told(whole)
+
+
+def _told(result: Result) -> object:
+    kinds = [(each.name, type(each.verdict)) for each in result.properties]
+    return kinds, [(each.name, each.witness is None) for each in result.covers]
+
+
+SEED: Final = int(os.environ.get("MADE_UP_SEED", "16"))
+MADE_UP: Final = int(os.environ.get("MADE_UP_STARTS", "8"))
+
+
+def _made_up(random: Random) -> str:
+    """Make a body that chooses, with guards on what was chosen here and there."""
+    lines = ["self.loose = set()", "self.shows = {w: 0 for w in Wheel}", "a = 1", "b = 1"]
+    names = ["a", "b"]
+    for _ in range(random.randint(3, 6)):
+        low, high = random.randint(0, 1), random.randint(2, 4)
+        some = f"oneof(range({low}, {high}))"
+        one, other = random.sample(names, 2)
+        relation = random.choice(("<", "<=", "!=", "=="))
+        entry, next_ = f"self.shows[{random.choice('wv')}]", f"self.shows[{random.choice('wv')}]"
+        rounds = f"for w in Wheel for v in Wheel{random.choice(('', ' if w != v'))}"
+        lines.append(
+            random.choice(
+                (
+                    f"a = {some}",
+                    f"b = {some} if {one} {relation} 1 else {other}",
+                    f"self.shows = {{w: {some} for w in Wheel}}",
+                    f"self.shows = {{w: (a + {some}) % 4 for w in Wheel}}",
+                    f"self.shows = {{w: {some} // max(1, {one}) for w in Wheel}}",
+                    f"self.loose = set(oneof(subsets(Wheel, max={low + 1})))",
+                    f"require({one} {relation} {other} or {one} > 1)",
+                    f"require({one} < 4 and {other} // ({one} + {low}) < 3)",
+                    f"require(all({entry} {relation} {next_} or w == v {rounds}))",
+                    f"require(all({entry} < 3 or w in self.loose {rounds}))",
+                    f"require(len(set(self.shows.values())) == {high - 1})",
+                )
+            )
+        )
+    return "\n".join(f"        {each}" for each in lines)
+
+
+def _starts(program: Program) -> tuple[bytes, bytes]:
+    """Give the initial states as compiled code makes them, and as the class does."""
+    machine = TransitionSystem(program)
+    layout, bits = layout_fields(program.module.fields), assign_claim_bits(program.module)
+    with use_context(machine.run):
+        reference = ReferenceFallback(machine, layout, bits, None)
+        compiled = b"".join(enumerate_initial_states(reference, Cache(None)).pieces())
+        packed = [
+            reference.packed(after).to_bytes(layout.words * 8, "little")
+            for _, _, _, after in machine.initial()
+            if not isinstance(after, StepError)
+        ]
+    return compiled, b"".join(packed)
+
+
+def test_made_up_starts_are_those_of_the_class(tmp_path: Path) -> None:
+    random, some = Random(SEED), 0  # noqa: S311  # the same ones every time
+    for _ in range(MADE_UP):
+        with suppress(Unsupported):  # there is none, or an error: the class shows it
+            compiled, expected = _starts(lock(tmp_path, _made_up(random)))
+            assert compiled == expected
+            some += 1
+    assert some > MADE_UP // 3

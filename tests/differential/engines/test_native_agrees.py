@@ -1,0 +1,334 @@
+"""Compiled code gives the very result that running the class gives.
+
+Verdicts, counts, runs, bindings, messages: everything that the two engines say is compared.
+`python tests/compare_engines.py` looks at more made-up specs; `reports/made_up.md` says what
+such runs have found.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+from itertools import permutations
+from pathlib import Path
+from typing import Final
+
+import pytest
+from compare_engines import compare_all
+from support.engines import natively, one_of, program_of
+from support.oracles.engine_comparison import compare_runs
+from support.spec_library import main, names, spec_of
+from support.thoroughness import IS_FULL, made_up
+
+from modelcheck.commands.common import loader
+from modelcheck.explicit.abi.packing import unpack_state
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import (
+    TransitionSystem,
+    initial_states,
+    successors,
+)
+from modelcheck.explicit.engines.native import TRIVIAL_GROUP
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.fallback import ReferenceFallback
+from modelcheck.explicit.search.initial_states import enumerate_initial_states
+from modelcheck.explicit.search.interface import SearchConfig
+from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.semantics.results.verdict import Limits
+from modelcheck.semantics.trace import State
+
+ROOT: Final = Path(__file__).parents[3]
+SPECS: Final = made_up(60)
+"""How many specs are made up."""
+OF_RUNS: Final = made_up(12)
+"""And how many with claims about whole runs."""
+LEFT: Final = 0.05
+"""Which part of them may be more than compiled code can take."""
+ALIKE: Final = 0.8
+"""Which part has an initial state, and is compared, at the least."""
+FILES: Final = (
+    "specs/isis.py",
+    "specs/two_phase_commit.py",
+    "tests/catalogue/specs/isis_by_state.py",
+    "tests/differential/specs/asked.py",
+    "tests/differential/specs/by_class.py",
+    "tests/differential/specs/empties.py",
+    "tests/differential/specs/endless.py",
+    "tests/differential/specs/in_any_order.py",
+    "tests/differential/specs/matrix.py",
+    "tests/differential/specs/mixed.py",
+    "tests/differential/specs/groups.py",
+    "tests/differential/specs/orders.py",
+    "tests/differential/specs/pairs.py",
+    "tests/differential/specs/places.py",
+    "tests/differential/specs/repeats.py",
+    "tests/differential/specs/side_by_side.py",
+    "tests/differential/specs/unsure.py",
+)
+CLASSES: Final = [(path, name) for path in FILES for name in names(ROOT / path)]
+MOST: Final = Limits(states=None if IS_FULL else 1000)
+
+
+@pytest.mark.parametrize(("path", "name"), CLASSES)
+@pytest.mark.parametrize(
+    "options",
+    [Options(MOST, keep_going=True), Options(MOST), Options(Limits(states=9), keep_going=True)],
+)
+def test_compiled_specs_give_the_results_of_their_classes(
+    path: str, name: str, options: Options
+) -> None:
+    program = loader.program_of(spec_of(ROOT / path, name))
+    expected = explore_in_python(program, options)
+    cares = one_of(program)
+    assert natively(program, options, workers=1, cares=cares) == expected
+    assert natively(program, options, workers=2, cares=cares[:1]) == expected
+
+
+def reachable(program: Program) -> set[State]:
+    seen = {step.state for step in initial_states(program) if step.state is not None}
+    waiting = list(seen)
+    while waiting:
+        for step in successors(program, waiting.pop()):
+            if step.error is None and step.state is not None and step.state not in seen:
+                seen.add(step.state)
+                waiting.append(step.state)
+    return seen
+
+
+@pytest.mark.parametrize("path", ["specs/isis.py", "specs/two_phase_commit.py"])
+def test_compiled_specs_visit_the_states_of_their_classes(path: str) -> None:
+    program = loader.program_of(spec_of(ROOT / path, main(ROOT / path)))
+    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        reference = ReferenceFallback(machine, code.layout, code.bits, None)
+        initial = enumerate_initial_states(reference, Cache(None)).pieces()
+        effort = SearchConfig(actions=len(program.module.actions), workers=2)
+        found = search(code.kernel, code.bits.meaning(None), initial, reference, effort)
+        visited = [unpack_state(state, code.layout) for state in found.states()]
+    assert len(visited) == len(set(visited))
+    assert set(visited) == reachable(program)
+
+
+def test_a_better_kernel_goes_on_where_a_quick_one_was() -> None:
+    program = program_of(ROOT / "specs/isis.py", "Isis")
+    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    assert code.better is not None  # this spec is long
+    better = cache(code.better)
+    machine = TransitionSystem(program)
+    with use_context(machine.run):
+        reference = ReferenceFallback(machine, code.layout, code.bits, None)
+        initial = list(enumerate_initial_states(reference, Cache(None)).pieces())
+        meaning = code.bits.meaning(None)
+        effort = SearchConfig(actions=len(program.module.actions), patience=0.0, work=100)
+        quick = search(code.kernel, meaning, initial, reference, effort)
+        mixed = search(code.kernel, meaning, initial, reference, effort, better=better)
+        best = search(better(), meaning, initial, reference, effort)
+    assert list(quick.states()) == list(mixed.states()) == list(best.states())
+    assert quick.generated == mixed.generated == best.generated
+
+
+def test_compiled_made_up_specs_give_the_results_of_their_classes() -> None:
+    tally = compare_all(seed=0, specs=SPECS)
+    assert tally["different"] == 0  # the specs are printed
+    assert tally["left"] <= LEFT * SPECS
+    assert tally["alike"] >= ALIKE * SPECS
+    for answers in ("runs to a violation", "runs to a cover", "cut by --max-states"):
+        assert tally[answers] >= SPECS // 20, answers
+
+
+def test_compiled_made_up_claims_about_whole_runs_are_judged_as_by_their_classes() -> None:
+    tally = compare_all(seed=0, specs=OF_RUNS, compare=compare_runs, of_runs=True)
+    assert tally["different"] == 0  # the specs are printed
+    assert tally["alike"] >= ALIKE * OF_RUNS
+    assert tally["runs to a violation"] >= OF_RUNS // 2
+
+
+RAISERS: Final = '''
+"""Steps and claims that raise, each for one value."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+from modelcheck.lang import (
+    Spec, action, cover, fail, final, init, invariant, old, require, step_invariant,
+)
+
+
+class Made(Spec):
+    n: Annotated[int, Interval(ge=0, le=4)]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+{actions}
+    @invariant
+    def state_raises(self) -> bool:
+        return 1 // (self.n - 2) < 9
+
+    @cover
+    def cover_raises(self) -> bool:
+        return self.n > 2 or 1 // (self.n - 1) > 9
+
+    @cover
+    def step_cover_raises(self) -> bool:
+        return self.n - old(self).n > 3 or 1 // (self.n - old(self).n - 2) > 9
+
+    @step_invariant
+    def step_raises(self) -> bool:
+        return 1 // (self.n - 3 - old(self).n) < 9
+
+    @final
+    def end_raises(self) -> bool:
+        return self.n == 0 or 1 // (self.n - 4) < 9
+'''
+
+
+RAISING: Final = """
+    @action
+    def go_to_{n}(self) -> None:
+        require(self.n == 0)
+        self.n = {n}
+        if self.n == 1:
+            fail("one is too many")
+"""
+
+
+# Two of them show what stands first; of all four, some show that nothing else counts.
+ORDERS: Final = [*permutations("1234", 2), *[*permutations("1234", 4)][:: 1 if IS_FULL else 5]]
+
+
+@pytest.mark.parametrize("order", [*ORDERS, *"1234"])
+def test_what_raises_first_is_what_is_shown(order: Sequence[str], tmp_path: Path) -> None:
+    path = tmp_path / "made.py"
+    actions = "".join(RAISING.format(n=each) for each in order)
+    path.write_text(RAISERS.format(actions=actions), encoding="utf-8")
+    program = program_of(path, "Made")
+    for options in (Options(), Options(keep_going=True)):
+        found = natively(program, options, workers=1, cares=one_of(program))
+        assert found == explore_in_python(program, options)
+
+
+BACK: Final = '''
+from typing import Annotated
+
+from annotated_types import Interval
+from modelcheck.lang import Spec, action, cover, init, old, require, step_invariant
+
+
+class Made(Spec):
+    """Every step raises, and one of them, to a state that is known, is all that a cover wants."""
+
+    n: Annotated[int, Interval(ge=0, le=1)]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+    @action
+    def up(self) -> None:
+        require(self.n == 0)
+        self.n = 1
+
+    @action
+    def down(self) -> None:
+        require(self.n == 1)
+        self.n = 0
+
+    @step_invariant
+    def raising(self) -> bool:
+        return 1 // min(self.n, 0) < 9
+
+    @cover
+    def went_down(self) -> bool:
+        return old(self).n > self.n
+'''
+
+
+def test_what_a_step_to_a_known_state_reaches_is_seen_where_something_else_raises(
+    tmp_path: Path,
+) -> None:
+    path = tmp_path / "made.py"
+    path.write_text(BACK, encoding="utf-8")
+    program = program_of(path, "Made")
+    found = explore_in_python(program, Options(keep_going=True))
+    assert [each.name for each in found.covers if each.witness] == ["went_down"]
+    assert natively(program, Options(keep_going=True), workers=1) == found
+
+
+STUCK: Final = '''
+from modelcheck.lang import Spec, action, init, invariant, require
+
+
+class Stuck(Spec):
+    """A lamp that is switched on, and then nothing."""
+
+    on: bool
+
+    @init
+    def start(self) -> None:
+        self.on = False
+
+    @action
+    def switch_on(self) -> None:
+        require(not self.on)
+        self.on = True
+
+    @invariant
+    def dark(self) -> bool:
+        return not self.on
+
+    @invariant
+    def lamp(self) -> bool:
+        return self.on or not self.on
+'''
+
+
+@pytest.mark.parametrize("asked", ["dark", "lamp", "deadlock"])
+def test_a_deadlock_is_told_only_where_it_is_asked_for(asked: str, tmp_path: Path) -> None:
+    path = tmp_path / "stuck.py"
+    path.write_text(STUCK, encoding="utf-8")
+    program = program_of(path, "Stuck")
+    for keep_going in (False, True):
+        options = Options(keep_going=keep_going, properties=frozenset({asked}))
+        assert natively(program, options, workers=1) == explore_in_python(program, options)
+
+
+BEYOND: Final = '''
+from modelcheck.lang import Spec, action, init, invariant, oneof
+
+
+class Begin(Spec):
+    """A claim raises in the second of two initial states."""
+
+    n: bool
+
+    @init
+    def start(self) -> None:
+        self.n = oneof([False, True])
+
+    @action
+    def stay(self) -> None:
+        self.n = self.n
+
+    @invariant
+    def raising(self) -> bool:
+        return 1 // (0 if self.n else 1) > 0
+'''
+
+
+@pytest.mark.parametrize("states", [1, 2])
+def test_what_raises_beyond_the_limit_on_states_is_not_told(states: int, tmp_path: Path) -> None:
+    path = tmp_path / "begin.py"
+    path.write_text(BEYOND, encoding="utf-8")
+    program = program_of(path, "Begin")
+    options = Options(Limits(states=states))
+    assert natively(program, options, workers=1) == explore_in_python(program, options)

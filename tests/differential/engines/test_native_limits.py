@@ -1,0 +1,230 @@
+"""What compiled code can hold: numbers of either width, and what is refused by name.
+
+Where it cannot take a spec, the class is run instead, and the result says why.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+from unittest.mock import patch
+
+import pytest
+from support.engines import natively, program_of
+
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engines import explore as explore_by
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64
+from modelcheck.explicit.codegen.entry_points import compile_actions
+from modelcheck.explicit.engines.native import TRIVIAL_GROUP, NativeOptions, explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.jit.cache import CACHE_DIR_ENV, Cache
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.semantics.results.verdict import Limits, Violated
+
+ROOT: Final = Path(__file__).parents[3]
+SPECS: Final = (
+    ("isis", "Isis"),
+    ("isis", "WithoutTieBreak"),
+    ("two_phase_commit", "TwoPhaseCommit"),
+    ("eager_reliable_broadcast", "EagerReliableBroadcast"),
+)
+ISIS: Final = ROOT / "specs/isis.py"
+
+
+@pytest.mark.parametrize(("file", "name"), SPECS)
+def test_wide_indexes_give_the_results_of_narrow_ones(file: str, name: str) -> None:
+    program, options = program_of(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
+    narrow = natively(program, options, workers=2, cares=(OptLevel.QUICK,))
+    with patch("modelcheck.explicit.jit.tiered_compilation.indexes_for", return_value=IDS_64):
+        assert natively(program, options, workers=2, cares=(OptLevel.QUICK,)) == narrow
+
+
+def test_the_code_of_either_width_is_kept_apart(tmp_path: Path) -> None:
+    program, cache = program_of(ISIS, "Isis"), Cache(tmp_path)
+    native = NativeOptions(is_symmetric=False, cache=cache)
+    small, large = 1 << 30, 1 << 50
+    found = [
+        compile_spec(program.module, TRIVIAL_GROUP, cache, most).kernel.indexes
+        for most in (small, large, small, large)
+    ]
+    assert found == [IDS_32, IDS_64, IDS_32, IDS_64]
+    # The actions and claims of one spec, and a kernel of each width: code, and which that is.
+    assert len([each for each in tmp_path.iterdir() if not each.name.startswith(".")]) == 2 * 4
+    expected = explore_in_python(program, Options())
+    for most in (small, large):
+        with patch("modelcheck.explicit.engines.native.most_bytes", return_value=most):
+            result = explore(program, Options(), native)
+        assert replace(result, engine="python") == expected
+
+
+MANY: Final = '''
+"""A counter, and much to be said of it."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+from modelcheck.lang import Spec, action, cover, init, invariant, old, require, step_invariant
+
+
+class Counting(Spec):
+    n: Annotated[int, Interval(ge=0, le=3)]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+    @action
+    def count(self) -> None:
+        require(self.n < 3)
+        self.n = self.n + 1
+'''
+
+CLAIM: Final = """
+    @invariant
+    def claim_{n}(self) -> bool:
+        return self.n != {n} - 60
+"""
+
+STEP_CLAIM: Final = """
+    @step_invariant
+    def step_claim_{n}(self) -> bool:
+        return self.n == old(self).n or old(self).n != {n} - 60
+"""
+
+
+def counting(folder: Path, claim: str, count: int) -> Path:
+    path = folder / "counting.py"
+    path.write_text(MANY + "".join(claim.format(n=n) for n in range(count)), encoding="utf-8")
+    return path
+
+
+@pytest.mark.parametrize("claim", [CLAIM, STEP_CLAIM], ids=["states", "steps"])
+@pytest.mark.parametrize("count", [62, 63, 130])
+def test_claims_are_compiled_however_many_there_are(claim: str, count: int, tmp_path: Path) -> None:
+    # Of those behind the 61st, which share a bit where there are more than 62, some are violated.
+    program = program_of(counting(tmp_path, claim, count), "Counting")
+    for keep_going in (False, True):
+        options = Options(keep_going=keep_going)
+        found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+        assert found == explore_in_python(program, options)
+
+
+def test_of_many_claims_only_those_that_are_asked_for_are_told(tmp_path: Path) -> None:
+    program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
+    options = Options(properties=frozenset({"claim_5", "claim_62", "claim_69"}))
+    found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+    assert found == explore_in_python(program, options)
+
+
+def test_of_many_claims_one_that_is_false_is_told_where_the_search_is_cut(tmp_path: Path) -> None:
+    program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
+    options = Options(Limits(states=3), keep_going=True)
+    found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+    assert found == explore_in_python(program, options)
+
+
+MAPPING: Final = """
+    @refines(Rising)
+    def mapping_{n}(self, abstract: Rising) -> None:
+        abstract.n = self.n if {n} % 63 else 3 * self.n // 2
+"""
+
+
+def test_of_more_mappings_than_bits_each_is_judged(tmp_path: Path) -> None:
+    path = counting(tmp_path, MAPPING, 64)
+    text = path.read_text(encoding="utf-8")
+    start = text.index("class Counting")
+    rising = text[start : text.index("    @refines")].replace("Counting", "Rising")
+    text = f"{text[:start]}{rising}\n{text[start:]}".replace("import Spec", "import Spec, refines")
+    path.write_text(text, encoding="utf-8")
+    program = program_of(path, "Counting")
+    found = natively(program, Options(keep_going=True), workers=1, cares=(OptLevel.QUICK,))
+    assert found == explore_in_python(program, Options(keep_going=True))
+    violated = {each.name for each in found.properties if isinstance(each.verdict, Violated)}
+    assert violated == {"mapping_0", "mapping_63", "evaluation", "deadlock"}
+
+
+COVER: Final = """
+    @cover
+    def cover_{n}(self) -> bool:
+        return self.n == {n} % 4
+"""
+
+
+def test_more_covers_than_bits_are_left_to_the_class_and_the_result_says_so(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(CACHE_DIR_ENV, "")
+    path = counting(tmp_path, COVER, 63)
+    spec = prepare_single_spec(str(path), ())
+    found = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
+    why = "it has 63 covers, finals and constraints, and 62 are the most"
+    instead = "ask for some of them at a time, by `--property`"
+    line = (
+        path.read_text(encoding="utf-8").splitlines().index("    def cover_62(self) -> bool:") + 1
+    )
+    assert found.note == f"the python engine explores {spec.spec}: {why}, in line {line}; {instead}"
+    expected = explore_in_python(spec.program, Options(keep_going=True))
+    assert replace(found, note=None) == expected
+    some = Options(properties=frozenset({"cover_3", "cover_62"}))
+    fewer = natively(spec.program, some, workers=1, cares=(OptLevel.QUICK,))
+    assert fewer == explore_in_python(spec.program, some)
+
+
+def test_more_actions_than_numbers_are_refused() -> None:
+    module = program_of(ISIS, "Isis").module
+    many = replace(module, actions=module.actions[:1] * 65_536)
+    with pytest.raises(Unsupported) as refused:
+        compile_actions(many)
+    assert refused.value.why == "it has 65,536 actions, and 65,535 are the most"
+
+
+CHOOSING: Final = '''
+"""One step with many choices, few of which have an alternative."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+from modelcheck.lang import Spec, action, init, oneof, require
+
+
+class Choosing(Spec):
+    n: Annotated[int, Interval(ge=0, le={most})]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+    @action
+    def choose(self) -> None:
+        require(self.n == 0)
+        total = 0
+        for each in range({count}):
+            if each % 16 == 0:
+                total = total + oneof({{0, 1}})
+            else:
+                total = total + oneof({{1}})
+        self.n = total
+'''
+
+
+@pytest.mark.parametrize("count", [61, 62, 63, 80])
+def test_steps_with_more_choices_than_are_written_down_are_taken_too(
+    count: int, tmp_path: Path
+) -> None:
+    path = tmp_path / "choosing.py"
+    path.write_text(CHOOSING.format(count=count, most=count), encoding="utf-8")
+    program, options = program_of(path, "Choosing"), Options(keep_going=True)
+    found = natively(program, options, workers=1)
+    assert found == explore_in_python(program, options)
+    assert found.figures.generated == 1 + 2 ** (-(-count // 16))

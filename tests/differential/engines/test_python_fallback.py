@@ -1,0 +1,173 @@
+"""All that compiled code leaves to the class: the line that asks for it, and what to write instead.
+
+Whoever finds another reason adds it here, with a spec that is as small as it can be.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+from unittest.mock import patch
+
+import pytest
+from support.engines import means, program_of
+
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.codegen.entry_points import compile_actions
+from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+
+SPEC: Final = '''
+"""Something that takes many bits."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Annotated, NamedTuple
+
+from annotated_types import Interval, MaxLen
+
+from modelcheck.lang import Ordered, Spec, action, init, require
+
+
+class Cell(Ordered, size=100):
+    """One of a row."""
+
+
+class Part(Ordered, size=14):
+    """One of a few."""
+
+
+class Pair(NamedTuple):
+    left: Cell
+    right: Cell
+
+
+class Entry(NamedTuple):
+    key: Pair
+    value: Cell
+
+
+class Board(Spec):
+    held: {type}
+
+    @init
+    def start(self) -> None:
+        self.held = {empty}
+
+    @action
+    def add(self, c: Cell) -> None:
+        require(c != min(Cell))
+        {change}
+'''
+PAIR: Final = "Pair(min(Cell), c)"
+HIGH: Final = "Annotated[int, Interval(ge=0, le={high})]"
+FEW: Final = "where few are there at a time, write `{few}`, and keep them in order"
+FEW_KEYS: Final = (
+    "where few keys are there at a time, write `Annotated[list[Entry], MaxLen(8)]`, records of a "
+    "key and its value, and keep them in order"
+)
+REASONS: Final = {
+    "a bag": (
+        ("Annotated[Counter[Pair], Interval(le=1)]", "Counter()", f"self.held[{PAIR}] = 1"),
+        "a `set[Pair]` takes 10,000 bits, and 8,192 are the most",
+        FEW.format(few="Annotated[list[Pair], MaxLen(8)]"),
+        ("Annotated[list[Pair], MaxLen(8)]", "[]", f"self.held = sorted([*self.held, {PAIR}])"),
+    ),
+    "a number of more than 64 bits": (
+        (HIGH.format(high="2**70"), "0", "self.held = 5"),
+        "`0..1180591620717411303424` goes beyond the numbers of compiled code, which have 64 bits",
+        "keep numbers below 2**63",
+        (HIGH.format(high="2**60"), "0", "self.held = 5"),
+    ),
+    "a dict": (
+        ("dict[Pair, Cell]", "{}", f"self.held[{PAIR}] = c"),
+        "a `dict[Pair, Cell]` takes 80,000 bits, and 8,192 are the most",
+        FEW_KEYS,
+        (
+            "Annotated[list[Entry], MaxLen(8)]",
+            "[]",
+            f"self.held = sorted([*self.held, Entry({PAIR}, c)])",
+        ),
+    ),
+    "a long list": (
+        ("Annotated[list[Pair], MaxLen(1000)]", "[]", f"self.held.append({PAIR})"),
+        "a `list[Pair, at most 1000]` takes 14,000 bits, and 8,192 are the most",
+        "make the list shorter, by a smaller `MaxLen`",
+        ("Annotated[list[Pair], MaxLen(10)]", "[]", f"self.held.append({PAIR})"),
+    ),
+    "sets in a set": (
+        ("set[frozenset[Part]]", "set()", "self.held.add(frozenset(Part))"),
+        "a `set[frozenset[Part]]` takes 16,384 bits, and 8,192 are the most",
+        FEW.format(few="Annotated[list[frozenset[Part]], MaxLen(8)]"),
+        (
+            "Annotated[list[frozenset[Part]], MaxLen(8)]",
+            "[]",
+            "self.held.append(frozenset(Part))",
+        ),
+    ),
+}
+"""Of each the field, its first value and a change; what is said; and the same as that advises."""
+
+
+def board(folder: Path, parts: tuple[str, str, str]) -> Path:
+    path, (type_, empty, change) = folder / "board.py", parts
+    text = SPEC.replace("{type}", type_).replace("{empty}", empty).replace("{change}", change)
+    path.write_text(text, encoding="utf-8")
+    return path
+
+
+@pytest.mark.parametrize(("parts", "why", "instead", "mended"), REASONS.values(), ids=REASONS)
+def test_what_is_left_to_the_class_is_told_with_a_way_out(
+    parts: tuple[str, str, str],
+    why: str,
+    instead: str,
+    mended: tuple[str, str, str],
+    tmp_path: Path,
+) -> None:
+    path = board(tmp_path, parts)
+    line = next(n for n, each in enumerate(path.read_text().splitlines(), 1) if "held:" in each)
+    with pytest.raises(Unsupported) as left:
+        compile_actions(program_of(path, "Board").module)
+    assert (left.value.told, left.value.instead) == (f"{why}, in line {line}", instead)
+    compile_actions(program_of(board(tmp_path, mended), "Board").module)
+
+
+RUNS: Final = '''
+"""A lamp that goes on in the end."""
+
+from __future__ import annotations
+
+from modelcheck.lang import Formula, Spec, action, eventually, init, temporal
+
+
+class Lamp(Spec):
+    lit: bool
+
+    @init
+    def start(self) -> None:
+        self.lit = False
+
+    @action(fair="weak")
+    def press(self) -> None:
+        self.lit = True
+
+    @temporal
+    def goes_on(self) -> Formula:
+        return eventually(lambda: self.lit and len({100 * n for n in range(100)}) > 1)
+'''
+
+
+def test_that_the_class_looks_for_runs_is_said(tmp_path: Path) -> None:
+    path = tmp_path / "lamp.py"
+    path.write_text(RUNS, encoding="utf-8")
+    program, options = program_of(path, "Lamp"), Options()
+    with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
+        found = explore(program, options, means())
+    assert found.note == (
+        "Lamp: the class looks for the runs that break a claim, which takes long: a `set[0..9900]` "
+        "takes 9,901 bits, and 8,192 are the most, in line 22; bound the numbers more closely"
+    )
+    assert replace(found, engine="python", note=None) == explore_in_python(program, options)

@@ -1,0 +1,36 @@
+"""Random runs are the same, whether compiled code takes their steps or the class does."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import pytest
+from support.engines import means
+from support.spec_library import spec_of
+
+from modelcheck.commands.common import loader
+from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+
+ROOT = Path(__file__).parents[3]
+
+
+@pytest.mark.parametrize(
+    ("path", "name"),
+    [
+        ("specs/isis.py", "WithoutTieBreak"),
+        ("specs/perfect_links.py", "NoisyLink"),
+        ("specs/eager_reliable_broadcast.py", "WithoutDuplicateTest"),
+        ("tests/differential/specs/empties.py", "Empties"),
+        ("tests/differential/specs/mixed.py", "Mixed"),
+    ],
+)
+def test_one_seed_gives_one_result_by_either_engine(path: str, name: str) -> None:
+    program = loader.program_of(spec_of(ROOT / path, name))
+    runs = SimulationOptions(runs=12, max_length=30, seed=5)
+    compiled = partial(NativeStepper, names=None, native=means())
+    found = simulate(program, runs, walking=compiled)
+    assert found.engine == "native"
+    assert replace(found, engine="python") == simulate(program, runs)

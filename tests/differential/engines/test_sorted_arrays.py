@@ -1,0 +1,87 @@
+"""Few values of types with very many: compiled code keeps their numbers, where no set could."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.engines import natively, program_of
+
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.semantics.results.verdict import Limits
+
+SPEC: Final = '''
+"""Messages of a type with 320,000 values, few at a time."""
+
+from __future__ import annotations
+
+from typing import Annotated, NamedTuple
+
+from annotated_types import Interval, MaxLen
+
+from modelcheck.lang import Ordered, Spec, action, init, invariant, oneof, require
+
+
+class Node(Ordered, size=2):
+    """It sends."""
+
+
+class Hello(NamedTuple):
+    source: Node
+    term: Annotated[int, Interval(ge=0, le=79_999)]
+
+
+class Stop(NamedTuple):
+    target: Node
+    code: Annotated[int, Interval(ge=0, le=79_999)]
+    now: bool
+
+
+class Net(Spec):
+    network: Annotated[list[Hello | Stop], MaxLen(3)]
+    heard: Annotated[int, Interval(ge=0, le=79_999)]
+    waits: Annotated[list[Hello], MaxLen(2)]
+
+    @init
+    def start(self) -> None:
+        self.network = []
+        self.heard = 7
+        self.waits = []
+
+    @action
+    def send(self, n: Node) -> None:
+        require(len(self.network) < 3)
+        message = Hello(n, oneof(range(self.heard, 80_000, 30_000)))
+        self.network = [message, *self.network]
+
+    @action
+    def stop(self, n: Node) -> None:
+        require(len(self.network) == 2)
+        self.network.append(Stop(n, self.heard, True))
+
+    @action
+    def hear(self, m: Hello) -> None:
+        require(m in self.network)
+        self.network.remove(m)
+        self.heard = oneof((m.term, 79_999 - m.term, self.heard))
+        self.waits = sorted([m, *self.waits], reverse=True)[:2]
+
+    @action
+    def end(self, m: Stop) -> None:
+        require(m in self.network)
+        self.network = []
+
+    @invariant
+    def few(self) -> bool:
+        return self.heard != 49_992 or len(self.waits) < 2
+'''
+
+
+@pytest.mark.parametrize("keep_going", [False, True], ids=["first", "all"])
+def test_messages_in_a_list_are_received_as_by_the_class(tmp_path: Path, keep_going: bool) -> None:
+    path = tmp_path / "net.py"
+    path.write_text(SPEC, encoding="utf-8")
+    program, options = program_of(path, "Net"), Options(Limits(states=2500), keep_going=keep_going)
+    assert natively(program, options, workers=1) == explore_in_python(program, options)

@@ -1,0 +1,157 @@
+"""A `@constraint` that looks at `old(self)` leaves steps out, as TLC's ACTION_CONSTRAINT does."""
+
+from __future__ import annotations
+
+from itertools import product
+from pathlib import Path
+
+import pytest
+from support.engines import means, natively, program_of
+from support.oracles.tlc import ask_tlc, needs_tlc
+from support.sample_specs import changed
+
+from modelcheck.cli.main import run
+from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
+
+SPEC = '''"""Counters that go up by one or two, and are looked at where they go up by one."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+
+from modelcheck.lang import (
+    Formula, Spec, Symmetric, action, constraint, eventually, final, init, invariant, old, oneof,
+    require, temporal,
+)
+
+
+class Process(Symmetric, size=3):
+    """One that counts."""
+
+
+class Counters(Spec):
+    """Each counts up to five."""
+
+    x: dict[Process, Annotated[int, Interval(ge=0, le=6)]]
+
+    @init
+    def start(self) -> None:
+        self.x = {p: 0 for p in Process}
+
+    @action(fair="weak")
+    def up(self, p: Process) -> None:
+        require(self.x[p] < 5)
+        self.x[p] += oneof((1, 2))
+
+    @constraint(within=True)
+    def by_one(self) -> bool:
+        return all(self.x[p] != old(self).x[p] + 2 for p in Process)
+
+    @final
+    def is_over(self) -> bool:
+        return all(self.x[p] >= 5 for p in Process)
+
+    @invariant
+    def in_bounds(self) -> bool:
+        return all(self.x[p] <= 6 for p in Process)
+
+    @temporal
+    def all_arrive(self, p: Process) -> Formula:
+        return eventually(lambda: self.x[p] >= 5)
+'''
+
+
+def explored(folder: Path, *change: str) -> Result:
+    """Explore the spec with a change; both engines say the same."""
+    path = folder / "counters.py"
+    path.write_text(changed(SPEC, *change) if change else SPEC, encoding="utf-8")
+    program, options = program_of(path, "Counters"), Options()
+    found = explore(program, options)
+    assert natively(program, options, 1, (OptLevel.QUICK,)) == found
+    return found
+
+
+def test_a_step_that_is_left_out_is_generated_and_reaches_nothing(tmp_path: Path) -> None:
+    found = explored(tmp_path)
+    # TLC, with the conjunction as ACTION_CONSTRAINT: 1081 states generated, 216 distinct, depth 16.
+    figures = found.figures
+    assert (figures.distinct, figures.generated, figures.depth) == (216, 1081, 15)
+    assert found.stopped is Reason.CONSTRAINT
+    ends = product(range(7), repeat=3)  # a step by two leads to these
+    assert found.outside == sum(max(x) >= 2 and x.count(6) <= 1 for x in ends)
+
+
+@needs_tlc
+def test_tlc_counts_the_same_of_the_module_that_is_exported(tmp_path: Path) -> None:
+    (tmp_path / "counters.py").write_text(SPEC, encoding="utf-8")
+    folder = tmp_path / "tla"
+    call = ["export", str(tmp_path / "counters.py"), "-o", str(folder), "--symmetry", "off"]
+    assert run(call) == 0
+    assert "ACTION_CONSTRAINTS\n    by_one" in (folder / "Counters.cfg").read_text(encoding="utf-8")
+    answer = ask_tlc(folder, "Counters.tla", "Counters.cfg")
+    assert (answer.verdict, answer.distinct, answer.generated) == (Holds, 216, 1081)
+
+
+def test_what_a_left_out_step_leads_to_is_judged_and_has_no_steps(tmp_path: Path) -> None:
+    found = explored(tmp_path, "<= 6 for", "!= 6 for")
+    violated = next(each.verdict for each in found.properties if each.name == "in_bounds")
+    assert isinstance(violated, Violated)
+    assert violated.trace.depth == 5
+    # No step leads on from a counter at 6, and that is not a deadlock: TLC says so, too.
+    assert all(each.name != "deadlock" for each in found.properties)
+
+
+def test_a_state_without_steps_that_are_kept_is_no_deadlock(tmp_path: Path) -> None:
+    found = explored(tmp_path, "!= old(self).x[p] + 2", "== old(self).x[p]")
+    assert found.figures.distinct == 1
+    assert {type(each.verdict) for each in found.properties} == {Inconclusive}
+
+
+def test_nothing_is_cut_where_every_step_is_kept(tmp_path: Path) -> None:
+    found = explored(tmp_path, "!= old(self).x[p] + 2", ">= old(self).x[p]")
+    assert found.complete
+    assert {type(each.verdict) for each in found.properties} == {Holds}
+
+
+def test_runs_keep_to_it(tmp_path: Path) -> None:
+    """A run that jumps over 3 is left out; without the constraint it breaks the claim."""
+    without_three = ("lambda: self.x[p] >= 5", "lambda: self.x[p] == 3")
+    kept = next(
+        each for each in explored(tmp_path, *without_three).properties if each.name == "all_arrive"
+    )
+    assert kept.verdict == Inconclusive(Reason.CONSTRAINT)
+    text = changed(changed(SPEC, *without_three), "!= old(self).x[p] + 2", ">= old(self).x[p]")
+    (tmp_path / "free.py").write_text(text, encoding="utf-8")
+    free = explore(program_of(tmp_path / "free.py", "Counters"), Options())
+    broken = next(each for each in free.properties if each.name == "all_arrive")
+    assert isinstance(broken.verdict, Violated)
+
+
+def test_random_runs_end_where_a_step_is_left_out(tmp_path: Path) -> None:
+    (tmp_path / "counters.py").write_text(SPEC, encoding="utf-8")
+    program, runs = program_of(tmp_path / "counters.py", "Counters"), SimulationOptions(50, 20, 3)
+    by_class = simulate(program, runs)
+    compiled = simulate(
+        program, runs, walking=lambda machine: NativeStepper(machine, None, means())
+    )
+    assert by_class.figures == compiled.figures
+    assert by_class.lengths == compiled.lengths
+
+
+@pytest.mark.parametrize("depth", [3, 6])
+def test_formulas_keep_to_it(
+    depth: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    text = changed(changed(SPEC, "size=3", "size=1"), "self.x[p] <= 6", "self.x[p] != 4")
+    (tmp_path / "counters.py").write_text(text, encoding="utf-8")
+    call = [str(tmp_path / "counters.py"), "--property", "in_bounds", "--max-depth", str(depth)]
+    run(["bmc", *call])
+    said = capsys.readouterr().out
+    # Two steps by one lead to 2, and a third, which is left out, to 4.
+    assert "run        3 steps" in said, said

@@ -1,0 +1,125 @@
+"""Runs of bounded length, looked at by z3, and every state, explored, say the same of claims."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from support.spec_library import SPECS, main, opened, twins
+from support.thoroughness import IS_FULL
+
+from modelcheck.commands.bmc import run_bmc
+from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    Target,
+    applicable_parameters,
+    prepare_spec,
+)
+from modelcheck.explicit.engines.reference import Options
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
+
+ROOT = Path(__file__).parents[3]
+
+DEPTH = 1
+"""How long the runs are that are looked at, where nothing else is said.
+
+It takes seconds to make formulas of such a spec.
+"""
+DEPTHS = {
+    "best_effort_broadcast": 5,
+    "byzantine_generals_signed": 4,
+    "causal_broadcast": 8,
+    "chandy_lamport": 5,
+    "consensus_vote": 12,
+    "eager_reliable_broadcast": 5,
+    "fifo_broadcast": 8,
+    "isis": 8,
+    "leader_total_order": 10,
+    "perfect_failure_detector": 16,
+    "perfect_links": 8,
+    "sequencer_total_order": 6,
+    "srikanth_toueg_broadcast": 8,
+    "two_phase_commit": 12,
+}
+SMALL = {
+    "causal_broadcast": (("Process", "2"), ("K", "1,1")),
+    "chandy_lamport": (("Process", "2"), ("Token", "1"), ("SENDS", "2")),
+    "consensus_vote": (("Process", "2"), ("F", "1")),
+    "fifo_broadcast": (("Process", "2"), ("K", "1,1")),
+    "isis": (("Message", "1"),),
+    "leader_total_order": (("Process", "2"), ("K", "1,1")),
+    "sequencer_total_order": (("Process", "2"), ("K", "1,1")),
+}
+"""Parameters for which formulas are made quickly, so that runs can be longer."""
+WITHOUT_TWINS = {*SMALL} - {"consensus_vote"}
+
+
+def opened_spec(path: Path, name: str) -> PreparedSpec:
+    given = SMALL.get(path.stem, ())
+    file = opened(path, *given)
+    found = file.named(name)
+    return prepare_spec(Target(path, name), applicable_parameters(given, found), file, found)
+
+
+def lengths(result: Result, most: int) -> dict[str, int]:
+    """Give the lengths of the runs that are shown, of those up to `most`; of no refinement."""
+    broken = [
+        (each.name, each.verdict.trace.depth)
+        for each in result.properties
+        if isinstance(each.verdict, Violated) and each.kind is not ClaimKind.REFINEMENT
+    ]
+    reached = [
+        (f"cover {each.name}", each.witness.depth)
+        for each in result.covers
+        if each.witness is not None
+    ]
+    return {name: length for name, length in broken + reached if length <= most}
+
+
+def verdicts(result: Result) -> dict[str, str]:
+    return {
+        each.name: type(each.verdict).__name__
+        for each in result.properties
+        if each.kind is not ClaimKind.REFINEMENT
+    }
+
+
+CLASSES = [
+    (path, name)
+    for path in SPECS
+    if path.parent.name == "specs"
+    for name in (main(path), *(twins(path)[: None if IS_FULL else 1]))
+    if name == main(path) or path.stem in DEPTHS.keys() - WITHOUT_TWINS
+]
+
+
+@pytest.mark.parametrize(
+    ("path", "name"), CLASSES, ids=[f"{path.stem}::{name}" for path, name in CLASSES]
+)
+def test_the_shortest_runs_are_as_long_as_the_explorer_says(path: Path, name: str) -> None:
+    spec = opened_spec(path, name)
+    limits = Limits(depth=DEPTHS.get(path.stem, DEPTH))
+    bounded = run_bmc(spec, Options(limits, keep_going=True))
+    explored = explore(spec, Options(keep_going=True), DEFAULT_ENGINE_OPTIONS)
+    depth = bounded.figures.depth
+    assert lengths(bounded, depth) == lengths(explored, depth)
+    if bounded.complete:
+        assert explored.complete
+        assert explored.figures.depth <= depth
+        assert verdicts(bounded) == verdicts(explored)
+        assert lengths(bounded, depth) == lengths(explored, explored.figures.depth + 1)
+    else:
+        assert depth == limits.depth
+        assert bounded.stopped in {Reason.DEPTH, Reason.CONSTRAINT}
+        assert {"Holds"}.isdisjoint(verdicts(bounded).values())
+
+
+def test_of_a_refinement_nothing_is_said() -> None:
+    spec = opened_spec(ROOT / "specs" / "srikanth_toueg_broadcast.py", "ThreeProcesses")
+    result = run_bmc(spec, Options(keep_going=True))
+    (found,) = (each for each in result.properties if each.kind is ClaimKind.REFINEMENT)
+    assert result.complete
+    assert found.verdict == Inconclusive(Reason.BEYOND)

@@ -1,0 +1,58 @@
+"""Formulas over sorts of any size say of small states and their steps what the interpreter says.
+
+A claim is proved for every size from these formulas: where they allowed too little, a proof would
+be of another spec.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.oracles.first_order_comparison import unsized
+from support.spec_library import main, spec_of
+from support.thoroughness import IS_FULL
+
+from modelcheck.ir.types import SortType
+
+STATES: Final = 12 if IS_FULL else 1
+SIZES: Final = (1, 2, 3) if IS_FULL else (2,)
+HERE: Final = Path(__file__).parents[1] / "specs/of_any_size"
+LIBRARY: Final = Path(__file__).parents[3] / "specs"
+FOLLOWED: Final = (
+    "best_effort_broadcast",
+    "consensus_vote",
+    "eager_reliable_broadcast",
+    "g_set",
+    "german",
+    "gossip",
+    "lazy_reliable_broadcast",
+    "monotone_reliable_broadcast",
+    "outbox",
+    "perfect_failure_detector",
+    "perfect_links",
+    "two_phase_commit",
+    "two_phase_set",
+    "uniform_reliable_broadcast",
+)
+"""The specs of the library of which there are such formulas."""
+
+
+def agree(path: Path, size: int, states: int) -> None:
+    """Compare what is said of some states of a spec whose sorts have so many elements each."""
+    named = spec_of(path, main(path)).module.named
+    sorts = [each.type.name for each in named if isinstance(each.type, SortType)]
+    assert unsized(path, None, dict.fromkeys(sorts, size)).agree(states) > 0
+
+
+@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.parametrize("name", FOLLOWED)
+def test_formulas_of_the_library_have_its_steps_and_claims(name: str, size: int) -> None:
+    agree(LIBRARY / f"{name}.py", size, STATES)
+
+
+@pytest.mark.parametrize("size", [1, 2, 3] if IS_FULL else [1, 2])
+@pytest.mark.parametrize("path", sorted(HERE.glob("*.py")), ids=lambda path: path.stem)
+def test_formulas_of_all_kinds_of_values_mean_what_they_say(path: Path, size: int) -> None:
+    agree(path, size, STATES + 1)

@@ -1,0 +1,35 @@
+"""What a broken twin breaks, as the explorer finds, is not proved for every size."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.spec_library import twins
+
+from modelcheck.commands.common.loader import Target, load_target, prepare_spec
+from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
+from modelcheck.ir.types import SortType
+from modelcheck.symbolic.smt.solver import Deadline
+
+SPECS: Final = Path(__file__).parents[3] / "specs"
+TWINS: Final = [
+    (path, name)
+    for path in (SPECS / "two_phase_commit.py", SPECS / "g_set.py", SPECS / "all_n/lock_service.py")
+    for name in twins(path)
+]
+
+
+@pytest.mark.parametrize(("path", "name"), TWINS, ids=[name for _, name in TWINS])
+def test_what_a_twin_breaks_is_not_proved_for_every_size(path: Path, name: str) -> None:
+    target = Target(path, name)
+    file, (cls,) = load_target(target, ())
+    variant = file.named(name).variant
+    assert variant is not None
+    spec = prepare_spec(target, (), file, cls)
+    sorts = [each.type for each in spec.loaded.module.named]
+    names = tuple(each.name for each in sorts if isinstance(each, SortType))
+    proved = ParameterizedProver(spec, file, names, Deadline.of(60)).proved()
+    assert "evaluation" in proved
+    assert not proved & {*variant.breaks}

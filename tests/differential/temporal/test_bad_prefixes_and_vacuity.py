@@ -1,0 +1,255 @@
+"""Bad prefixes and vacuous liveness on generated graphs, against brute-force definitions."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cache
+from itertools import count, islice, pairwise, product
+from pathlib import Path
+from typing import Final
+
+import pytest
+from fuzz.ltl_graphs import Question, formula, question
+from fuzz.source.draw import Pen, roll_of
+from support.engines import natively, program_of
+from support.graph_specs import spec_of
+from support.oracles.method_comparison import result_of
+from support.sample_specs import changed
+from support.thoroughness import examples
+
+from modelcheck.commands.bmc import check_bounded
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.liveness.automata.emptiness import find_lasso
+from modelcheck.explicit.options import Options
+from modelcheck.report.explanations.vacuity import vacuity_trace
+from modelcheck.semantics.ltl.bad_prefix import has_bad_prefix, is_refuted
+from modelcheck.semantics.ltl.formula import (
+    Always,
+    Conjunction,
+    Disjunction,
+    Eventually,
+    Formula,
+    Implies,
+    Proposition,
+)
+from modelcheck.semantics.ltl.lasso import Lasso, Position, satisfies
+from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
+from modelcheck.semantics.results.verdict import Limits, Result, Violated
+from modelcheck.semantics.trace import Trace
+
+FALSE: Final = Disjunction(())
+MAX_OCCURRENCES: Final = 4
+MAX_STEPS: Final = 6
+OPTIONS: Final = Options(properties=frozenset({"claimed"}))
+
+FAULT: Final = """
+    @action(fault=True)
+    def fail(self, to: Annotated[int, Interval(ge=0, le={outside})]) -> None:
+        require(self.at * {many} + to in {steps})
+        self.at = to
+"""
+
+
+@cache
+def separated(claim: Formula) -> tuple[Formula, tuple[int, ...]]:
+    """Return the formula with a new proposition for each occurrence, and their old numbers."""
+    old: list[int] = []
+
+    def rename(part: Formula) -> Formula:
+        match part:
+            case Proposition(number=number):
+                old.append(number)
+                return Proposition(len(old) - 1)
+            case Always(of=of) | Eventually(of=of):
+                return type(part)(rename(of))
+            case Implies(first=first, then=then):
+                return Implies(rename(first), rename(then))
+            case Conjunction(of=parts) | Disjunction(of=parts):
+                return type(part)(tuple(map(rename, parts)))
+
+    return rename(claim), tuple(old)
+
+
+@cache
+def is_bad(claim: Formula, labels: tuple[int, ...]) -> bool:
+    """Try every continuation of up to two positions that ends in a cycle."""
+    renamed, old = separated(claim)
+    prefix = [sum((label >> was & 1) << n for n, was in enumerate(old)) for label in labels]
+    return not any(
+        satisfies(renamed, Lasso(tuple(map(Position, (*prefix, *rest))), len(prefix) + loop))
+        for length in (1, 2)
+        for rest in product(range(1 << len(old)), repeat=length)
+        for loop in range(length)
+    )
+
+
+def small_formula(pen: Pen) -> Formula:
+    return next(f for _ in count() if len(separated(f := formula(pen))[1]) <= MAX_OCCURRENCES)
+
+
+def test_a_prefix_refutes_a_formula_exactly_if_no_continuation_satisfies_it() -> None:
+    answers: Counter[bool] = Counter()
+    for number in range(examples(400, 20_000)):
+        pen = Pen(roll_of(1, number))
+        claim = small_formula(pen)
+        labels = tuple(pen.number(0, 7) for _ in range(pen.number(1, 4)))
+        expected = is_bad(claim, labels)
+        assert is_refuted(claim, labels) == expected, (claim, labels)
+        assert has_bad_prefix(claim) or not expected
+        answers[expected] += 1
+    assert min(answers[True], answers[False]) >= 40
+
+
+def without_lassos(seed: int) -> Iterator[Question]:
+    """Yield questions that have no fair counterexample within the constraint."""
+    for number in count():
+        pen = Pen(roll_of(seed, number))
+        asked = replace(question(pen), formula=small_formula(pen))
+        if find_lasso(asked.formula, asked.kinds, asked.graph) is None:
+            yield asked
+
+
+def successors(asked: Question, state: int) -> Sequence[int]:
+    """Return the successors in the spec of the graph, which has one state beyond the cut."""
+    graph, outside = asked.graph, len(asked.graph.steps)
+    if state == outside:
+        return ()
+    within = graph.steps[state]
+    leaves = any(
+        graph.can[state] >> n & 1 and not any(graph.taken(state, to) >> n & 1 for to in within)
+        for n in range(len(asked.kinds))
+    )
+    return (*within, outside) if leaves else within
+
+
+def is_bad_path(asked: Question, path: Sequence[int]) -> bool:
+    labels = (asked.graph.labels.get(step, (0, 0))[0] for step in pairwise((path[0], *path)))
+    return is_bad(asked.formula, tuple(labels))
+
+
+def shortest_bad_path(asked: Question) -> int | None:
+    paths = [(start,) for start in asked.graph.starts]
+    for steps in range(MAX_STEPS + 1):
+        if any(is_bad_path(asked, path) for path in paths):
+            return steps
+        paths = [(*path, to) for path in paths for to in successors(asked, path[-1])]
+    return None
+
+
+def path_of(asked: Question, trace: Trace) -> list[int]:
+    """Return the states of a trace, having checked that it is a path of the graph."""
+    path = [at for step in trace.steps for at in step.state or () if isinstance(at, int)]
+    assert path[0] in asked.graph.starts
+    assert all(to in successors(asked, state) for state, to in pairwise(path))
+    return path
+
+
+def results(path: Path, text: str, *, in_all_engines: bool) -> list[Result]:
+    """Return the results of the Python engine and, if asked, of `bmc`; the native one is equal."""
+    path.write_text(text, encoding="utf-8")
+    program = program_of(path, "Graph")
+    found = explore(program, OPTIONS)
+    if not in_all_engines:
+        return [found]
+    native = natively(program, OPTIONS, workers=1, cares=(OptLevel.QUICK,))
+    assert (native.properties, native.untested) == (found.properties, found.untested), text
+    request = CheckRequest(str(path), limits=Limits(depth=MAX_STEPS), properties=("claimed",))
+    bounded = result_of(check_bounded(request))
+    assert bounded is not None
+    return [found, bounded]
+
+
+def is_due(seen: int) -> bool:
+    """Return whether a case is among the first of its kind, which all engines check."""
+    return seen < examples(2, 60)
+
+
+def test_engines_report_the_shortest_bad_prefix_and_nothing_else(tmp_path: Path) -> None:
+    answers: Counter[str] = Counter()
+    refutable = (each for each in without_lassos(2) if has_bad_prefix(each.formula))
+    for asked in islice(refutable, examples(60, 1500)):
+        expected = shortest_bad_path(asked)
+        kind = "none" if expected is None else "steps" if expected else "initial"
+        text = spec_of(asked)
+        for found in results(tmp_path / "graph.py", text, in_all_engines=is_due(answers[kind])):
+            (claim,) = found.properties
+            steps = None
+            if isinstance(claim.verdict, Violated):
+                assert claim.verdict.loop is None
+                assert is_bad_path(asked, path_of(asked, claim.verdict.trace)), text
+                steps = claim.verdict.trace.depth
+            assert steps == expected or (expected is None and (steps or 0) > MAX_STEPS), text
+        answers[kind] += 1
+    assert len(answers) == 3
+
+
+def with_faults(asked: Question) -> tuple[str, Question]:
+    """Return the spec with a fault for every step to a lower state, and no such step fair."""
+    graph, outside = asked.graph, len(asked.graph.steps)
+    faults = {(a, b) for a, ways in enumerate(graph.steps) for b in ways if b < a}
+    labels = {
+        step: (truths, 0 if step in faults else sets)
+        for step, (truths, sets) in graph.labels.items()
+    }
+    can = list(graph.can)
+    for state, ways in enumerate(graph.steps):
+        for to in ways:
+            can[state] &= ~graph.taken(state, to)
+        for to in ways:
+            can[state] |= labels[state, to][1]
+    steps = {99, *(a * (outside + 1) + b for a, b in faults)}
+    text = changed(
+        spec_of(asked), "self.at = to\n", "require(to > self.at)\n        self.at = to\n"
+    )
+    text += FAULT.format(outside=outside, many=outside + 1, steps=steps)
+    return text, replace(asked, graph=replace(graph, labels=labels, can=tuple(can)))
+
+
+def expected_vacuity(asked: Question, premise: Formula, without_faults: Question) -> type | None:
+    if find_lasso(FALSE, asked.kinds, asked.graph) is None:
+        return NoFairBehaviour
+    if find_lasso(Implies(premise, FALSE), asked.kinds, asked.graph) is None:
+        return UnsatisfiedPremise
+    if find_lasso(asked.formula, asked.kinds, without_faults.graph) is not None:
+        return ForcedFault
+    return None
+
+
+@pytest.mark.parametrize(
+    "premise",
+    [Proposition(0), Always(Eventually(Proposition(0))), Eventually(Always(Proposition(0)))],
+)
+def test_engines_report_vacuity_exactly_where_the_graph_has_it(
+    tmp_path: Path, premise: Formula
+) -> None:
+    claim = Implies(premise, Eventually(Proposition(1)))
+    answers: Counter[type | None] = Counter()
+    wanted = examples(4, 60)
+    for number in range(examples(1500, 20_000)):
+        asked = replace(question(Pen(roll_of(3, number))), formula=claim)
+        if find_lasso(claim, asked.kinds, asked.graph) is not None:
+            continue
+        text, without_faults = with_faults(asked)
+        expected = expected_vacuity(asked, premise, without_faults)
+        if answers[expected] >= wanted:
+            continue
+        is_thorough = answers[expected] < examples(int(premise == Proposition(0)), 20)
+        found, *bounded = results(tmp_path / "graph.py", text, in_all_engines=is_thorough)
+        notes = [each.why for each in found.untested if each.name == "claimed"]
+        if not all(each.is_vacuous_liveness for each in found.untested if each.name == "claimed"):
+            assert expected is UnsatisfiedPremise  # reported as a condition that is never true
+            continue
+        assert [*map(type, notes)] == ([] if expected is None else [expected]), text
+        traces = [trace for each in found.untested if (trace := vacuity_trace(each)) is not None]
+        assert traces or expected is not NoFairBehaviour
+        assert all(path_of(asked, each)[-1] == len(asked.graph.steps) for each in traces)
+        for other in bounded:
+            is_exhaustive = other.properties == found.properties or other.complete
+            kinds = [type(each.why) for each in other.untested]
+            assert kinds == ([*map(type, notes)] if is_exhaustive else []), text
+        answers[expected] += 1
+    assert len(answers) == 4

@@ -1,0 +1,145 @@
+"""Trace validation against brute force, and ITF round trips, on generated specs and traces."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from itertools import product
+from pathlib import Path
+from random import Random
+from typing import Final, TypeAlias
+
+from fuzz.runner import try_specs
+from fuzz.source.specs import MadeUp
+from support.thoroughness import made_up
+
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.commands.external_replay import replay_external_trace
+from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.transition_system import initial_states, successors
+from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
+from modelcheck.explicit.traces.replay import Accepted, replay
+from modelcheck.report.trace_formats.itf import itf
+from modelcheck.report.trace_formats.selection import SelectedTrace
+from modelcheck.semantics.trace import Trace
+from modelcheck.source.diagnostic import SpecError
+
+State: TypeAlias = tuple[int, int]
+Edges: TypeAlias = list[tuple[State, State]]
+STATES: Final = list(product(range(2), range(3)))
+HEADER: Final = """
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck.lang import *
+
+class Graph(Spec):
+    x: Annotated[int, Interval(ge=0, le=1)]
+    y: Annotated[int, Interval(ge=0, le=2)]
+
+    @init
+    def start(self) -> None:
+        self.x = 0
+        self.y = oneof(range(2))
+"""
+INITIAL: Final = {(0, 0), (0, 1)}
+EDGE: Final = """
+    @action
+    def edge{number}(self) -> None:
+        require(self.x == {before[0]} and self.y == {before[1]})
+        self.x = {after[0]}
+        self.y = {after[1]}
+"""
+
+
+def graph_program(edges: Edges, path: Path) -> Program:
+    actions = (EDGE.format(number=n, before=a, after=b) for n, (a, b) in enumerate(edges))
+    path.write_text(HEADER + "".join(actions), encoding="utf-8")
+    return prepare_single_spec(str(path), ()).program
+
+
+def matches(state: State, observed: dict[str, int]) -> bool:
+    return observed.items() <= dict(zip("xy", state, strict=True)).items()
+
+
+def brute_force(edges: Edges, word: list[dict[str, int]], loop: int | None) -> int | None:
+    """Return the index of the first observation that no execution matches, if there is one.
+
+    A path longer than the product of the graph and the lasso has a cycle, so that is long enough.
+    """
+    unrolled = word if loop is None else word + word[loop:] * (len(STATES) + 1)
+    seen: set[tuple[int, State]] = set()
+    pending = [(0, each) for each in INITIAL]
+    while pending:
+        at, state = node = pending.pop()
+        if at < len(unrolled) and node not in seen and matches(state, unrolled[at]):
+            seen.add(node)
+            pending += [(at + 1, after) for before, after in edges if before == state]
+            pending.append((at + 1, state))
+    matched = len({at for at, _ in seen})
+    if matched == len(unrolled):
+        return None
+    return matched if matched < len(word) else loop + (matched - loop) % (len(word) - loop)
+
+
+def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path) -> None:
+    verdicts: Counter[tuple[bool, bool]] = Counter()
+    for seed in range(made_up(25)):
+        random = Random(seed)  # noqa: S311  # not for secrets
+        edges = random.sample([*product(STATES, STATES)], random.randint(5, 12))
+        program = graph_program(edges, tmp_path / f"graph{seed}.py")
+        for _ in range(60):
+            word = [{"x": 0}, *({"x": random.randrange(2)} for _ in range(random.randint(0, 4)))]
+            for each in word:
+                if random.random() < 0.15:
+                    each["y"] = random.randrange(3)
+            loop = random.choice([None, *range(len(word))])
+            found = infer_actions(program, word, loop)
+            rejected_at = found.number if isinstance(found, NoMatchingStep) else None
+            assert rejected_at == brute_force(edges, word, loop), (edges, word, loop)
+            verdicts[loop is None, rejected_at is None] += 1
+            if rejected_at is None:
+                steps = found.trace.steps
+                assert isinstance(replay(program, found.trace), Accepted)
+                assert loop is None or steps[found.loop].state == steps[-1].state
+    assert len(verdicts) == 4
+
+
+def test_a_cycle_of_the_spec_that_is_longer_than_the_loop_does_not_close_it(tmp_path: Path) -> None:
+    edges = [((0, 0), (0, 2)), ((0, 2), (1, 0)), ((1, 0), (0, 0))]
+    program = graph_program(edges, tmp_path / "triangle.py")
+    assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 0), Accepted)
+    assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 1), NoMatchingStep)
+
+
+def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_path: Path) -> None:
+    random = Random(0)  # noqa: S311  # not for secrets
+
+    def check(made: MadeUp) -> None:
+        path = tmp_path / f"made{random.getrandbits(48)}.py"
+        path.write_text(made.text, encoding="utf-8")
+        spec = f"{path}::{made.name}"
+        try:
+            ready = prepare_single_spec(spec, ())
+        except SpecError:
+            return
+        steps, options = [], initial_states(ready.program)
+        while len(steps) < 4 and (options := [each for each in options if each.error is None]):
+            steps.append(random.choice(options))
+            options = successors(ready.program, steps[-1].state)
+        if not steps:
+            return
+        run = SelectedTrace(
+            spec, ready.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False
+        )
+        trace = json.loads(itf(run))
+        found = replay_external_trace(spec, (), path, json.dumps(trace)).found
+        assert isinstance(found, Accepted), made.text
+        assert found.trace.steps[-1].state == steps[-1].state, made.text
+        hidden = random.choice(trace["vars"])
+        for state in trace["states"][1:]:
+            del state[hidden]
+        assert isinstance(
+            replay_external_trace(spec, (), path, json.dumps(trace)).found, Accepted
+        ), made.text
+
+    try_specs(check, 6, which=1)

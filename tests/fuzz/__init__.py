@@ -1,0 +1,1 @@
+"""Generators of random specs, IR and graphs."""

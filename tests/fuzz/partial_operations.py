@@ -1,0 +1,285 @@
+"""Generate protocols with partial operations, for proofs over any number of processes.
+
+Fields are nested and emptied dicts, optional records and sets of options.  Random expressions
+read them with lookups that may raise, choices that may have no options, short circuits, and
+records whose integers are out of bounds.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from math import prod
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from fuzz.protocols import Deed, Field, World, protocol
+from fuzz.source.draw import Pen
+from fuzz.source.specs import MadeUp
+
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.source.diagnostic import SpecError
+
+_DECLARED: Final = """
+class Proc(Symmetric, size=2): ...
+
+
+class Phase(Enum):
+    IDLE = 0
+    BUSY = 1
+    DONE = 2
+
+
+Small = Annotated[int, Interval(ge=0, le=1)]
+
+
+class Note(NamedTuple):
+    sender: Proc
+    number: Small
+
+
+class Count(NamedTuple):
+    number: Small
+
+
+FIRST: Final = one(Proc)
+COUNTS: Final = frozenset({Count(0), Count(3)})
+"""
+
+_MAX_BRANCHING: Final = 100
+"""Choices in nested loops have so many outcomes that the explorer takes minutes."""
+
+# In templates, `<bool>`, `<int>` and so on stand for random expressions of that kind.  `<x>` and
+# `<c>` are the process and the phase that a comprehension in the template binds.
+
+
+@dataclass(frozen=True)
+class _Shape:
+    """A field: its initial values, the statements that write it, and templates that read it."""
+
+    declared: str
+    starts: tuple[str, ...]
+    writes: tuple[str, ...]
+    reads: dict[str, tuple[str, ...]]
+
+
+_SHAPES: Final = (
+    _Shape(
+        "votes: dict[Proc, Small]",
+        ("{}", "{x: 0 for x in Proc}", "{FIRST: 1}"),
+        (
+            "self.votes = {}",
+            "self.votes[p] = 1",
+            "self.votes[p] = <int>",
+            "self.votes = {<x>: 1 for <x> in <procs>}",
+            "require(p in self.votes); del self.votes[p]",
+        ),
+        {
+            "bool": ("<proc> in self.votes",),
+            "int": (
+                "self.votes[<proc>]",
+                "self.votes.get(<proc>, <int>)",
+                "min((self.votes[<x>] for <x> in <procs>), default=1)",
+                "max(self.votes.values(), default=0)",
+            ),
+            "procs": ("set(self.votes)",),
+        },
+    ),
+    _Shape(
+        "acks: dict[Proc, dict[Proc, bool]]",
+        (
+            "{}; self.acks[FIRST] = {}",
+            "{}",
+            "{x: {} for x in Proc}",
+            "{x: {y: False for y in Proc} for x in Proc}",
+        ),
+        (
+            "self.acks = {}",
+            "self.acks = {}; self.acks[p] = {}",
+            "self.acks[p] = {q: True}",
+            "self.acks[p] = {<x>: True for <x> in Proc}",
+            "require(p in self.acks); self.acks[p][q] = <bool>",
+        ),
+        {
+            "bool": (
+                "(p in self.acks and <proc> in self.acks[p])",
+                "(p in self.acks and self.acks[p].get(<proc>, False))",
+                "self.acks[<proc>][<proc>]",
+                "all(len(self.acks[<x>]) == len(Proc) for <x> in self.acks)",
+            ),
+            "procs": ("set(self.acks)", "set(self.acks[<proc>])"),
+        },
+    ),
+    _Shape(
+        "last: Note | None",
+        ("None", "Note(FIRST, 0)"),
+        ("self.last = None", "self.last = <note>", "self.last = <note> if <bool> else None"),
+        {
+            "bool": ("self.last is None", "self.last == <note>"),
+            "int": ("(0 if self.last is None else self.last.number)",),
+            "note": ("(<note> if self.last is None else self.last)",),
+        },
+    ),
+    _Shape(
+        "inbox: dict[Proc, Note | None]",
+        ("{}", "{x: None for x in Proc}"),
+        ("self.inbox = {}", "self.inbox[p] = None", "self.inbox[p] = <note>"),
+        {
+            "bool": ("self.inbox[<proc>] is None", "self.inbox.get(<proc>) == <note>"),
+            "int": ("max((n.number for n in self.inbox.values() if n is not None), default=0)",),
+            "note": ("the((n for n in self.inbox.values() if n is not None), default=<note>)",),
+        },
+    ),
+    _Shape(
+        "options: dict[Phase, set[bool]]",
+        (
+            "{Phase.IDLE: {True}, Phase.BUSY: {False}, Phase.DONE: set()}",
+            "{Phase.IDLE: {False, True}, Phase.BUSY: set()}",
+        ),
+        (
+            "self.options[<phase>] = set()",
+            "self.options[<phase>] = {<bool>}",
+            "self.options = {<c>: {<bool>} for <c> in Phase if <bool>}",
+        ),
+        {
+            "bool": ("True in self.options[<phase>]", "<phase> in self.options"),
+            "bool choice": (
+                "oneof(self.options[<phase>])",
+                "any(oneof(self.options[<c>]) for <c> in Phase)",
+                "(False in (oneof(self.options[<c>]) for <c> in Phase))",
+            ),
+        },
+    ),
+    _Shape(
+        "heard: set[Proc]",
+        ("set()", "{FIRST}", "set(oneof(subsets(Proc)))"),
+        ("self.heard.add(p)", "self.heard = set()", "self.heard = <procs> | <procs>"),
+        {"bool": ("<proc> in self.heard",), "procs": ("set(self.heard)",)},
+    ),
+)
+
+_COMMON: Final = {
+    "bool": (
+        "<int> > <int>",
+        "<int> == 1",
+        "(<bool> or <bool>)",
+        "(<bool> and <bool>)",
+        "(not <bool>)",
+        "any(<bool> for <x> in <procs>)",
+        "all(<bool> for <c> in Phase)",
+        "any(k.number > <int> for k in COUNTS)",
+    ),
+    "bool choice": (
+        "oneof(<x> == p for <x> in <procs>)",
+        "any(oneof(<procs>) == <x> for <x> in Proc)",
+        "len(oneof(subsets({<note>, Note(p, 2)}))) > 1",
+    ),
+    "int": (
+        "<note>.number",
+        "(<int> if <bool> else <int>)",
+        "min([<int>, 1], default=<int>)",
+        "max(<int> for <x> in <procs>)",
+    ),
+    "int choice": ("oneof((<int>, 1))", "oneof(<int> for <x> in <procs>)"),
+    "procs": ("{<x> for <x> in Proc if <bool>}", "(<procs> - {<proc>})"),
+    "procs choice": ("set(oneof(subsets(<procs>, min=1)))",),
+    "note": ("Note(<proc>, <int>)",),
+    "note choice": ("oneof({<note>, Note(<proc>, 2)})",),
+}
+_LEAVES: Final = {
+    "bool": ("self.hit", "True", "False"),
+    "int": ("0", "1", "1", "2"),
+    "procs": ("set(Proc)", "{<proc>}"),
+    "note": ("Note(<proc>, 0)", "Note(<proc>, 1)"),
+}
+
+
+@dataclass(frozen=True)
+class _Grammar:
+    """Expands templates over the fields `shapes`, with the variables that are in scope."""
+
+    pen: Pen
+    shapes: Sequence[_Shape]
+    may_choose: bool
+    depth: int = 3
+    procs: tuple[str, ...] = ("p", "p", "q", "FIRST")
+    phases: tuple[str, ...] = ("Phase.IDLE", "Phase.BUSY", "Phase.DONE")
+
+    def expand(self, template: str) -> str:
+        """Return the template with a random expression in each hole."""
+        x, c = self.pen.fresh("x"), self.pen.fresh("c")
+        outer = replace(self, depth=self.depth - 1)
+        inner = replace(
+            outer,
+            procs=(x,) if "<x>" in template else self.procs,
+            phases=(c,) if "<c>" in template else self.phases,
+        )
+        # What a comprehension iterates over does not see its variable.
+        text = re.sub(r"<x> in <procs>", lambda _: f"<x> in {outer.draw('procs')}", template)
+        text = text.replace("<x>", x).replace("<c>", c)
+        return re.sub(r"<(\w+)>", lambda hole: inner.draw(hole[1]), text)
+
+    def draw(self, kind: str) -> str:
+        """Return a random expression of a kind."""
+        pen = self.pen
+        if kind in {"proc", "phase"}:
+            return pen.pick(self.procs if kind == "proc" else self.phases)
+        if self.depth <= 0 or pen.one_in(5):
+            return self.expand(pen.pick(_LEAVES[kind]))
+        if self.may_choose and pen.may_choose():
+            kind = f"{kind} choice"
+        reads = [each for shape in self.shapes for each in shape.reads.get(kind, ())]
+        return self.expand(pen.pick(reads if reads and pen.one_in(2) else _COMMON[kind]))
+
+
+def partial_protocol(pen: Pen) -> MadeUp:
+    """Return a protocol over two of the fields above and a flag; `Proc` may have any size."""
+    while True:
+        made = _candidate(pen)
+        if _branching(ast.parse(made.text)) > _MAX_BRANCHING:
+            continue
+        with TemporaryDirectory() as folder:
+            path = Path(folder) / "made_up.py"
+            path.write_text(made.text, encoding="utf-8")
+            try:
+                lower(load_spec_file(path, {}), made.name)
+            except SpecError:  # such as a choice in a loop over a set, or `require(False)`
+                continue
+        return made
+
+
+def _branching(node: ast.AST) -> int:
+    """Estimate the outcomes of the widest statement, with three processes."""
+    parts = [_branching(each) for each in ast.iter_child_nodes(node)]
+    match node:
+        case ast.Module() | ast.ClassDef() | ast.FunctionDef():
+            return max(parts)
+        case ast.Call(ast.Name("oneof" | "subsets")):
+            return 3 * prod(parts)
+        case ast.GeneratorExp() | ast.SetComp() | ast.DictComp():
+            return prod(parts) ** 3
+        case _:
+            return prod(parts)
+
+
+def _candidate(pen: Pen) -> MadeUp:
+    shapes = pen.some(_SHAPES, 2, 2)
+
+    def statement(template: str) -> str:
+        pen.choices = 2
+        return _Grammar(pen, shapes, may_choose=True, depth=4).expand(template)
+
+    def condition() -> str:
+        return _Grammar(pen, shapes, may_choose=False).draw("bool")
+
+    def field(shape: _Shape, fact: Callable[[], str]) -> Field:
+        deeds = tuple(Deed(statement(each), fact()) for each in shape.writes)
+        return Field(shape.declared, pen.pick(shape.starts), deeds, (condition(),), ())
+
+    flag = _Shape("hit: bool", ("False",), ("self.hit = <bool>",) * 2, {})
+    fields = (*(field(each, condition) for each in shapes), field(flag, lambda: "self.hit"))
+    return protocol(pen, World(_DECLARED, fields, {"p": "Proc", "q": "Proc"}))

@@ -1,0 +1,148 @@
+"""Made-up protocols of any number of processes, which go through any number of ranks."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzz.protocols import DECLARED, SETS, Deed, Field, World, protocol
+from fuzz.source.draw import Pen
+from fuzz.source.specs import MadeUp
+
+_DECLARED: Final = '''
+class Rank(Ordered, size=2):
+    """A place in an order."""
+
+
+QUORUM: Final[int] = 2
+"""So many are enough."""
+
+'''
+
+_UP_FROM: Final = "{{x for x in Rank if x >= {}}}"
+_FIELDS: Final = (
+    Field(
+        "voted: dict[Rank, set[Proc]]",
+        "{b: set() for b in Rank}",
+        (
+            Deed("self.voted[b].add(p)", "p in self.voted[b]", "p not in self.voted[b]"),
+            Deed(
+                "self.voted[b] |= self.voted[c]",
+                "self.voted[b] >= self.voted[c]",
+                "c < b and len(self.voted[c]) >= QUORUM",
+            ),
+            Deed(
+                "some = oneof(subsets(Proc)); require(len(some) >= QUORUM); "
+                "self.voted[b] = set(some)",
+                "len(self.voted[b]) >= QUORUM",
+                "not self.voted[b]",
+            ),
+        ),
+        (
+            "any(x in self.voted[c] for x in self.voted[b])",
+            "any(p in self.voted[x] for x in Rank if x < b)",
+            "all(self.voted[x] <= self.voted[b] for x in Rank if x > c)",
+        ),
+        (Deed("self.voted[max(x for x in Rank if x < b)].add(p)", "p in self.voted[b]"),),
+    ),
+    Field(
+        "top: Rank | None",
+        "None",
+        (
+            Deed("self.top = b", f"self.top in {_UP_FROM.format('b')}", "self.top is None"),
+            Deed(
+                "self.top = min(x for x in Rank if self.top is None or x > self.top)",
+                "self.top in Rank",
+                "self.top != max(Rank)",
+            ),
+        ),
+        ("self.top == b", "self.top == max(Rank)"),
+        (),
+    ),
+    Field(
+        "seen: set[Rank]",
+        "set()",
+        (
+            Deed("self.seen.add(b)", "b in self.seen", "all(x < b for x in self.seen)"),
+            Deed(
+                "self.seen = {x for x in self.seen if x >= b}",
+                "min(self.seen, default=b) >= b",
+                "b in self.seen",
+            ),
+        ),
+        ("max(self.seen, default=c) == c", "len(self.seen) * 2 > len(Rank)"),
+        (Deed("self.seen.remove(min(self.seen))", "b not in self.seen"),),
+    ),
+    Field(
+        "at: dict[Proc, Rank]",
+        "{p: min(Rank) for p in Proc}",
+        (
+            Deed("self.at[p] = b", "self.at[p] >= b", "self.at[p] < b"),
+            Deed("self.at[p] = max(self.at[p], self.at[q])", "self.at[p] >= self.at[q]"),
+            Deed(
+                "self.at = {x: max(self.at[x], b) for x in Proc}",
+                "all(self.at[x] >= b for x in Proc)",
+            ),
+        ),
+        (
+            "len({x for x in Proc if self.at[x] >= b}) >= QUORUM",
+            "self.at[p] == max(self.at[x] for x in Proc)",
+            "sum(1 for x in Proc if self.at[x] == self.at[p]) * 2 > len(Proc)",
+        ),
+        (),
+    ),
+    Field(
+        "asked: set[tuple[Proc, Rank]]",
+        "set()",
+        (
+            Deed("self.asked.add((p, b))", "(p, b) in self.asked"),
+            Deed(
+                "self.asked = {(x, y) for x, y in self.asked if x != p}",
+                "not any(x == p for x, _ in self.asked)",
+                "(p, b) in self.asked",
+            ),
+            Deed(
+                "self.asked |= {(x, b) for x in Proc if (x, c) in self.asked}",
+                "len({x for x in Proc if (x, b) in self.asked}) >= QUORUM",
+                "len({x for x in Proc if (x, c) in self.asked}) >= QUORUM",
+            ),
+        ),
+        (
+            "any((p, x) in self.asked for x in Rank if x < b)",
+            "len({x for x, _ in self.asked}) * 2 > len(Proc)",
+        ),
+        (Deed("self.asked.remove((p, b))", "(p, b) not in self.asked"),),
+    ),
+    Field(
+        "first: dict[Rank, Proc | None]",
+        "{b: None for b in Rank}",
+        (
+            Deed("self.first[b] = p", "self.first[b] == p", "self.first[b] is None"),
+            Deed(
+                "self.first[b] = self.first[max(x for x in Rank if x < b)]",
+                "any(self.first[x] == self.first[b] for x in Rank if x < b)",
+                "b > min(Rank)",
+            ),
+        ),
+        (
+            "sum(1 for x in Rank if self.first[x] == p) * 2 > len(Rank)",
+            "all(self.first[x] == self.first[b] for x in Rank)",
+        ),
+        (),
+    ),
+)
+
+RANKS: Final = World(
+    f"{DECLARED}\n{_DECLARED}",
+    (*SETS, *_FIELDS),
+    {"p": "Proc", "q": "Proc", "b": "Rank", "c": "Rank"},
+    [
+        "@assume",
+        "def quorums(self) -> bool:",
+        "    return QUORUM * 2 > len(Proc) and QUORUM <= len(Proc)",
+    ],
+)
+
+
+def ranked(pen: Pen) -> MadeUp:
+    """Make a protocol up, for any sizes of `Proc` and `Rank`, of which two quorums meet."""
+    return protocol(pen, RANKS)

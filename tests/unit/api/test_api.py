@@ -1,0 +1,255 @@
+"""`from modelcheck import check`: a check for programs."""
+
+from __future__ import annotations
+
+import linecache
+import pickle
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import FrozenInstanceError
+from inspect import signature
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+import modelcheck
+from modelcheck.api.errors import CheckError
+from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.notebook import assemble_module
+from modelcheck.api.result import CheckResult, Figures, Record
+from modelcheck.api.spec_source import locate_source
+from modelcheck.api.worker import handle_request
+from modelcheck.cli.subcommands.check import command
+from modelcheck.lang import Spec
+
+SPECS = Path(__file__).parents[3] / "specs"
+
+LAMP = """
+class Lamp(Symmetric, size=SIZE):
+    "A lamp."
+"""
+ROOM = '''
+class Room(Spec):
+    """Lamps."""
+
+    on: set[Lamp]
+
+    @init
+    def start(self) -> None:
+        self.on = set()
+
+    @action
+    def switch_on(self, lamp: Lamp) -> None:
+        require(may(self.on))
+        self.on.add(lamp)
+
+    @action
+    def switch_off(self, lamp: Lamp) -> None:
+        self.on.discard(lamp)
+
+    @invariant
+    def few(self) -> bool:
+        return len(self.on) <= MOST
+'''
+CELLS = [
+    "",
+    "from modelcheck.lang import Spec, Symmetric, action, init, invariant, require",
+    "from typing import Final\nSIZE: Final = 2\nprint('hello')",
+    LAMP,
+    "from typing import Final\nMOST: Final = 1",
+    ROOM,
+    "def may(on: set[Lamp]) -> bool:\n    return len(on) < MOST",
+    "lamp = print('a local of the class has this name')",
+]
+
+
+def asked(question: WorkerRequest) -> CheckResult:
+    found = handle_request(question)
+    assert isinstance(found, CheckResult)
+    return found
+
+
+def sent(thing: Any) -> Any:
+    return pickle.loads(pickle.dumps(thing))  # noqa: S301  # our own
+
+
+def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
+    found = asked(WorkerRequest(f"{SPECS}/outbox.py", symmetry=False))
+    assert found
+    assert (found.verdict, found.exit_code, found.complete) == ("holds", 0, True)
+    assert found.claims["charged_at_most_once"].verdict == "holds"
+    assert found.covers["told_again"].reached
+    assert found.parameters["Order"] == 2
+    assert found.figures == Figures(64, 273, 6)  # as its manifest says
+    found.must_hold()
+
+
+def test_a_run_has_values_as_python_has_them() -> None:
+    found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
+    run = found.claims["total_order"].run
+    assert run is not None
+    assert run.depth == 12
+    assert run.steps[0].action is None
+    third = run.steps[3]
+    assert (third.action, third.arguments["m"]) == ("propose", "Message1")
+    assert third.state is not None
+    queue = third.state["queue"]["Receiver1"]
+    assert queue["Message1"] == Record("Entry", queue["Message1"].fields)
+    assert queue["Message1"]["priority"]["number"] == 1
+
+
+def test_a_result_that_is_not_well_is_false_and_raises_its_report() -> None:
+    found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
+    assert not found
+    assert repr(found) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
+    with pytest.raises(AssertionError, match="12 steps, the shortest"):
+        found.must_hold()
+
+
+def test_a_twin_is_checked_beside_its_spec_or_alone() -> None:
+    both = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory"))
+    alone = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory", alone=True))
+    assert both.twins == (alone,)
+    assert (alone.breaks, alone.verdict, bool(alone)) == (
+        ("charged_at_most_once",),
+        "violated",
+        True,
+    )
+
+
+def test_a_result_is_frozen_compares_without_its_time_and_can_be_sent() -> None:
+    found = asked(WorkerRequest(f"{SPECS}/outbox.py"))
+    assert found == sent(found) == asked(WorkerRequest(f"{SPECS}/outbox.py"))
+    with pytest.raises(FrozenInstanceError):
+        found.verdict = "violated"
+
+
+def test_a_notebook_shows_the_page_of_the_report_in_a_frame() -> None:
+    shown = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))._repr_html_()
+    assert shown.startswith('<iframe srcdoc="&lt;!doctype html&gt;')
+    assert shown.count('"') == 8  # nothing of the page ends an attribute
+
+
+def test_an_option_of_the_command_is_an_argument() -> None:
+    renamed = {"given": "parameters", "properties": "claims", "seconds": "time"}
+    of_reports = {"form", "path", "as_json", "quiet", "color", "full"}
+    options = {str(each.name) for each in command.params} - of_reports
+    arguments = {*signature(modelcheck.check).parameters}
+    assert {renamed.get(each, each) for each in options} == arguments
+
+
+def test_a_check_has_a_process_of_its_own_and_prints_nothing(
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    loaded = {*sys.modules}
+    with ThreadPoolExecutor(2) as pool:
+        calls = [
+            pool.submit(
+                modelcheck.check, f"{SPECS}/outbox.py", parameters={"Order": size}, engine="python"
+            )
+            for size in (1, 2)
+        ]
+        found = [each.result().figures.distinct for each in calls]
+    assert found == [8, 64]
+    assert capfd.readouterr() == ("", "")
+    assert not {each for each in {*sys.modules} - loaded if "outbox" in each}
+
+
+def test_what_is_wrong_with_a_spec_is_one_exception_with_its_place(tmp_path: Path) -> None:
+    path = tmp_path / "spec.py"
+    path.write_text("from modelcheck.lang import Spec\nclass Empty(Spec):\n    n: float\n")
+    with pytest.raises(CheckError) as raised:
+        modelcheck.check(path)
+    error = sent(raised.value)
+    assert (error.path, error.line, error.exit_code) == (str(path), 3, 150)
+    assert error.code.startswith("MC")
+    assert "n: float" in str(error)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "says"),
+    [
+        ({"max_states": 0}, "`max_states` is 0, and must be a whole number from 1"),
+        ({"time": float("nan")}, "`time` is nan, and must be more than 0"),
+        ({"engine": "fast"}, "`engine` is 'fast'"),
+        ({"engine": ["native"]}, "`engine` is \\['native'\\]"),
+        ({"symmetry": "off"}, "`symmetry` is 'off', and must be True or False"),
+        ({"keep_going": "no"}, "`keep_going` is 'no', and must be True or False"),
+        ({"regardless": "false"}, "`regardless` is 'false'"),
+        ({"needs_fairness": 2}, "`needs_fairness` is 2"),
+        ({"time": "10s"}, "`time` is '10s', and must be a number of seconds"),
+        ({"time": True}, "`time` is True"),
+        ({"model": 3}, "`model` is 3, and must be a name"),
+        ({"variant": ["Bright"]}, "`variant` is \\['Bright'\\], and must be a name"),
+        ({"claims": [len]}, "`claims` is .*, and must be a name or a list of names"),
+        ({"within": True}, "`within` is True"),
+        ({"parameters": "N=3"}, "`parameters` is 'N=3', and must be a mapping from names"),
+        ({"parameters": {int: 3}}, "`parameters` is"),
+        ({"spec": 3}, "`spec` is 3, and must be a spec class or a path"),
+    ],
+)
+def test_an_argument_that_is_never_right_is_refused_at_once(arguments: dict, says: str) -> None:
+    with pytest.raises(ValueError, match=says):
+        modelcheck.check(**{"spec": "no_such_file.py", **arguments})
+
+
+def test_none_turns_a_flag_off() -> None:
+    flags: dict[str, Any] = dict.fromkeys(
+        ("keep_going", "regardless", "needs_fairness", "symmetry")
+    )
+    found = modelcheck.check(SPECS / "outbox.py", engine="python", **flags)
+    assert (found.verdict, found.figures) == ("holds", Figures(64, 273, 6))
+
+
+def test_the_cells_of_a_notebook_are_a_module_without_what_the_class_does_not_need(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    notebook = ModuleType("notebook")
+    vars(notebook)["In"] = CELLS
+    monkeypatch.setitem(sys.modules, "notebook", notebook)
+    name, text = locate_source(type("Room", (Spec,), {"__module__": "notebook"}))
+    assert name == "notebook.py::Room"
+    assert text is not None
+    assert "print" not in text
+    (tmp_path / "notebook.py").write_text(text)
+    assert asked(WorkerRequest(f"{tmp_path}/{name}")).verdict == "holds"
+
+
+def test_what_was_typed_at_the_prompt_counts_in_its_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "__main__", ModuleType("__main__"))
+    for number, text in ((10, "SIZE = 3"), (9, "SIZE = 2"), (11, LAMP)):
+        lines = text.splitlines(keepends=True)
+        monkeypatch.setitem(
+            linecache.cache, f"<python-input-{number}>", (1, None, lines, "<stdin>")
+        )
+    _, text = locate_source(type("Lamp", (Spec,), {"__module__": "__main__"}))
+    assert text is not None
+    assert "SIZE = 3\n\nclass Lamp" in text
+
+
+def test_the_twins_of_a_class_are_taken_from_the_cells_where_they_are_asked_for() -> None:
+    twin = '@variant(breaks="few")\nclass Bright(Room):\n    "Brighter."'
+    other = twin.replace("Room", "Other")
+    cells = [*CELLS, twin, other.replace("Bright", "Far")]
+    assert "class Bright" not in assemble_module("Room", cells)
+    assert assemble_module("Room", cells, with_twins=True).count("@variant") == 1
+
+
+def test_what_a_cell_changes_counts_and_what_it_defines_anew_after_its_use_is_refused() -> None:
+    assert "SIZE = 2\n\nSIZE += 1\n\n" in assemble_module("Lamp", ["SIZE = 2", "SIZE += 1", LAMP])
+    with pytest.raises(ValueError, match="run the cells below that of `SIZE` again"):
+        assemble_module("Lamp", ["SIZE = 2", LAMP, "SIZE = 3"])
+    with pytest.raises(ValueError, match="run the cells below that of `Lamp` again"):
+        assemble_module("Room", ["SIZE = 2", LAMP, ROOM, LAMP.replace("A lamp", "Another")])
+
+
+def test_a_class_without_a_source_of_its_own_is_refused() -> None:
+    class Inner(Spec):
+        pass
+
+    with pytest.raises(ValueError, match="define the class at the left margin of its file"):
+        locate_source(Inner)
+    with pytest.raises(ValueError, match="write it to a file, and import it from there"):
+        locate_source(type("Made", (Spec,), {"__module__": "nowhere"}))

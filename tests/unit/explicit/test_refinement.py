@@ -1,0 +1,955 @@
+"""`@refines`: which steps are steps of the abstract spec, and what is said of the others."""
+
+from __future__ import annotations
+
+import io
+import json
+from contextlib import redirect_stdout
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import pytest
+from support.engines import means, program_of
+
+from modelcheck.cli.main import run
+from modelcheck.commands.check import check
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.replay import find_trace, stop_at
+from modelcheck.explicit.engines.native import EVERY_STATE
+from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.liveness.result import LivenessResult, merge_results
+from modelcheck.explicit.traces.debug_entry import DebugCall
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.printer.modules import show_typed
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import (
+    AbstractActionCoverage,
+    Completeness,
+    Holds,
+    Inconclusive,
+    Limits,
+    Method,
+    PropertyResult,
+    Reason,
+    Result,
+    Statistics,
+    Verdict,
+    Violated,
+)
+from modelcheck.source.diagnostic import SpecError
+
+pytestmark = pytest.mark.slow
+
+COUNTERS = '''
+"""Votes, counted."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Annotated, Final
+
+from annotated_types import Interval
+
+from modelcheck.lang import Spec, action, init, invariant, refines, require
+
+N: Final[int] = 9
+
+
+class Side(Enum):
+    """What to vote for."""
+
+    YES = "yes"
+    NO = "no"
+
+
+class Closing(Spec):
+    """Something is closed once."""
+
+    closed: bool
+
+    @init
+    def start(self) -> None:
+        self.closed = False
+
+    @action
+    def close(self) -> None:
+        require(not self.closed)
+        self.closed = True
+
+
+class Counted(Spec):
+    """Votes are counted until the vote is closed."""
+
+    votes: dict[Side, Annotated[int, Interval(ge=0, le=N)]]
+    closed: bool
+
+    @init
+    def start(self) -> None:
+        self.votes = {side: 0 for side in Side}
+        self.closed = False
+
+    @action
+    def vote(self, side: Side) -> None:
+        """A vote is counted, if there may be more."""
+        require(not self.closed and sum(self.votes.values()) < N)
+        self.votes[side] += 1
+
+    @action
+    def close(self) -> None:
+        require(not self.closed)
+        self.closed = True
+
+    @action
+    def overflow(self) -> None:
+        """Always an evaluation error."""
+        self.votes[Side.YES] += N + 1
+
+    @refines(Closing)
+    def ends(self, abstract: Closing) -> None:
+        abstract.closed = self.closed
+'''
+
+VOTE = '''
+"""Everybody votes once."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from counters import Counted, Side
+
+from modelcheck.lang import (
+    Spec, Symmetric, action, final, init, invariant, oneof, refines, require, variant,
+)
+
+N: Final[int] = 3
+
+
+class Voter(Symmetric, size=N):
+    """Somebody who votes."""
+
+
+class Vote(Spec):
+    """Everybody votes once."""
+
+    voted: dict[Voter, Side]
+    closed: bool
+    watched: bool
+
+    @init
+    def start(self) -> None:
+        self.voted = {}
+        self.closed = False
+        self.watched = False
+
+    @action
+    def vote(self, v: Voter, side: Side) -> None:
+        require(v not in self.voted and not self.closed)
+        self.voted[v] = side
+
+    @action
+    def close(self) -> None:
+        require(not self.closed)
+        self.closed = True
+
+    @action
+    def watch(self) -> None:
+        """Nothing that is counted."""
+        require(not self.watched)
+        self.watched = True
+
+    @final
+    def over(self) -> bool:
+        return self.closed
+
+    @invariant
+    def few(self) -> bool:
+        return len(self.voted) <= N
+
+    @refines(Counted)
+    def counted(self, abstract: Counted) -> None:
+        """Count who has voted so."""
+        abstract.votes = {side: sum(1 for v in Voter if self.voted.get(v) == side) for side in Side}
+        abstract.closed = self.closed
+
+
+@variant(breaks="counted")
+class Late(Vote):
+    """Vote after the end."""
+
+    @action
+    def vote(self, v: Voter, side: Side) -> None:
+        require(v not in self.voted)
+        self.voted[v] = side
+
+
+@variant(breaks="few")
+class Unnamed(Vote):
+    """A twin that breaks a claim, and the mapping, which it does not name."""
+
+    @action
+    def close(self) -> None:
+        require(not self.closed)
+        self.closed = True
+        self.voted = {v: Side.YES for v in Voter}
+
+    @invariant
+    def few(self) -> bool:
+        return len(self.voted) < N
+
+
+@variant(breaks="counted")
+class Begun(Vote):
+    """Begin with a vote."""
+
+    @init
+    def start(self) -> None:
+        self.voted = {}
+        if oneof((True, False)):
+            self.voted = {v: Side.YES for v in Voter}
+        self.closed = False
+        self.watched = False
+
+
+@variant(breaks="counted")
+class Blind(Vote):
+    """Map every state to the same one."""
+
+    @refines(Counted)
+    def counted(self, abstract: Counted) -> None:
+        abstract.votes = {side: 0 for side in Side}
+        abstract.closed = False
+
+
+@variant(breaks="evaluation")
+class Beyond(Vote):
+    """Map states to none: too many votes."""
+
+    @refines(Counted)
+    def counted(self, abstract: Counted) -> None:
+        abstract.votes = {side: N * len(self.voted) for side in Side}
+        abstract.closed = self.closed
+
+
+@variant(breaks="evaluation")
+class Raising(Vote):
+    """Map a state by looking for what may not be there."""
+
+    @refines(Counted)
+    def counted(self, abstract: Counted) -> None:
+        abstract.votes = {
+            side: sum(1 for v in Voter if len(self.voted) == 2 and self.voted[v] == side)
+            for side in Side
+        }
+        abstract.closed = self.closed
+'''
+
+
+@pytest.fixture(scope="module")
+def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("votes")
+    (folder / "counters.py").write_text(COUNTERS, encoding="utf-8")
+    (folder / "vote.py").write_text(VOTE, encoding="utf-8")
+    return folder / "vote.py"
+
+
+KEEP_GOING = Options(keep_going=True)
+
+
+program = cache(program_of)  # no file is changed after it was read
+
+
+def explored(path: Path, name: str, options: Options = KEEP_GOING) -> Result:
+    return explore(program(path, name), options)
+
+
+def orbits(path: Path, name: str, options: Options = KEEP_GOING) -> Result:
+    return explore_natively(program(path, name), options, means())
+
+
+def verdict_on(result: Result, name: str) -> Verdict:
+    return next(each.verdict for each in result.properties if each.name == name)
+
+
+def test_a_spec_refines_one_that_does_the_same_steps_or_nothing(path: Path) -> None:
+    result = explored(path, "Vote")
+    assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
+    assert [each.kind for each in result.properties if each.name == "counted"] == [
+        ClaimKind.REFINEMENT
+    ]
+
+
+def test_actions_of_the_abstract_spec_that_no_step_is_are_told(path: Path) -> None:
+    matched = (AbstractActionCoverage("counted", "Counted", ("vote", "close"), ("overflow",)),)
+    assert explored(path, "Vote").matched == matched
+    assert orbits(path, "Vote").matched == matched
+
+
+def test_a_mapping_that_only_stutters_holds_and_matches_nothing(path: Path) -> None:
+    result = explored(path, "Blind")
+    assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
+    assert result.matched == (
+        AbstractActionCoverage("counted", "Counted", (), ("vote", "close", "overflow")),
+    )
+
+
+def test_the_abstract_spec_has_the_parameters_of_the_spec(path: Path) -> None:
+    for size in ("1", "4"):
+        sized = program(path, "Vote", N=size)
+        assert dict(sized.abstract["counted"].module.parameters) == {"N": int(size)}
+
+
+def test_a_spec_is_only_held_to_the_spec_that_it_names(path: Path) -> None:
+    assert not program(path, "Vote").abstract["counted"].module.refinements
+
+
+def test_a_step_that_is_none_is_the_last_of_a_shortest_run(path: Path) -> None:
+    verdict = verdict_on(explored(path, "Late"), "counted")
+    assert isinstance(verdict, Violated)
+    assert [each.action for each in verdict.trace.steps] == [None, "close", "vote"]
+    unmatched = verdict.unmatched
+    assert unmatched is not None
+    assert unmatched.before is not None
+    assert unmatched.before[1:] == unmatched.after[1:] == (True,)
+    assert unmatched.before[0] != unmatched.after[0]
+    assert unmatched.ways == (("vote", ()), ("close", ()), ("overflow", ()))
+
+
+def test_a_run_begins_where_the_abstract_spec_does(path: Path) -> None:
+    verdict = verdict_on(explored(path, "Begun"), "counted")
+    assert isinstance(verdict, Violated)
+    assert verdict.trace.depth == 0
+    assert verdict.unmatched is not None
+    assert verdict.unmatched.before is None
+    ((start, (begin,)),) = verdict.unmatched.ways
+    assert start == "start"
+    assert begin[1:] == verdict.unmatched.after[1:]
+
+
+@pytest.mark.parametrize(
+    ("twin", "depth", "said"),
+    [("Beyond", 2, "counted gives no abstract state: votes[YES] is 6"), ("Raising", 2, "KeyError")],
+)
+def test_a_state_that_is_mapped_to_nothing_is_an_evaluation_error(
+    path: Path, twin: str, depth: int, said: str
+) -> None:
+    for result in (explored(path, twin), orbits(path, twin)):
+        assert verdict_on(result, "counted") != Holds(Completeness(result.method, None))
+        verdict = verdict_on(result, "evaluation")
+        assert isinstance(verdict, Violated)
+        assert (verdict.trace.depth, verdict.raiser) == (depth, "counted")
+        assert said in (verdict.message or "")
+
+
+def test_where_a_mapping_raises_every_state_is_looked_at(path: Path) -> None:
+    result = orbits(path, "Raising")
+    assert result.symmetry.group_order == 1
+    assert EVERY_STATE in (result.note or "")
+
+
+@pytest.mark.parametrize("name", ["Vote", "Late", "Unnamed", "Begun", "Blind"])
+def test_one_state_per_orbit_says_the_same_of_the_mapping(path: Path, name: str) -> None:
+    fewer, every = orbits(path, name), explored(path, name)
+    assert fewer.symmetry.group_order == 6
+    assert fewer.figures.distinct < every.figures.distinct
+    assert fewer.matched == every.matched
+    depths = [
+        [(each.name, isinstance(each.verdict, Violated)) for each in found.properties]
+        for found in (fewer, every)
+    ]
+    assert depths[0] == depths[1]
+    one, other = (verdict_on(found, "counted") for found in (fewer, every))
+    if isinstance(one, Violated) and isinstance(other, Violated):
+        assert one.trace.depth == other.trace.depth
+
+
+def test_a_plain_check_ends_with_the_level_of_the_step_that_is_none(path: Path) -> None:
+    assert explored(path, "Late", Options()).stopped is Reason.STOPPED
+    assert explored(path, "Late", Options()).figures == explored_natively(path, "Late").figures
+
+
+def explored_natively(path: Path, name: str) -> Result:
+    return explore_natively(program(path, name), Options(), means(is_symmetric=False))
+
+
+def test_a_mapping_that_is_not_asked_for_is_not_looked_at(path: Path) -> None:
+    result = explored(path, "Late", Options(keep_going=True, properties=frozenset({"few"})))
+    assert [each.name for each in result.properties] == ["few"]
+    assert not result.matched
+
+
+def test_a_mapping_is_not_decided_under_a_limit(path: Path) -> None:
+    options = Options(limits=Limits(depth=1))
+    for found in (explored(path, "Vote", options), orbits(path, "Vote", options)):
+        assert verdict_on(found, "counted") == Inconclusive(Reason.DEPTH)
+
+
+def test_random_runs_find_the_step_too(path: Path) -> None:
+    result = simulate(program(path, "Late"), SimulationOptions(50, 6, seed=1))
+    verdict = verdict_on(result, "counted")
+    assert isinstance(verdict, Violated)
+    assert verdict.unmatched is not None
+    begun = verdict_on(
+        simulate(program(path, "Begun"), SimulationOptions(50, 6, seed=1)), "counted"
+    )
+    assert isinstance(begun, Violated)
+    assert begun.trace.depth == 0
+
+
+def test_the_typed_form_shows_the_mapping(path: Path) -> None:
+    text = show_typed(lower(load_spec_file(path, {}), "Vote").module)
+    assert "\nrefines Counted by counted()" in text
+    assert "\n  abstract.closed: bool = closed\n" in text
+
+
+TWICE = '''
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+
+from modelcheck.lang import Spec, action, init, refines, require, variant
+
+
+class Count(Spec):
+    n: Annotated[int, Interval(ge=0, le=5)]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+    @action
+    def count(self) -> None:
+        require(self.n < 5)
+        self.n += 1
+
+    @action
+    def begin_again(self) -> None:
+        require(self.n == 5)
+        self.n = 0
+
+
+class Light(Spec):
+    is_on: bool
+
+    @init
+    def start(self) -> None:
+        self.is_on = False
+
+    @action
+    def switch(self) -> None:
+        self.is_on = not self.is_on
+
+
+class Slow(Count):
+    """Count in two steps."""
+
+    is_halfway: bool
+
+    @init
+    def start(self) -> None:
+        super().start()
+        self.is_halfway = False
+
+    @action
+    def count(self) -> None:
+        require(self.n < 5 and not self.is_halfway)
+        self.is_halfway = True
+
+    @action
+    def finish(self) -> None:
+        require(self.is_halfway)
+        self.is_halfway = False
+        self.n += 1
+
+    @refines(Count)
+    def counts(self, abstract: Count) -> None:
+        abstract.n = self.n
+
+    @refines(Light)
+    def blinks(self, abstract: Light) -> None:
+        abstract.is_on = self.n % 2 == 1
+
+
+@variant(breaks="counts")
+class Leaping(Slow):
+    """Count two at once, which the light does not see."""
+
+    @action
+    def finish(self) -> None:
+        require(self.is_halfway and self.n < 4)
+        self.is_halfway = False
+        self.n += 2
+'''
+
+
+@pytest.mark.parametrize(("name", "broken"), [("Slow", []), ("Leaping", ["counts"])])
+def test_a_spec_may_refine_several_and_the_one_that_it_derives_from(
+    tmp_path: Path, name: str, broken: list[str]
+) -> None:
+    path = tmp_path / "twice.py"
+    path.write_text(TWICE, encoding="utf-8")
+    options = Options(keep_going=True, properties=frozenset({"counts", "blinks"}))
+    results = [explored(path, name, options), orbits(path, name, options)]
+    for result in results:
+        assert {each.name for each in result.properties} == {"counts", "blinks"}
+        violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
+        assert violated == broken
+    assert results[0].matched == results[1].matched
+    if not broken:
+        assert [each.missed for each in results[0].matched] == [(), ()]
+    report, _ = reported("check", f"{path}::{name}", "--keep-going")
+    assert [each["abstract"] for each in report["refinements"]] == ["Count", "Light"]
+    assert report["refinement"] == report["refinements"][0]
+
+
+DOOR = """
+from __future__ import annotations
+
+from enum import Enum
+
+from modelcheck.lang import Spec, action, init
+
+
+class State(Enum):
+    OPEN = "open"
+    SHUT = "shut"
+
+
+class Door(Spec):
+    state: State
+
+    @init
+    def start(self) -> None:
+        self.state = State.SHUT
+
+    @action
+    def open(self) -> None:
+        self.state = State.OPEN
+
+    @action
+    def shut(self) -> None:
+        self.state = State.SHUT
+"""
+LATCH = """
+from __future__ import annotations
+
+from enum import Enum
+
+import door
+from door import Door
+
+from modelcheck.lang import Spec, action, init, refines, require
+
+
+class State(Enum):
+    LATCHED = "latched"
+    SHUT = "shut"
+    OPEN = "open"
+
+
+class Latch(Spec):
+    state: State
+    seen: door.State
+
+    @init
+    def start(self) -> None:
+        self.state = State.LATCHED
+        self.seen = door.State.SHUT
+
+    @action
+    def lift(self) -> None:
+        require(self.state == State.LATCHED)
+        self.state = State.SHUT
+
+    @action
+    def push(self) -> None:
+        require(self.state == State.SHUT)
+        self.state = State.OPEN
+        self.seen = door.State.OPEN
+
+    @action
+    def shut(self) -> None:
+        require(self.state == State.OPEN)
+        self.state = State.LATCHED
+        self.seen = door.State.SHUT
+
+    @refines(Door)
+    def door(self, abstract: Door) -> None:
+        abstract.state = FOUND
+"""
+
+
+@pytest.mark.parametrize(("seen", "holds"), [("self.seen", True), ("door.State.OPEN", False)])
+def test_two_modules_may_have_classes_of_one_name(tmp_path: Path, seen: str, holds: bool) -> None:
+    path = tmp_path / "latch.py"
+    (tmp_path / "door.py").write_text(DOOR, encoding="utf-8")
+    path.write_text(LATCH.replace("FOUND", seen), encoding="utf-8")
+    for result in (explored(path, "Latch"), orbits(path, "Latch")):
+        assert isinstance(verdict_on(result, "door"), Holds) == holds
+    assert "door.State" in show_typed(lower(load_spec_file(path, {}), "Latch").module)
+
+
+FAIR = """
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+
+from modelcheck.lang import Spec, Symmetric, action, fair, happened, init, refines, require, variant
+
+
+class Voter(Symmetric, size=2): ...
+
+
+class Tally(Spec):
+    votes: Annotated[int, Interval(ge=0, le=2)]
+    is_open: bool
+
+    @init
+    def start(self) -> None:
+        self.votes = 0
+        self.is_open = True
+
+    @action
+    def vote(self) -> None:
+        require(self.is_open and self.votes < 2)
+        self.votes += 1
+
+    @action
+    def turn(self) -> None:
+        self.is_open = not self.is_open
+
+    FAIRNESS
+
+
+class Ballots(Spec):
+    sent: set[Voter]
+    counted: set[Voter]
+    is_open: bool
+
+    @init
+    def start(self) -> None:
+        self.sent = set()
+        self.counted = set()
+        self.is_open = True
+
+    @action(fair="weak")
+    def send(self, v: Voter) -> None:
+        require(v not in self.sent)
+        self.sent.add(v)
+
+    @action(fair="strong")
+    def count(self, v: Voter) -> None:
+        require(v in self.sent and v not in self.counted and self.is_open)
+        self.counted.add(v)
+
+    @action
+    def turn(self) -> None:
+        self.is_open = not self.is_open
+
+    @refines(Tally, fair=True)
+    def tally(self, abstract: Tally) -> None:
+        abstract.votes = len(self.counted)
+        abstract.is_open = self.is_open
+
+
+@variant(breaks="tally")
+class Weaker(Ballots):
+    \"""Count what may be counted always, which it may not while votes open and close.\"""
+
+    @action(fair="weak")
+    def count(self, v: Voter) -> None:
+        super().count(v)
+
+
+@variant(breaks="tally")
+class Idle(Ballots):
+    \"""Nobody has to count.\"""
+
+    @action
+    def count(self, v: Voter) -> None:
+        super().count(v)
+"""
+
+
+@pytest.mark.parametrize(
+    ("kind", "broken"), [("weak", ["Idle"]), ("strong", ["Weaker", "Idle"]), (None, [])]
+)
+@pytest.mark.parametrize("by", ["action", "method"])
+def test_fair_runs_are_to_be_fair_runs_of_the_abstract_spec(
+    tmp_path: Path, kind: str | None, broken: list[str], by: str
+) -> None:
+    method = f"""@fair("{kind}")
+    def votes_are_counted(self) -> bool:
+        return happened(self.vote)"""
+    text = FAIR.replace("FAIRNESS", method if kind and by == "method" else "")
+    if kind and by == "action":
+        text = text.replace("@action\n    def vote", f'@action(fair="{kind}")\n    def vote')
+    path = tmp_path / "fair.py"
+    path.write_text(text, encoding="utf-8")
+    options = Options(properties=frozenset({"tally"}))
+    for name in ("Ballots", "Weaker", "Idle"):
+        for result in (explored(path, name, options), orbits(path, name, options)):
+            (found,) = result.properties
+            assert (found.name, found.kind) == ("tally", ClaimKind.REFINEMENT)
+            assert isinstance(found.verdict, Violated) == (name in broken)
+            if isinstance(found.verdict, Violated):
+                assert found.verdict.loop is not None
+                assert (found.verdict.message or "").startswith("seen as Tally, vote")
+
+
+def test_a_verdict_on_fairness_that_is_open_leaves_the_refinement_open() -> None:
+    def found(verdict: Verdict) -> PropertyResult:
+        return PropertyResult("tally", ClaimKind.REFINEMENT, verdict)
+
+    holds, outside = Holds(Completeness(Method.EXHAUSTIVE, None)), Inconclusive(Reason.CONSTRAINT)
+    late = Inconclusive(Reason.TIME)
+    for steps, runs, both in [
+        (holds, holds, holds),
+        (holds, late, late),
+        (outside, holds, outside),
+        (outside, late, late),
+        (late, outside, late),
+    ]:
+        figures = Statistics(1, 1, 0)
+        result = Result(Method.EXHAUSTIVE, figures, True, None, (found(steps),), (), (), ())
+        assert merge_results(result, LivenessResult((found(runs),))).properties == (found(both),)
+
+
+def test_a_run_that_is_not_fair_there_is_told_and_taken_again(tmp_path: Path) -> None:
+    path, saved = tmp_path / "fair.py", tmp_path / "run.json"
+    text = FAIR.replace("FAIRNESS", "").replace(
+        "@action\n    def vote", '@action(fair="weak")\n    def vote'
+    )
+    path.write_text(text, encoding="utf-8")
+    text, code = called("check", f"{path}::Idle")
+    assert code == 13
+    told = "seen as Tally, vote is always possible from step 2 on, and never taken"
+    assert told in " ".join(text.split())
+    saved.write_text(called("check", f"{path}::Idle", "--json")[0], encoding="utf-8")
+    assert "tally is not broken by it" in called("replay", f"{path}::Ballots", str(saved))[0]
+    explained = " ".join(called("why", str(saved))[0].split())
+    assert told in explained
+    assert "lost" not in explained
+
+
+# As a person sees it
+
+
+def called(*arguments: str) -> tuple[str, int]:
+    stream = io.StringIO()
+    with redirect_stdout(stream):
+        code = run(list(arguments))
+    return stream.getvalue(), code
+
+
+def reported(*arguments: str) -> tuple[dict[str, Any], int]:
+    text, code = called(*arguments, "--json")
+    found: dict[str, Any] = json.loads(text.splitlines()[-1])
+    return found, code
+
+
+def test_an_abstract_action_that_is_never_taken_is_exit_code_14(path: Path) -> None:
+    text, code = called("check", f"{path}::Vote")
+    assert code == 14
+    assert "not matched  overflow of Counted: counted may be vacuous" in text
+    report, _ = reported("check", f"{path}::Vote")
+    assert report["reason"] == "never taken in Counted: overflow"
+    assert report["verdict"] == "holds"
+    assert report["refinement"] == {
+        "name": "counted",
+        "abstract": "Counted",
+        "actions": [
+            {"name": "vote", "matched": True},
+            {"name": "close", "matched": True},
+            {"name": "overflow", "matched": False},
+        ],
+    }
+
+
+def test_a_step_that_is_none_is_exit_code_12_and_shown(path: Path) -> None:
+    text, code = called("check", f"{path}::Late")
+    assert code == 12
+    assert text.split("model")[0].splitlines()[1:] == [
+        "because    seen as Counted, the step leads",
+        "             from  votes = {YES: 0, NO: 0}",
+        "                   closed = True",
+        "             by    votes[YES]: 0 -> 1",
+        "           and no action of Counted does that:",
+        "             vote      disabled",
+        "             close     disabled",
+        "             overflow  disabled",
+    ]
+    report, _ = reported("check", f"{path}::Late")
+    (found,) = [each for each in report["properties"] if each["name"] == "counted"]
+    assert found["kind"] == "refinement"
+    assert found["depth"] == 2
+    assert found["abstract"]["spec"] == "Counted"
+    assert found["abstract"]["before"] != found["abstract"]["after"]
+    assert [each["action"] for each in found["abstract"]["instead"]] == [
+        "vote",
+        "close",
+        "overflow",
+    ]
+
+
+def test_a_start_that_is_none_is_told(path: Path) -> None:
+    text, code = called("check", f"{path}::Begun")
+    assert code == 12
+    assert text.split("model")[0].splitlines()[1:] == [
+        "because    seen as Counted, the run begins with",
+        "             votes = {YES: 3, NO: 0}",
+        "             closed = False",
+        "           and Counted begins otherwise:",
+        "             start  votes = {YES: 0, NO: 0}, closed = False",
+    ]
+
+
+def test_a_twin_of_the_mapping_is_caught_and_need_not_be_named(path: Path) -> None:
+    for name, found in (("Late", ["counted"]), ("Begun", ["counted"]), ("Unnamed", ["few"])):
+        report, _ = reported("check", f"{path}::Vote", "--variant", name)
+        assert report["variant"] == {"breaks": found, "found": found, "as_declared": True}
+    report, code = reported("check", f"{path}::Vote", "--variant", "Blind")
+    assert code == 14
+    assert report["variant"]["as_declared"] is False
+
+
+def test_a_run_to_a_step_that_is_none_can_be_taken_again(path: Path, tmp_path: Path) -> None:
+    saved = tmp_path / "run.json"
+    _, code = called("check", f"{path}::Late", "--report", "json", "-o", str(saved))
+    assert code == 12
+    text, code = called("replay", f"{path}::Late", str(saved))
+    assert code == 0
+    assert text.startswith("allowed    2 steps of Late\n")
+
+
+def test_a_mapping_that_raises_can_be_walked_through(path: Path) -> None:
+    found = find_trace(f"{path}::Raising", (), "evaluation")
+    assert found.raiser == "counted"
+    entry = stop_at(found, None).entry
+    assert isinstance(entry, DebugCall)
+    with pytest.raises(KeyError):
+        entry.context.run(entry.method, *entry.arguments)
+
+
+# Elements of sorts that both specs speak of
+
+COURT = '''
+"""A court: its chair speaks last."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from modelcheck.lang import Spec, Symmetric, action, init, one, require
+
+
+class Judge(Symmetric, size=3):
+    """A judge."""
+
+
+CHAIR: Final = one(Judge)
+
+
+class Court(Spec):
+    """Judges speak, the chair last."""
+
+    heard: set[Judge]
+
+    @init
+    def start(self) -> None:
+        self.heard = set()
+
+    @action
+    def speak(self, judge: Judge) -> None:
+        require(judge not in self.heard)
+        require(judge != CHAIR or len(self.heard) == len(Judge) - 1)
+        self.heard.add(judge)
+'''
+
+TALK = '''
+"""Judges speak in any order, as nobody tells them who has the chair."""
+
+from __future__ import annotations
+
+from court import Court, Judge
+
+from modelcheck.lang import Spec, action, final, init, refines, require
+
+
+class Talk(Spec):
+    """Judges speak once, three of them."""
+
+    silent: set[Judge]
+
+    @init
+    def start(self) -> None:
+        self.silent = set(Judge)
+
+    @action
+    def speak(self, judge: Judge) -> None:
+        require(judge in self.silent)
+        self.silent.remove(judge)
+
+    @final
+    def over(self) -> bool:
+        return len(self.silent) == 0
+
+    @refines(Court)
+    def court(self, court: Court) -> None:
+        court.heard = {judge for judge in Judge if judge not in self.silent}
+'''
+
+
+def test_the_constants_of_the_abstract_spec_are_kept_by_the_symmetries(tmp_path: Path) -> None:
+    (tmp_path / "court.py").write_text(COURT, encoding="utf-8")
+    (tmp_path / "talk.py").write_text(TALK, encoding="utf-8")
+    fewer, every = orbits(tmp_path / "talk.py", "Talk"), explored(tmp_path / "talk.py", "Talk")
+    assert (fewer.symmetry.group_order, fewer.figures.distinct, every.figures.distinct) == (2, 6, 8)
+    for found in (fewer, every):
+        verdict = verdict_on(found, "court")
+        assert isinstance(verdict, Violated)
+        assert verdict.trace.depth == 1
+
+
+def test_a_field_that_is_changed_through_another_name_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "court.py").write_text(COURT, encoding="utf-8")
+    line = "        court.heard = {judge for judge in Judge if judge not in self.silent}\n"
+    shared = TALK.replace(line, f"{line.replace('court.heard', 'heard')}{SHARED}")
+    (tmp_path / "talk.py").write_text(shared, encoding="utf-8")
+    with pytest.raises(SpecError) as error:
+        lower(load_spec_file(tmp_path / "talk.py", {}), "Talk")
+    (finding,) = error.value.diagnostics
+    assert finding.code == "MC181"
+    assert finding.message.startswith("`court.heard` changed when `heard` did in line ")
+
+
+SHARED = """        court.heard = heard
+        heard.clear()
+"""
+
+
+def test_an_assumption_of_the_abstract_spec_that_is_false_is_noted(tmp_path: Path) -> None:
+    assumed = """
+    @assume
+    def small(self) -> bool:
+        return len(Judge) < 3
+"""
+    court = COURT.replace("action, init, one", "action, assume, init, one")
+    (tmp_path / "court.py").write_text(f"{court}{assumed}", encoding="utf-8")
+    (tmp_path / "talk.py").write_text(TALK, encoding="utf-8")
+    (found,) = check(CheckRequest(str(tmp_path / "talk.py")))
+    assert isinstance(found, Outcome)
+    assert found.result.note == "what is claimed of Court may be false here: it assumes small"
+    (tmp_path / "court.py").write_text(f"{court}{assumed.replace('3', '4')}", encoding="utf-8")
+    (found,) = check(CheckRequest(str(tmp_path / "talk.py")))
+    assert isinstance(found, Outcome)
+    assert found.result.note is None

@@ -1,0 +1,118 @@
+"""Ghosts that make states in vain are named; those that anything depends on are not."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.engines import natively, program_of
+
+from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.semantics.results.verdict import Limits
+
+SPEC: Final = '''
+"""A lamp, and what happened to it."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from annotated_types import Interval
+
+from modelcheck.lang import (
+    Formula, Ghost, Spec, action, always, constraint, cover, final, init, invariant, old, possible,
+    step_invariant, temporal,
+)
+
+
+class Lamp(Spec):
+    lit: bool
+    presses: Ghost[Annotated[int, Interval(ge=0, le=3)]]
+    even: Ghost[bool]
+
+    @init
+    def start(self) -> None:
+        self.lit = False
+        self.presses = 0
+        self.even = True
+
+    @action
+    def press(self) -> None:
+        self.lit = not self.lit
+        self.presses = min(self.presses + 1, 3)
+        self.even = {even}
+
+    @invariant
+    def lit_or_not(self) -> bool:
+        return self.lit or not self.lit
+'''
+ASKING: Final = {
+    "an invariant": """
+    @invariant
+    def often(self) -> bool:
+        return self.presses < 4
+""",
+    "a helper of a cover": """
+    def is_often(self) -> bool:
+        return self.presses > 2
+
+    @cover
+    def often(self) -> bool:
+        return self.is_often()
+""",
+    "a constraint": """
+    @constraint
+    def few(self) -> bool:
+        return self.presses < 3
+""",
+    "a final": """
+    @final
+    def often(self) -> bool:
+        return self.presses == 3
+""",
+    "a step": """
+    @step_invariant
+    def up(self) -> bool:
+        return old(self).presses < 4
+""",
+    "what is possible": """
+    @invariant
+    def goes_on(self) -> bool:
+        return possible(self.press)
+""",
+    "whole runs": """
+    @temporal
+    def ever(self) -> Formula:
+        return always(lambda: not self.lit or self.lit)
+""",
+}
+
+
+def unread(folder: Path, more: str = "", even: str = "not self.lit") -> tuple[str, ...]:
+    """Give the ghosts that both engines name."""
+    path = folder / "lamp.py"
+    path.write_text(SPEC.replace("{even}", even) + more, encoding="utf-8")
+    program, options = program_of(path, "Lamp"), Options(Limits(states=50))
+    found = explore(program, options)
+    assert natively(program, options, workers=1).unread == found.unread
+    return found.unread
+
+
+def test_a_ghost_that_no_claim_reads_and_that_makes_states_is_named(tmp_path: Path) -> None:
+    # `even` only ever follows from `lit`: without it there would be as many states.
+    assert unread(tmp_path) == ("presses",)
+
+
+@pytest.mark.parametrize("more", ASKING.values(), ids=ASKING)
+def test_a_ghost_that_is_asked_about_is_not_named(more: str, tmp_path: Path) -> None:
+    assert unread(tmp_path, more) == ()
+
+
+def test_a_ghost_that_another_one_needs_is_not_named(tmp_path: Path) -> None:
+    claim = """
+    @cover
+    def is_even(self) -> bool:
+        return self.even
+"""
+    assert unread(tmp_path, claim, "self.presses % 2 == 0") == ()

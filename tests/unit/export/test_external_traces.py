@@ -1,0 +1,159 @@
+"""Runs that TLC and tools around TLA+ tell, taken by the class of a spec."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+from support.spec_library import SPECS, spec_of
+
+from modelcheck.commands.common.loader import program_of
+from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
+from modelcheck.explicit.traces.replay import Accepted
+from modelcheck.export.traces.decoder import decode_value
+from modelcheck.export.traces.parser import parse_trace
+from modelcheck.export.traces.raw_trace import RawFunction, RawTrace, RawValue, TraceParseError
+from modelcheck.export.traces.tla_values import parse_value
+from modelcheck.ir.types import BOOL, NONE, IntType, MapType, SetType, SortType, UnionType
+from modelcheck.ir.values import Atom, MapValue, format_value
+
+RANK = SortType("Rank", 2, symmetric=False)
+
+PRINTED = """\
+Error: Invariant all_committed is violated.
+Error: The behavior up to this point is:
+State 1: <Initial predicate>
+/\\ rm = (RM1 :> "WORKING" @@ RM2 :> "WORKING" @@ RM3 :> "WORKING")
+/\\ tm = "INIT"
+/\\ prepared = {}
+/\\ messages = {}
+
+State 2: <rm_prepare line 60, col 5 to line 63, col 33 of module TwoPhaseCommit>
+/\\ rm = (RM1 :> "WORKING" @@ RM2 :> "PREPARED" @@ RM3 :> "WORKING")
+/\\ tm = "INIT"
+/\\ prepared = {}
+/\\ messages = { [sender |-> RM2],
+  [sender |-> RM2] }
+
+State 3: <rm_receive_commit line 60, col 5 to line 63, col 33 of module TwoPhaseCommit>
+/\\ rm = (RM1 :> "WORKING" @@ RM2 :> "COMMITTED" @@ RM3 :> "WORKING")
+/\\ tm = "INIT"
+/\\ prepared = {}
+/\\ messages = {[sender |-> RM2]}
+
+7 states generated, 5 distinct states found, 2 states left on queue.
+""".replace("RM", "ResourceManager")
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("-3", -3),
+        ('"a \\" b"', 'a " b'),
+        ("<<1, <<>>, TRUE>>", (1, (), True)),
+        ("{p1, p2}", ("p1", "p2")),
+        ("2..4", (2, 3, 4)),
+        ("[a |-> 1, b |-> {}]", RawFunction((("a", 1), ("b", ())))),
+        ("(p1 :> 0 @@ p2 :> <<p1>>)", RawFunction((("p1", 0), ("p2", ("p1",))))),
+    ],
+)
+def test_a_value_is_read_as_tlc_prints_it(text: str, value: RawValue) -> None:
+    assert parse_value(text) == value
+
+
+@pytest.mark.parametrize("text", ["", "{1,", "(1 :> )", "1 2", "?"])
+def test_a_value_that_is_cut_off_is_refused(text: str) -> None:
+    with pytest.raises(TraceParseError):
+        parse_value(text)
+
+
+def test_an_ordered_sort_is_numbers_and_a_dict_of_it_a_sequence() -> None:
+    first, second = (Atom("Rank", f"Rank{n + 1}", n) for n in range(2))
+    kept = MapValue([(first, True), (second, False)])
+    assert decode_value((True, False), MapType(RANK, BOOL)) == kept
+    assert decode_value(("Rank2", 1), SetType(RANK)) == frozenset({first, second})
+    assert decode_value("None", UnionType((RANK, NONE))) is None
+
+
+def test_a_value_of_another_type_is_refused() -> None:
+    with pytest.raises(TraceParseError, match="3 is not a value of Rank"):
+        decode_value(3, RANK)
+    with pytest.raises(TraceParseError, match=r"True is not a value of 0\.\.1"):
+        decode_value(True, IntType(0, 1))
+
+
+def taken(told: RawTrace | None) -> Accepted | NoMatchingStep:
+    """Take the run by two-phase commit."""
+    assert told is not None
+    path = next(each for each in SPECS if each.stem == "two_phase_commit")
+    program = program_of(spec_of(path, "TwoPhaseCommit"))
+    types = {each.name: each.type for each in program.module.fields}
+    states = [
+        {name: decode_value(raw, types[name]) for name, raw in each.items()} for each in told.states
+    ]
+    return infer_actions(program, states)
+
+
+def test_the_first_state_that_no_step_leads_to_is_named() -> None:
+    told = parse_trace(PRINTED)
+    found = taken(told)
+    assert isinstance(found, NoMatchingStep)
+    assert (found.number, told.actions[found.number]) == (2, "rm_receive_commit")
+    assert [each.action for each in found.before.steps] == [None, "rm_prepare"]
+    assert [format_value(value) for _, value in found.before.steps[1].arguments] == [
+        "ResourceManager2"
+    ]
+
+
+def test_a_run_is_the_same_in_every_form() -> None:
+    told = parse_trace(PRINTED.partition("State 3")[0])
+    states = [
+        {
+            "rm": {f"ResourceManager{n}": kind if n == 2 else "WORKING" for n in (1, 2, 3)},
+            "tm": "INIT",
+            "prepared": [],
+            "messages": [{"sender": "ResourceManager2"}] if kind == "PREPARED" else [],
+        }
+        for kind in ("WORKING", "PREPARED")
+    ]
+    numbered = [[n + 1, each] for n, each in enumerate(states)]
+    step = [numbered[0], {"name": "rm_prepare"}, numbered[1]]
+    written = json.dumps({"counterexample": {"state": numbered, "action": [step]}})
+    itf = json.dumps(
+        {
+            "vars": list(states[0]),
+            "states": [
+                {
+                    **each,
+                    "rm": {"#map": [[key, value] for key, value in each["rm"].items()]},
+                    "messages": {"#set": each["messages"]},
+                }
+                for each in states
+            ],
+        }
+    )
+    runs = [taken(each) for each in (told, parse_trace(written), parse_trace(itf))]
+    assert isinstance(runs[0], Accepted)
+    assert runs == [runs[0]] * 3
+
+
+def test_a_saved_report_is_in_none_of_these_forms() -> None:
+    assert parse_trace('{"schema": "modelcheck/1", "spec": "a.py::A"}') is None
+    assert parse_trace("no run at all") is None
+
+
+def test_where_a_run_goes_on_for_ever_is_known() -> None:
+    told = parse_trace(PRINTED.replace("State 3: <rm", "Back to state 1: <rm"))
+    assert told is not None
+    assert told.loop == 0
+    assert len(told.states) == 2
+
+
+def test_the_command_names_the_step(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    from modelcheck.cli.main import run
+
+    path = next(each for each in SPECS if each.stem == "two_phase_commit")
+    (tmp_path / "tlc.out").write_text(PRINTED, encoding="utf-8")
+    assert run(["replay", str(path), str(tmp_path / "tlc.out")]) == 12
+    assert "not allowed  step 2, rm_receive_commit" in capsys.readouterr().out

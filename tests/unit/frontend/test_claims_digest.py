@@ -1,0 +1,190 @@
+"""The digest of what a spec asks: another one for another question, the same for other layout."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from support.sample_specs import SPEC, changed
+
+from modelcheck.frontend.claim_digest import claim_digest
+from modelcheck.frontend.loader.loader import load_spec_file
+
+CLAIM = "return len(self.on) <= 1"
+SHARED = changed(SPEC, "\n\nclass Lamp", "from shared import MOST, few\n\n\nclass Lamp")
+USING = changed(SHARED, CLAIM, "return few(len(self.on))")
+BESIDE = """
+from typing import Final
+
+MOST: Final = 1
+OTHER: Final = 1
+
+def few(n: int) -> bool:
+    return n <= MOST
+"""
+
+
+def asked(folder: Path, text: str, beside: str = BESIDE) -> str:
+    (folder / "shared.py").write_text(beside, encoding="utf-8")
+    (folder / "room.py").write_text(text, encoding="utf-8")
+    file = load_spec_file(folder / "room.py", {})
+    return claim_digest(file, file.main().cls)
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (CLAIM, f"{CLAIM} or True"),
+        ("<= 1", "<= 2"),
+        ("    @cover\n    def light", "    @final\n    def light"),
+        ("return len(self.on) == 1", "return len(self.on) >= 1"),
+        ("    on: set[Lamp]", "    on: set[Lamp]\n    off: bool"),
+        ("(Symmetric, size=2)", "(Symmetric, size=3)"),
+    ],
+)
+def test_another_question_has_another_digest(before: str, after: str, tmp_path: Path) -> None:
+    text = changed(SPEC, "cover, init", "cover, final, init")
+    assert asked(tmp_path, text) != asked(tmp_path, changed(text, before, after))
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (CLAIM, "return (\n            len(self.on) <= 1  # or none\n        )"),
+        ('"""At most one lamp burns."""', "'''Not two.'''"),
+        ("require(len(self.on) == 0)", "require(not self.on)"),
+        ('breaks="one_lamp"', 'breaks=("one_lamp",)'),
+        ("@variant", "def unused() -> None: ...\n\n\n@variant"),
+        ('    """Lamps."""', "    pass"),
+    ],
+)
+def test_steps_twins_and_layout_make_no_difference(before: str, after: str, tmp_path: Path) -> None:
+    assert asked(tmp_path, SPEC) == asked(tmp_path, changed(SPEC, before, after))
+
+
+def test_what_a_claim_uses_belongs_to_it_wherever_it_stands(tmp_path: Path) -> None:
+    found = asked(tmp_path, USING)
+    assert asked(tmp_path, USING, changed(BESIDE, "MOST: Final = 1", "MOST: Final = 9")) != found
+    assert asked(tmp_path, USING, changed(BESIDE, "n <= MOST", "n <= MOST + 1")) != found
+    assert asked(tmp_path, USING, changed(BESIDE, "OTHER: Final = 1", "OTHER: Final = 9")) == found
+
+
+STRICT = "def few(n: int) -> bool:\n    return n <= 1\n\n\nSTRICT = 0\n"
+LOOSE = "def few(n: int) -> bool:\n    return n <= 9\n\n\nLOOSE = 0\n"
+
+
+def test_a_helper_of_the_same_name_from_another_module_is_another(tmp_path: Path) -> None:
+    (tmp_path / "strict.py").write_text(STRICT, encoding="utf-8")
+    (tmp_path / "loose.py").write_text(LOOSE, encoding="utf-8")
+    both = "import loose, strict\nfrom strict import few"
+    text = changed(USING, "from shared import MOST, few", both)
+    other = changed(text, "from strict import few", "from loose import few")
+    assert asked(tmp_path, text) != asked(tmp_path, other)
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("BRIGHT = False", "BRIGHT = True"),
+        ("if BRIGHT:", "if not BRIGHT:"),
+        ("    MOST = 9\nelse:\n    MOST = 1", "    MOST = 1\nelse:\n    MOST = 9"),
+        ('LIMITS["most"] = 1', 'LIMITS["most"] = 9'),
+        ("LOW, HIGH = 0, 1", "LOW, HIGH = 0, 9"),
+        ("LATER.append(1)", "LATER.append(9)"),
+    ],
+)
+def test_a_constant_is_as_its_conditions_and_changes_have_it(
+    before: str, after: str, tmp_path: Path
+) -> None:
+    constants = """from __future__ import annotations
+
+BRIGHT = False
+if BRIGHT:
+    MOST = 9
+else:
+    MOST = 1
+LIMITS = {}
+LIMITS["most"] = 1
+LOW, HIGH = 0, 1
+LATER = []
+LATER.append(1)
+"""
+    text = changed(SPEC, "from __future__ import annotations\n", constants)
+    text = changed(text, CLAIM, f'{CLAIM} + MOST + LIMITS["most"] + HIGH + LATER[0]')
+    assert asked(tmp_path, text) != asked(tmp_path, changed(text, before, after))
+
+
+def test_an_import_for_type_checkers_may_move(tmp_path: Path) -> None:
+    text = changed(SHARED, "MOST, few", "MOST")
+    moved = changed(
+        text, "from shared", "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from shared"
+    )
+    assert asked(tmp_path, moved) == asked(tmp_path, text)
+
+
+def test_a_claim_in_a_condition_is_one(tmp_path: Path) -> None:
+    claim = """    if True:
+
+        @invariant
+        def dark(self) -> bool:
+            return not self.on
+
+"""
+    text = changed(SPEC, "    @cover\n", f"{claim}    @cover\n")
+    assert asked(tmp_path, text) != asked(
+        tmp_path, changed(text, "return not self.on", "return True")
+    )
+
+
+REFINING = """from __future__ import annotations
+
+from modelcheck.lang import Spec, action, init, refines
+from room import Lamp, Room
+
+
+class House(Spec):
+    lit: set[Lamp]
+
+    @init
+    def start(self) -> None:
+        self.lit = set()
+
+    @action
+    def switch_off(self, lamp: Lamp) -> None:
+        self.lit.discard(lamp)
+
+    @refines(Room)
+    def room(self) -> Room:
+        return Room(on=self.lit)
+"""
+
+
+def test_the_steps_of_a_refined_spec_are_what_is_asked(tmp_path: Path) -> None:
+    def digest(text: str) -> str:
+        (tmp_path / "room.py").write_text(text, encoding="utf-8")
+        (tmp_path / "house.py").write_text(REFINING, encoding="utf-8")
+        file = load_spec_file(tmp_path / "house.py", {})
+        return claim_digest(file, file.main().cls)
+
+    loose = changed(SPEC, "        require(len(self.on) == 0)\n", "")
+    assert digest(SPEC) != digest(loose)
+
+
+def test_what_comes_from_elsewhere_counts_too(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.syspath_prepend(str(tmp_path / "library"))
+    (tmp_path / "library").mkdir()
+    (tmp_path / "specs").mkdir()
+    limits = tmp_path / "library" / "limits_of_lamps.py"
+    text = changed(SHARED, "from shared import MOST, few", "from limits_of_lamps import MOST")
+    text = changed(text, "<= 1", "<= MOST")
+    limits.write_text("MOST = 1\n", encoding="utf-8")
+    before = asked(tmp_path / "specs", text)
+    limits.write_text("MOST = 19\n", encoding="utf-8")
+    assert asked(tmp_path / "specs", text) != before
+
+
+def test_a_digest_stays_the_same_for_good(tmp_path: Path) -> None:
+    # It stands in people's manifests: neither a release nor another Python may change it.
+    assert asked(tmp_path, SPEC) == "369aef44"

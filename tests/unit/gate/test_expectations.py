@@ -1,0 +1,208 @@
+"""Results compared with what is expected: both explorations, every difference once."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from support.sample_specs import write_room
+
+from modelcheck.commands.check import check
+from modelcheck.commands.common.engine_options import EngineOptions
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.gate.comparison import ActualResult, find_mismatches, result_kind
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.manifests.manifest import LOOP, ResultKind, TraceLength
+from modelcheck.manifests.parser import read_manifest
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.verdict import (
+    AbstractActionCoverage,
+    AssumptionResult,
+    CoverResult,
+    LassoLoop,
+    PropertyResult,
+    Reason,
+    Statistics,
+    Violated,
+)
+
+
+def explored(path: Path, name: str) -> ActualResult:
+    """Explore a class of the spec with symmetry and without."""
+
+    def once(*, is_symmetric: bool) -> Outcome:
+        means = EngineOptions(is_symmetric=is_symmetric, workers=1)
+        request = CheckRequest(f"{path}::{name}", keep_going=True, means=means, regardless=True)
+        found = next(check(request))
+        assert isinstance(found, Outcome)
+        return found
+
+    every, orbits = once(is_symmetric=False), once(is_symmetric=True)
+    return ActualResult(name, every.module, every.result, orbits.result, "look")
+
+
+@pytest.fixture(scope="module")
+def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return write_room(tmp_path_factory.mktemp("house"))
+
+
+@pytest.fixture(scope="module")
+def room(path: Path) -> ActualResult:
+    return explored(path, "Room")
+
+
+def said(path: Path, found: ActualResult) -> list[str]:
+    """Give the sentences of what differs from the default model."""
+    default, *_ = read_manifest(path).models
+    return [each.message for each in find_mismatches(default.expected, found)]
+
+
+def test_what_is_as_expected_differs_in_nothing(path: Path, room: ActualResult) -> None:
+    assert said(path, room) == []
+
+
+def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: ActualResult) -> None:
+    assert room.orbits is not None
+    unreached = replace(room.orbits, covers=(CoverResult("light", None, ()),))
+    assert said(path, replace(room, orbits=unreached)) == [
+        "`light` stands under `covers`, and it is not reached with symmetry"
+    ]
+    both = replace(room, orbits=unreached, every_state=replace(room.every_state, covers=()))
+    assert said(path, both) == ["`light` stands under `covers`, and it is not reached"]
+
+
+def test_a_longer_run_with_symmetry_differs(path: Path, room: ActualResult) -> None:
+    assert room.orbits is not None
+    (cover,) = room.orbits.covers
+    assert cover.witness is not None
+    steps = (*cover.witness.steps, cover.witness.steps[-1])
+    longer = replace(cover, witness=replace(cover.witness, steps=steps))
+    assert said(path, replace(room, orbits=replace(room.orbits, covers=(longer,)))) == [
+        "`covers.light` is 1 step in the manifest, and 2 steps in the run with symmetry"
+    ]
+
+
+def test_orbits_of_what_is_not_symmetric_differ(path: Path, room: ActualResult) -> None:
+    assert said(path, replace(room, orbits=None)) == [
+        "`orbits` is 2 in the manifest, and nothing, as no sort is symmetric, in the run"
+    ]
+
+
+def test_one_of_the_two_that_did_not_come_to_its_end_is_enough(
+    path: Path, room: ActualResult
+) -> None:
+    assert room.orbits is not None
+    stopped = replace(
+        room.orbits, complete=False, stopped=Reason.MEMORY, figures=Statistics(1, 1, 0)
+    )
+    assert said(path, replace(room, orbits=stopped)) == [
+        "the run of `Room` did not come to its end: reason memory"
+    ]
+
+
+def test_a_run_without_end_has_no_length(path: Path, room: ActualResult) -> None:
+    witness = room.every_state.covers[0].witness
+    assert witness is not None
+    broken = PropertyResult(
+        "one_lamp", ClaimKind.TEMPORAL, Violated(witness, (), loop=LassoLoop(0))
+    )
+    found = replace(room, every_state=replace(room.every_state, properties=(broken,)), orbits=None)
+    default, *_ = read_manifest(path).models
+    rest = replace(default.expected, result=ResultKind.LIVENESS, orbits=None, holds=())
+
+    def told(*violated: tuple[str, TraceLength]) -> list[str]:
+        return [each.message for each in find_mismatches(replace(rest, violated=violated), found)]
+
+    assert told(("one_lamp", LOOP)) == []
+    assert told(("one_lamp", 1)) == [
+        "`violated.one_lamp` is 1 step in the manifest, and a loop in the run"
+    ]
+    assert told() == [
+        "the claim `one_lamp` is violated by a loop, and the manifest does not say so"
+    ]
+
+
+def test_an_action_of_a_refined_spec_that_is_never_taken_differs(
+    path: Path, room: ActualResult
+) -> None:
+    matched = AbstractActionCoverage("counted", "Lamps", ("off",), ("on",))
+    every = replace(room.every_state, matched=(matched,))
+    assert said(path, replace(room, every_state=every, orbits=None))[1:] == [
+        "the action `on` of `Lamps` is never taken, and the manifest does not say so"
+    ]
+
+
+def test_what_is_violated_says_how_a_run_ends(room: ActualResult) -> None:
+    result = room.every_state
+    witness = result.covers[0].witness
+    assert witness is not None
+    violated = Violated(witness, ())
+    stuck = PropertyResult("deadlock", ClaimKind.DEADLOCK, violated)
+    raised = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
+    unsafe = PropertyResult("one_lamp", ClaimKind.INVARIANT, violated)
+    endless = PropertyResult("lit", ClaimKind.TEMPORAL, violated)
+    outside = replace(result, assumptions=(AssumptionResult("few", holds=False),))
+    assert result_kind(result) is ResultKind.SUCCESS
+    assert result_kind(outside) is ResultKind.ASSUMPTION
+    assert result_kind(replace(outside, properties=(stuck,))) is ResultKind.DEADLOCK
+    assert result_kind(replace(result, properties=(endless,))) is ResultKind.LIVENESS
+    assert result_kind(replace(result, properties=(stuck, unsafe))) is ResultKind.SAFETY
+    assert result_kind(replace(result, properties=(stuck, unsafe, raised))) is ResultKind.EVALUATION
+
+
+ENDLESS = '''
+from modelcheck.lang import Formula, Spec, action, eventually, fair, final, happened, init, require
+from modelcheck.lang import temporal
+
+
+class Lamp(Spec):
+    """A lamp that is switched on some time."""
+
+    on: bool
+
+    @init
+    def start(self) -> None:
+        self.on = False
+
+    @action(fair="weak")
+    def switch(self) -> None:
+        require(not self.on)
+        self.on = True
+
+    @final
+    def burns(self) -> bool:
+        return self.on
+
+    @fair("weak")
+    def goes_out(self) -> bool:
+        return happened(self.switch) and not self.on
+
+    @temporal
+    def lit(self) -> Formula:
+        return eventually(self.burns)
+'''
+EXPECTED = """
+claims = ""
+
+[models.default]
+time = "fast"
+result = "success"
+distinctStates = 2
+totalStates = 2
+stateDepth = 1
+holds = ["lit"]
+untested = ["goes_out"]
+"""
+
+
+def test_a_fair_set_without_a_step_may_be_declared_to_be_untested(tmp_path: Path) -> None:
+    path = tmp_path / "lamp.py"
+    path.write_text(ENDLESS, encoding="utf-8")
+    path.with_suffix(".toml").write_text(EXPECTED, encoding="utf-8")
+    lamp = explored(path, "Lamp")
+    assert said(path, replace(lamp, orbits=None)) == []
+    path.with_suffix(".toml").write_text(EXPECTED.replace('"goes_out"', ""), encoding="utf-8")
+    assert said(path, replace(lamp, orbits=None)) == [
+        "no state puts `goes_out` to the test, and the manifest does not say so"
+    ]

@@ -1,0 +1,101 @@
+"""The runs of a report for people."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+from support.special_text import HOSTILE, VISIBLE
+
+from modelcheck.commands.check import check
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.request import CheckRequest
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.text.check import text_report
+
+SPEC = f'''from typing import Annotated
+
+from annotated_types import Interval
+
+from modelcheck.lang import Spec, action, cover, init, invariant, old, step_invariant
+
+
+class Lamp(Spec):
+    """A lamp that is switched on once."""
+
+    lit: Annotated[int, Interval(ge=0, le=2)]
+
+    @init
+    def start(self) -> None:
+        self.lit = 0
+
+    @action
+    def switch(self) -> None:
+        self.lit = 1
+
+    @invariant
+    def dark(self) -> bool:
+        """It is dark
+        here.
+
+        Nobody has paid.
+        """
+        return self.lit == 0
+
+    @invariant
+    def quiet(self) -> bool:
+        return self.lit == 0
+
+    @step_invariant
+    def still(self) -> bool:
+        """{HOSTILE}"""
+        return self.lit == old(self).lit
+
+    @cover
+    def bright(self) -> bool:
+        """Somebody sees."""
+        return self.lit == 1
+'''
+
+
+@pytest.fixture(name="lamp", scope="module")
+def check_lamp(tmp_path_factory: pytest.TempPathFactory) -> Outcome:
+    path = tmp_path_factory.mktemp("lamp") / "lamp.py"
+    path.write_text(SPEC, encoding="utf-8")
+    (found,) = check(CheckRequest(str(path), keep_going=True, means=EngineOptions(Engine.PYTHON)))
+    assert isinstance(found, Outcome)
+    return found
+
+
+def lines(lamp: Outcome, page: RenderOptions, label: str) -> list[str]:
+    """Give what stands behind a label, and the line after it."""
+    found = text_report(lamp, page).split("\n")
+    return [
+        f"{line} / {after.strip()}" for line, after in pairwise(found) if line.startswith(label)
+    ]
+
+
+def test_a_claim_is_followed_by_the_first_paragraph_of_its_docstring(lamp: Outcome) -> None:
+    dark, quiet, still = lines(lamp, RenderOptions(400), "violated")
+    assert dark.endswith(" / It is dark here.")
+    assert "because" in quiet
+    assert still.endswith(f" / {VISIBLE}")
+
+
+def test_a_run_that_breaks_several_claims_is_shown_once(lamp: Outcome) -> None:
+    runs = [line.partition(" / ")[0] for line in lines(lamp, RenderOptions(), "run")]
+    same = "run        1 step, the shortest: the one of dark"
+    assert runs == ["run        1 step, the shortest", same, same]
+    assert len(lines(lamp, RenderOptions(), "step  ")) == 1
+
+
+def test_the_run_to_a_cover_is_shown_where_it_is_asked_for(lamp: Outcome) -> None:
+    (reached,) = lines(lamp, RenderOptions(), "reached")
+    assert "after 1 step / states" in reached
+    assert f"mc check {lamp.spec} --property bright" in text_report(lamp, RenderOptions())
+    asked = RenderOptions(asked=frozenset({"bright"}))
+    (reached,) = lines(lamp, asked, "reached")
+    assert reached.endswith(" / Somebody sees.")
+    assert len(lines(lamp, asked, "run")) == 4
+    assert f"mc debug {lamp.spec} --property bright --step 1" in text_report(lamp, asked)

@@ -1,0 +1,109 @@
+"""A run in a sentence: how the processes of a claim differ, or how they are."""
+
+from __future__ import annotations
+
+import pytest
+from support.state_counts import outcomes
+
+from modelcheck.ir.module import Field
+from modelcheck.ir.types import BOOL, INT, ListType, MapType, SetType, SortType, Type
+from modelcheck.ir.values import Atom, MapValue, Value
+from modelcheck.report.html.headline import violation_headline
+from modelcheck.report.html.state_phrases import (
+    change_phrases,
+    difference_phrases,
+    join_phrases,
+    value_phrases,
+)
+from modelcheck.semantics.results.verdict import Violated
+
+NODE = SortType("Node", 3, symmetric=True)
+ONE, TWO, THREE = (Atom("Node", f"Node{number}", number - 1) for number in (1, 2, 3))
+
+
+def kept(*values: Value) -> MapValue:
+    return MapValue(tuple(zip((ONE, TWO), values, strict=True)))
+
+
+@pytest.mark.parametrize(
+    ("inner", "first", "second", "said"),
+    [
+        (
+            ListType(NODE),
+            (ONE, TWO),
+            (ONE, THREE),
+            "Node1 has Node2 second in `f`, and Node2 has Node3",
+        ),
+        (ListType(NODE), (), (THREE,), "Node2 has Node3 first in `f`, and Node1 has nothing"),
+        (
+            SetType(NODE),
+            frozenset({THREE}),
+            frozenset[Value](),
+            "Node1 has Node3 in `f`, and Node2 has not",
+        ),
+        (
+            SetType(NODE),
+            frozenset({ONE}),
+            frozenset({ONE, TWO}),
+            "Node2 has Node2 in `f`, and Node1 has not",
+        ),
+        (
+            SetType(NODE),
+            frozenset({ONE}),
+            frozenset({TWO}),
+            "Node1 has Node1 in `f`, and Node2 has Node2",
+        ),
+        (BOOL, True, None, "Node1 has True in `f`, and Node2 has nothing"),
+        (
+            MapType(NODE, BOOL),
+            MapValue([(THREE, True)]),
+            MapValue([(THREE, False)]),
+            "Node1 has Node3: True in `f`, and Node2 has Node3: False",
+        ),
+        (BOOL, True, True, ""),
+    ],
+)
+def test_two_processes_are_told_apart_by_what_is_kept_for_each(
+    inner: Type, first: Value, second: Value, said: str
+) -> None:
+    field = Field("f", MapType(NODE, inner))
+    assert join_phrases([*difference_phrases(field, kept(first, second), (ONE, TWO))]) == said
+
+
+def test_two_processes_are_told_apart_by_who_is_in_a_set() -> None:
+    found = difference_phrases(Field("up", SetType(NODE)), frozenset({TWO}), (ONE, TWO))
+    assert join_phrases([*found]) == "Node1 is not in `up`, and Node2 is"
+
+
+def test_of_one_process_it_is_said_how_it_is() -> None:
+    fields: list[tuple[Field, Value]] = [
+        (Field("up", SetType(NODE)), frozenset({TWO})),
+        (Field("heard", MapType(NODE, BOOL)), MapValue(())),
+        (Field("round", INT), 3),
+    ]
+    told = [phrase for field, value in fields for phrase in value_phrases(field, value, (ONE,))]
+    assert (
+        join_phrases(told) == "Node1 is not in `up`, and has nothing in `heard`, and `round` is 3"
+    )
+
+
+def test_of_two_processes_that_are_alike_nothing_is_said() -> None:
+    assert not [*value_phrases(Field("f", MapType(NODE, BOOL)), kept(True, True), (ONE, TWO))]
+
+
+def test_of_a_step_it_is_said_what_it_changed() -> None:
+    field = Field("f", MapType(NODE, SetType(NODE)))
+    before, after = kept(frozenset({THREE}), frozenset()), kept(frozenset(), frozenset())
+    assert join_phrases([*change_phrases(field, before, after, (ONE, TWO))]) == (
+        "Node1 goes from Node3 to nothing in `f`"
+    )
+
+
+def test_of_a_claim_about_whole_runs_it_is_said_what_never_comes() -> None:
+    spec = "specs/fifo_broadcast.py::WithoutRescan"
+    (outcome,) = outcomes(spec, asked=("delivery",))
+    (found,) = outcome.result.properties
+    assert isinstance(found.verdict, Violated)
+    told = violation_headline(outcome.module, found, found.verdict)
+    assert told.said == "Process1 never has Message(Process1, 2) in `log`."
+    assert told.fields == {"log"}
