@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
 from modelcheck.api.asking import asked
 from modelcheck.api.errors import CheckError
 from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.spec_source import locate_source
+from modelcheck.frontend.loader.parameter_overrides import format_override
 
 if TYPE_CHECKING:
     from modelcheck.api.result import CheckResult
@@ -76,8 +78,6 @@ def check(
     claims, within = _names("claims", claims), _names("within", within)
     text = None
     if isinstance(spec, type):
-        from modelcheck.api.spec_source import locate_source  # a path needs none
-
         spec, text = locate_source(spec, with_twins=variant is not None)
     answer = asked(
         WorkerRequest(
@@ -131,6 +131,5 @@ def _serialize_parameter(value: object) -> object:
     """Give what another process understands: numbers and texts, others as they stand after `-p`."""
     if isinstance(value, bool | int | str):
         return value
-    from modelcheck.frontend.loader.parameter_overrides import format_override  # slow to load
 
     return format_override(tuple(cast("list[object]", value)) if isinstance(value, list) else value)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import pickle
 from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
+from modelcheck.api.reports import report
 from modelcheck.lang.values import Map
 
 if TYPE_CHECKING:
@@ -164,12 +166,9 @@ class CheckResult:
 
         `only` names the claims and covers that it is to have.
         """
-        from modelcheck.api.reports import report  # slow to load
-
         return report(self._read(), form, only)
 
     def _read(self) -> Outcome:
-        import pickle  # as above
 
         outcome: Outcome = pickle.loads(self._outcome)  # noqa: S301  # our own process made it
         return outcome

@@ -7,6 +7,8 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final, cast
 
+from modelcheck.api.notebook import assemble_module
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import ModuleType
@@ -45,7 +47,6 @@ def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | N
             "write it to a file, and import it from there"
         )
         raise ValueError(message)
-    from modelcheck.api.notebook import assemble_module  # few are in a notebook
 
     return f"{_NOTEBOOK}::{name}", assemble_module(name, cells, with_twins=with_twins)
 

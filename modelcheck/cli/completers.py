@@ -5,10 +5,17 @@ Nothing is executed: somebody who presses the tab key has not asked for that.
 
 from __future__ import annotations
 
+import ast
 import os
+import tomllib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias, cast
+
+from modelcheck.frontend.syntax import outline
+from modelcheck.frontend.syntax.outline import CLAIM_DECORATORS, decorator_names
+from modelcheck.frontend.syntax.parameters import find_parameters
+from modelcheck.source.span import SourceFile
 
 if TYPE_CHECKING:
     import ast
@@ -43,15 +50,12 @@ def specs(begun: str) -> list[str]:
     path, colons, name = begun.rpartition("::")
     if not colons:
         return complete_paths(begun, only_specs=True)
-    from modelcheck.frontend.syntax import outline  # slow to load
 
     found = (each.name for each in outline.specs(_classes(path)))
     return [f"{path}::{each}" for each in found if each.startswith(name)]
 
 
 def _parameters(path: str) -> Iterator[str]:
-    from modelcheck.frontend.syntax.parameters import find_parameters  # slow to load
-    from modelcheck.source.span import SourceFile
 
     tree = _tree(path)
     if tree is not None:
@@ -60,14 +64,12 @@ def _parameters(path: str) -> Iterator[str]:
 
 
 def _variants(path: str) -> Iterator[str]:
-    from modelcheck.frontend.syntax.outline import decorator_names  # slow to load
 
     yield from (each.name for each in _classes(path) if "variant" in decorator_names(each))
     yield "all"
 
 
 def _claims(path: str) -> Iterator[str]:
-    from modelcheck.frontend.syntax.outline import CLAIM_DECORATORS, decorator_names  # slow to load
 
     looked_at = {*CLAIM_DECORATORS, "cover"}
     bodies = (
@@ -78,7 +80,6 @@ def _claims(path: str) -> Iterator[str]:
 
 
 def _models(path: str) -> Iterable[str]:
-    import tomllib  # slow to load
 
     try:
         manifest = tomllib.loads(_text(str(Path(path).with_suffix(".toml"))))
@@ -106,7 +107,6 @@ def _text(path: str) -> str:
 
 
 def _tree(path: str) -> ast.Module | None:
-    import ast
 
     try:
         return ast.parse(_text(path))
@@ -115,7 +115,6 @@ def _tree(path: str) -> ast.Module | None:
 
 
 def _classes(path: str) -> list[ast.ClassDef]:
-    import ast
 
     tree = _tree(path)
     return [] if tree is None else [each for each in tree.body if isinstance(each, ast.ClassDef)]

@@ -7,9 +7,12 @@ import sys
 from errno import EACCES
 from io import TextIOWrapper
 from pathlib import Path
+from shutil import get_terminal_size
+from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING, Final, TextIO
 
 from modelcheck.cli.overwrite_guard import Generated, check_generated
+from modelcheck.commands.common.errors import UnwritableReport
 from modelcheck.host.atomic_write import write_atomically
 from modelcheck.report.terminal.style import ANSI_ESCAPES, Styler, ansi_color, no_color
 from modelcheck.source.decoding import encode_like
@@ -126,7 +129,6 @@ def terminal_options(
 
 
 def _columns() -> int:
-    from shutil import get_terminal_size  # slow to load
 
     return min(max(get_terminal_size((_WIDE, 24)).columns, _NARROW), _WIDE)
 
@@ -161,8 +163,6 @@ def check_writable(path: Path) -> None:
             with path.open("ab"):
                 return
         else:
-            from tempfile import NamedTemporaryFile  # slow to load
-
             with NamedTemporaryFile(dir=path.absolute().parent):
                 return
     except OSError as error:
@@ -240,6 +240,5 @@ def _is_stream(path: Path) -> bool:
 
 
 def _unwritable(path: str, why: str) -> Diagnostic:
-    from modelcheck.commands.common.errors import UnwritableReport
 
     return UnwritableReport(path, why)

@@ -10,6 +10,7 @@ from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.commands.common.errors import OverwrittenFile
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
 
@@ -90,7 +91,6 @@ def check_unchanged(path: Path, text: str) -> None:
 def _refused(
     path: Path, what: str, advice: str = "name another file for the report"
 ) -> ConfigError:
-    from modelcheck.commands.common.errors import OverwrittenFile
 
     return ConfigError(OverwrittenFile(str(path), what, advice))
 

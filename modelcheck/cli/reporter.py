@@ -7,14 +7,17 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.cli.error_handling import classify_exception
 from modelcheck.cli.output import add_to_summary, emit, print_diagnostics, print_error
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.formats import join_reports, render_outcome
+from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 from modelcheck.report.terminal.layout import RenderOptions
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.report.text.check import summary, unused_parameters_text
+from modelcheck.report.text.variants import variant_table
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -23,7 +26,6 @@ if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.commands.common.runner import SpecResult
     from modelcheck.explicit.limits import Progress
-    from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.outcome import Outcome
 
 
@@ -96,8 +98,6 @@ class Reporter:
             codes.append(ExitCode.INCONCLUSIVE)
             self._fail(error)
         if any(each.declared is not None for each in outcomes) and self.to.shown == "text":
-            from modelcheck.report.text.variants import variant_table  # few reports have one
-
             names = {each.spec: each.twin for each in rejected}
             self._put(variant_table(outcomes, self.to.page, names), _LastOutput.BLOCK)
         self.to.finish()
@@ -110,7 +110,6 @@ class Reporter:
         return int(worst_exit_code(codes))
 
     def _fail(self, error: BaseException) -> None:
-        from modelcheck.cli.error_handling import classify_exception
 
         self.to.fail(classify_exception(error))
 
@@ -149,6 +148,5 @@ class Reporter:
 
 
 def _no_verdict(found: RejectedSpec) -> NoVerdict:
-    from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 
     return NoVerdict(found.spec, NoVerdictReason.REFUSED, found.exit_code, found.error.diagnostics)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.engines import native_options
 from modelcheck.commands.common.exit_status import spec_status
+from modelcheck.commands.common.unused_ghosts import unused_ghost_warning
 from modelcheck.commands.remembering import question_of, recall
 from modelcheck.explicit.abi.errors import NeedsReferenceEngine
 from modelcheck.explicit.options import Options
@@ -56,10 +57,6 @@ def _again(request: CheckRequest, observer: Observer | None) -> Outcome | None:
     end = time.perf_counter()
     result = relative_to_constraints(result, answer.module, request.within)
     if result.unread:
-        from modelcheck.commands.common.unused_ghosts import (
-            unused_ghost_warning,  # few results have some
-        )
-
         result = replace(
             result, note=result.note or unused_ghost_warning(answer.spec, answer.module, result)
         )

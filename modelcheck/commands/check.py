@@ -43,6 +43,7 @@ from modelcheck.commands.common.runner import (
     for_each_spec,
     outcome_of,
 )
+from modelcheck.explicit.explanation.explainer import first_doomed_step
 
 Search: TypeAlias = Callable[[PreparedSpec, Options], Result]
 """Looks at a spec for what the options say."""
@@ -72,8 +73,6 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[S
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
     """Say of each run that breaks a claim after which step it cannot be averted any more."""
-    from modelcheck.explicit.explanation.explainer import first_doomed_step  # few calls need it
-
     return replace(
         result,
         properties=tuple(

@@ -9,6 +9,7 @@ what their file defines follows from its text and those of the modules beside it
 from __future__ import annotations
 
 import os
+import pickle
 import sys
 import time
 from contextlib import suppress
@@ -20,6 +21,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from modelcheck.commands.common.engine_options import Engine
 from modelcheck.commands.common.engines import native_unavailable_reason
 from modelcheck.explicit.jit.cache import cache_key, default_cache
+from modelcheck.frontend.hermeticity import ALLOWED_PACKAGES, is_closed, modules_named
 from modelcheck.host.build_id import build_id, package_changed
 
 if TYPE_CHECKING:
@@ -100,7 +102,6 @@ def recall(question: Question) -> Answer | None:
     entry = default_cache().load(question.key)
     if entry is None:
         return None
-    import pickle  # slow to load
 
     kept: _Kept = pickle.loads(entry)  # noqa: S301  # nobody else can have written it: see `Cache`
     names, packages, circumstances, answer = kept
@@ -112,14 +113,6 @@ def recall(question: Question) -> Answer | None:
 
 def remember(question: Question, spec: PreparedSpec, past: SearchRecord) -> None:
     """Keep what is known of a spec, if all that it was made from is known."""
-    import pickle  # slow to load
-
-    from modelcheck.frontend.hermeticity import (  # the front end is loaded by now
-        ALLOWED_PACKAGES,
-        is_closed,
-        modules_named,
-    )
-
     loaded = spec.loaded
     modules = loaded.file.modules()
     if not is_closed(modules, str(question.file.parent)):

@@ -25,6 +25,7 @@ from modelcheck.commands.common.loader import (
     with_model,
 )
 from modelcheck.commands.common.runner import check_names
+from modelcheck.commands.cross_replay import CrossReplay, cross_replay
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_claim, prepare_step
 from modelcheck.explicit.traces.replay import (
@@ -37,6 +38,7 @@ from modelcheck.explicit.traces.replay import (
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.explanations.guards import explain_false_guard
 from modelcheck.report.saved_traces.errors import InvalidTraceValue, NotAReport
 from modelcheck.report.saved_traces.reader import (
     SavedTrace,
@@ -51,7 +53,6 @@ from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.cross_replay import CrossReplay
     from modelcheck.semantics.results.verdict import Result
 
 
@@ -107,7 +108,6 @@ def load_or_cross_replay(
     saved, made, file = opened_for(spec, given, path, name, of_others=True)
     if saved.spec == made.loaded.module.name:
         return _own(saved, made, given)
-    from modelcheck.commands.cross_replay import cross_replay  # seldom needed
 
     return cross_replay(made, saved, file.parameters)
 
@@ -255,7 +255,6 @@ def explain_disabled_step(run: LoadedTrace, refused: Refused, width: int) -> lis
     """Give the lines on the guard that does not allow a step, in a report of this width."""
     if not isinstance(refused.why, ActionDisabled):
         return []
-    from modelcheck.report.explanations.guards import explain_false_guard  # seldom needed
 
     loaded, steps = run.ready.loaded, run.trace.steps
     taken = replay(run.ready.program, Trace(steps[: refused.step]))

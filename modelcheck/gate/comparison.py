@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.common.exit_status import spec_status
 from modelcheck.gate.variant_check import breaks_mismatches
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
+from modelcheck.manifests.editing import inline_toml
 from modelcheck.manifests.errors import (
     MissingKey,
     UnexpectedResult,
@@ -356,8 +357,6 @@ def _lengths(
             )
     for name, steps in found.items():
         if name not in declared and not (key == "covers" and name in expected.unreachable):
-            from modelcheck.manifests.editing import inline_toml  # slow to load
-
             said = f"the {what} `{name}` {happens} {_after(steps)}"
             line = f"{key} = {inline_toml({name: steps})}"
             yield UnexpectedResult(said, line, look, span=expected.place(key))

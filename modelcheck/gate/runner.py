@@ -40,6 +40,7 @@ from modelcheck.gate.comparison import (
 )
 from modelcheck.gate.job import Job
 from modelcheck.gate.manifest_entries import manifest_entries
+from modelcheck.gate.mutation_check import check_mutation_scores
 from modelcheck.gate.proof_check import failed_proofs
 from modelcheck.gate.request import GateRequest
 from modelcheck.gate.summary_pages import stale_pages
@@ -88,8 +89,6 @@ def gate(request: GateRequest, observer: Observer) -> GateResult:
     rows = {job: rows[job] for job in jobs}
     found = tuple(rows[each] if isinstance(each, Job) else each for each in planned.steps)
     if floors and not any(row.findings for row in found):
-        from modelcheck.gate.mutation_check import check_mutation_scores  # few gates need it
-
         for row in check_mutation_scores(request, floors):
             found += (row,)
             observer(found, total)

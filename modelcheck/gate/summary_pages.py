@@ -13,6 +13,7 @@ from modelcheck.report.markdown.summary_page import (
     ModelSummary,
     SpecSummary,
     VariantSummary,
+    summary_page,
 )
 from modelcheck.source.decoding import read_text
 
@@ -42,7 +43,6 @@ def render_summary_pages(
     if declared.pages is None:
         return ()
     from modelcheck.report.html.render import summary_document  # slow to load
-    from modelcheck.report.markdown.summary_page import summary_page
 
     specs = tuple(_spec_summary(declared.folder, runs))
     stem = declared.folder / declared.pages

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_values import Json, encode
+from modelcheck.report.traces.choices import ChoiceLabeler
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Method, Symmetry, Violated
 
 if TYPE_CHECKING:
@@ -278,10 +279,6 @@ def trace_json(trace: Trace, module: Typed) -> list[Json]:
     fields = [field.name for field in module.fields]
     steps = [_step(number, step, fields) for number, step in enumerate(trace.steps)]
     if any(step.choices for step in trace.steps):
-        from modelcheck.report.traces.choices import (
-            ChoiceLabeler,  # slow to load, and few runs need it
-        )
-
         chooser = ChoiceLabeler(module)
         for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):
             chosen = chooser.choices(None if before is None else before.state, step)

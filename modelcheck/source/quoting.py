@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
-from typing import TYPE_CHECKING, Final
+from shlex import quote
+from string import Formatter
+from typing import Final
 
 
 def shell_quote(word: str) -> str:
     """Give a word as a shell takes it: in quotes, where it has blanks or signs of the shell."""
-    from shlex import quote  # slow to load
-
     return quote(word)
 
 
@@ -18,7 +18,6 @@ def format_template(template: str, words: dict[str, object]) -> str:
     """Fill in a template as `str.format` does; `{name!t}` stands for a word as it is typed."""
     if "!t}" not in template:
         return template.format(**words)
-    from string import Formatter  # as above
 
     class Typing(Formatter):
         """Knows the conversion `!t`."""

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from random import Random
 from typing import Final
 
-from fuzz.source.draw import Pen
 from hypothesis import strategies as st
 
+from fuzz.source.draw import Pen
 from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,

@@ -19,7 +19,6 @@ from typing import Final
 from fuzz.protocols import Deed, Field, World, protocol
 from fuzz.source.draw import Pen
 from fuzz.source.specs import MadeUp
-
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import SpecError

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from random import Random
 
-from fuzz.source.draw import Pen, roll_of
-from fuzz.source.specs import MadeUp, written
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from support.thoroughness import IS_FULL, made_up
+
+from fuzz.source.draw import Pen, roll_of
+from fuzz.source.specs import MadeUp, written
 
 
 def try_specs(

@@ -7,9 +7,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from support.spec_library import spec_of
-from support.thoroughness import IS_FULL
-
 from modelcheck.commands.common import loader
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.engines.native import NativeOptions, explore
@@ -20,6 +17,8 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.digest import digest_of
 from modelcheck.semantics.results.verdict import NO_SYMMETRY, Result
+from support.spec_library import spec_of
+from support.thoroughness import IS_FULL
 
 _PROJECT: Final = Path(__file__).parents[2]
 

@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.nearby_states import Reachable
 
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.manifests.discovery import find_specs
+from support.nearby_states import Reachable
 
 SPECS: Final = find_specs(Path(__file__).parents[2] / "specs")
 

@@ -10,9 +10,6 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
 
-from support.spec_library import SPECS, main, opened
-from support.thoroughness import IS_FULL
-
 from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
@@ -25,6 +22,8 @@ from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Violated
+from support.spec_library import SPECS, main, opened
+from support.thoroughness import IS_FULL
 
 ROOT = Path(__file__).parents[2]
 

@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from modelcheck.commands.again import check
 from modelcheck.commands.common.request import CheckRequest

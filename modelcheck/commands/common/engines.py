@@ -10,6 +10,8 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.errors import NoNativeEngine
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, Observer, reason_of
 from modelcheck.explicit.store.memory import Region
 from modelcheck.host.resources import usable_cpus
 from modelcheck.semantics.results.verdict import Result
@@ -21,7 +23,6 @@ if TYPE_CHECKING:
     from modelcheck.explicit.engines.result_cache import SearchRecord
     from modelcheck.explicit.engines.simulation import SimulationOptions
     from modelcheck.explicit.jit.options import NativeOptions
-    from modelcheck.explicit.limits import Observer
     from modelcheck.explicit.options import Options
 
 MAX_WORKERS: Final = 8
@@ -50,8 +51,6 @@ def explore_with_snapshot(
     spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None = None
 ) -> tuple[Result, SearchRecord | None]:
     """Explore as `explore` does; give also what another search like it can begin with, if any."""
-    from modelcheck.explicit.limits import STOP_EXCEPTIONS, reason_of
-
     try:
         return _explored(spec, options, means, observer)
     except STOP_EXCEPTIONS as end:
@@ -97,7 +96,6 @@ def llvm_text(spec: PreparedSpec) -> str:
             return "\n".join(map(str, (compile_actions(module), compile_claims(module))))
         except Unsupported as unsupported:
             found = unsupported.told
-    from modelcheck.commands.common.errors import NoNativeEngine
 
     raise ConfigError(NoNativeEngine(spec.spec, found, "read another stage, as `--stage normal`"))
 
@@ -133,8 +131,6 @@ def _explored(
     if isinstance(found, tuple):
         return found
     if means.engine is Engine.NATIVE:
-        from modelcheck.commands.common.errors import NoNativeEngine
-
         why, instead = (found, None) if isinstance(found, str) else (found.told, found.instead)
         raise ConfigError(NoNativeEngine(spec.spec, why, *([] if instead is None else [instead])))
     # What is so of the machine is said once, of however many specs.

@@ -21,7 +21,9 @@ from modelcheck.frontend.loader.parameter_overrides import format_override, inde
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.ir.module import Typed
+from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parameters import RawParameters
+from modelcheck.manifests.parser import get_model, manifest_source, read_manifest
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
 from modelcheck.source.spelling import did_you_mean
@@ -72,8 +74,6 @@ def program_of(loaded: LoadedSpec) -> Program:
 
 def sources_of(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:
     """Read the files that the findings point into; one that cannot be read is left out."""
-    from modelcheck.manifests.parser import manifest_source  # slow to load
-
     found: dict[str, SourceFile] = {}
     for path in sorted({each.span.path for each in diagnostics if each.span.line}):
         try:
@@ -95,8 +95,6 @@ def targets(spec: str, tell: NoteCallback = ignore_note) -> list[Target]:
     if separator:
         return [Target(Path(path), name)]
     if Path(spec).is_dir():
-        from modelcheck.manifests.discovery import discover  # slow to load
-
         folder = discover(Path(spec))
         for note in folder.notes:
             tell(note)
@@ -195,7 +193,6 @@ def with_model(target: Target, called: RawParameters, model: str | None) -> RawP
     """
     if model is None:
         return called
-    from modelcheck.manifests.parser import get_model, read_manifest  # slow to load
 
     named = get_model(read_manifest(target.path), model)
     return tuple({**dict(named.parameters), **index_overrides(called)}.items())

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.exit_status import exit_of
+from modelcheck.commands.common.loader import sources_of
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exit_codes import ExitCode
 
@@ -32,6 +33,4 @@ class RejectedSpec:
     @property
     def sources(self) -> Mapping[str, SourceFile]:
         """The files that the findings point into, as far as they can be read."""
-        from modelcheck.commands.common.loader import sources_of  # loaded by whoever rejects
-
         return sources_of(self.error.diagnostics)

@@ -28,6 +28,7 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.unused_ghosts import unused_ghost_warning
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.limits import (
     LimitMonitor,
@@ -240,10 +241,6 @@ def outcome_of(
         result = engine(spec)
         result = replace(result, note=result.note or _false_abstract_assumptions(spec, result))
         if result.unread:
-            from modelcheck.commands.common.unused_ghosts import (
-                unused_ghost_warning,  # few results have some
-            )
-
             result = replace(
                 result, note=result.note or unused_ghost_warning(spec.spec, module, result)
             )

@@ -26,6 +26,8 @@ from modelcheck.commands.proofs.errors import (
     SymbolicConstantGiven,
 )
 from modelcheck.commands.proofs.invariant_inference import infer_invariants
+from modelcheck.commands.proofs.lemma_inference import prove_with_inferred_lemmas
+from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.recheck import build_certificate, certified_for_sorts
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
@@ -51,6 +53,7 @@ from modelcheck.semantics.results.verdict import (
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.chc.variable_names import is_counter_system
+from modelcheck.symbolic.first_order.obligations import proof_outline
 from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
@@ -189,11 +192,6 @@ class _ProofSession:
 
     def _of_every_size(self, names: tuple[str, ...]) -> Result:
         """Prove the claims for every size of sorts."""
-        from modelcheck.commands.proofs.parameterized_proofs import (
-            ParameterizedProver,  # slow to load
-        )
-        from modelcheck.symbolic.first_order.obligations import proof_outline
-
         listed = ",".join(names)
         if self.request.find:
             advice = f"find lemmas with `mc prove {self.spec.spec} --find`, and paste them"
@@ -304,10 +302,6 @@ class _ProofSession:
 
     def _strengthened(self, names: Sequence[str]) -> list[tuple[Goal, Proof]]:
         """Prove these claims with lemmas that are found."""
-        from modelcheck.commands.proofs.lemma_inference import (
-            prove_with_inferred_lemmas,  # slow to load
-        )
-
         self.false = find_counterexamples(self.spec, names, self.proving).broken
         names = [each for each in names if each not in self.false]
         limits = Limits(memory_bytes=self.request.memory_bytes)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import native_options, native_unavailable_reason
 from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.engines.reference_reachable_states import reference_reachable_states
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.verdict import Limits
 
@@ -12,7 +14,6 @@ from modelcheck.semantics.results.verdict import Limits
 def collect_reachable_states(spec: PreparedSpec, limits: Limits) -> PackedStates:
     """Give the states that runs reach, within the limits."""
     if native_unavailable_reason() is None:
-        from modelcheck.explicit.abi.errors import Unsupported
         from modelcheck.explicit.engines.native_reachable_states import (
             native_reachable_states,  # needs LLVM
         )
@@ -23,6 +24,5 @@ def collect_reachable_states(spec: PreparedSpec, limits: Limits) -> PackedStates
             )
         except Unsupported:
             pass
-    from modelcheck.explicit.engines.reference_reachable_states import reference_reachable_states
 
     return reference_reachable_states(spec.program, limits)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from modelcheck.commands.common.loader import (
     PreparedSpec,
@@ -27,6 +27,7 @@ from modelcheck.commands.proofs.errors import (
     ObligationMismatch,
     StaleCertificate,
 )
+from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
@@ -42,6 +43,7 @@ from modelcheck.semantics.results.certificate import (
 )
 from modelcheck.semantics.results.certificate_check import RecheckResult, UnknownObligation
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.symbolic.first_order.obligations import sizes_obligation, with_scripts
 from modelcheck.symbolic.induction.k_induction import ProofContext, goals, no_error_goal
 from modelcheck.symbolic.induction.obligations import (
     InvalidCertificateError,
@@ -58,9 +60,6 @@ from modelcheck.symbolic.smt.cancellation import (
 from modelcheck.symbolic.smt.quantified_smtlib import decide_quantified
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
-
-if TYPE_CHECKING:
-    from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 
 _SORTS_VERSION: Final = 3
 
@@ -106,8 +105,6 @@ def certified_for_sorts(
     Raises: `InvalidCertificateError` for what is not an induction of the spec, and what `tick`
     raises.
     """
-    from modelcheck.symbolic.first_order.obligations import sizes_obligation, with_scripts  # slow
-
     spec, conditions = prover.spec, prover.conditions
     found = with_scripts(conditions, outline, tick)
     proved = {name for each in found for name in each.claims}
@@ -159,10 +156,6 @@ def _rebuilt(
     """Return the certificate of the same inductions, with obligations encoded from the spec."""
     names, outline = certificate.unknowns, certificate.inductions
     if sorts_among(spec.loaded.module, names):
-        from modelcheck.commands.proofs.parameterized_proofs import (
-            ParameterizedProver,  # slow to load
-        )
-
         return certified_for_sorts(
             ParameterizedProver(spec, file, names, clock), outline, clock.tick
         )

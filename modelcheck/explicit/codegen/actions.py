@@ -26,6 +26,7 @@ from modelcheck.explicit.codegen.state_access import (
 )
 from modelcheck.explicit.codegen.values.encoding import unrank
 from modelcheck.ir.module import Action
+from modelcheck.passes.guard_hoisting import hoist_guards
 
 BUFFER_FULL: Final = -1
 SLOW: Final = -2
@@ -136,8 +137,6 @@ def for_each_action_instance(
 def _written(unit: CompilationUnit, action: Action) -> LLVMObject:
     body = action.function
     if may_choose(body.body) and not unit.is_thorough:  # which looks at all there is anyway
-        from modelcheck.passes.guard_hoisting import hoist_guards  # most specs never choose
-
         body = hoist_guards(body)
     parameters = body.parameters
     function = llvm.Function(

@@ -24,6 +24,7 @@ from modelcheck.explicit.codegen.enumeration import (
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body
+from modelcheck.explicit.codegen.refinement import NO, emit_refinement
 from modelcheck.explicit.codegen.state_access import is_excluded, load_state, states_equal
 from modelcheck.explicit.codegen.values.conversions import try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
@@ -95,11 +96,6 @@ class ClaimEmitter:
         step: list[Value],
     ) -> None:
         """Write what sets the bit of a refinement in the mask, where a step breaks it."""
-        from modelcheck.explicit.codegen.refinement import (  # few specs refine others
-            NO,
-            emit_refinement,
-        )
-
         unit, builder = self.actions.unit, emitter.builder
         marks = {
             action: number

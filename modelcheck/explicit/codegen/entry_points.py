@@ -27,6 +27,7 @@ from modelcheck.explicit.codegen.claim_table import TableLocation
 from modelcheck.explicit.codegen.claims import ClaimEmitter
 from modelcheck.explicit.codegen.compilation_unit import CompilationUnit
 from modelcheck.explicit.codegen.coverage import declare_coverage_bitmap
+from modelcheck.explicit.codegen.initial_states import emit_init_enumerator
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
@@ -73,10 +74,6 @@ def compile_init(spec: Module) -> LLVMObject:
     not to be called again: the last run is left to the reference engine.
     Raises: `Unsupported` when something of `@init` has no bits.
     """
-    from modelcheck.explicit.codegen.initial_states import (
-        emit_init_enumerator,  # most specs have few
-    )
-
     unit = _new_action_emitter(spec, assign_claim_bits(spec)).unit
     emit_init_enumerator(unit)
     return unit.module

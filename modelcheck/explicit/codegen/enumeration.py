@@ -19,6 +19,7 @@ from modelcheck.explicit.codegen.lowering.type_bounds import has_large_domain, k
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.representation import TypedValue, checked_cardinality
+from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.expr import Call, Convert, Expr, OneOf
 from modelcheck.ir.stmt import Parameter, Stmt
 from modelcheck.ir.traversal import walk
@@ -69,10 +70,6 @@ def _each_of_few(
     member: Callable[[TypedValue], None],
 ) -> None:
     """Write a loop over the different elements of a list, in canonical order."""
-    from modelcheck.explicit.codegen.values.sorted_array import (
-        SortedArray,  # most sets have few members in any case
-    )
-
     emitter = writer.emitter
     element = elements(known_type(domain, frame))
     few = SortedArray(emitter, most)

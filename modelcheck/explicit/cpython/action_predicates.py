@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.cpython.execution import InstanceFactory, InternedState, use_context
 from modelcheck.explicit.cpython.state_proxies import PATH, STATE_ATTRIBUTE
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.lang.running import OutsideRunError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.domains import Arguments
-    from modelcheck.explicit.cpython.execution import InstanceFactory, InternedState
     from modelcheck.explicit.cpython.program import Program
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
@@ -59,7 +59,6 @@ class ActionPredicates:
         known = self._known.get(packed)
         if known is not None:
             return known
-        from modelcheck.explicit.cpython.execution import use_context  # which ask here
         from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
 
         if self._machine is None:

@@ -16,6 +16,7 @@ from modelcheck.explicit.abi.claim_bits import is_shared, spec_to_compile, with_
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.layout import Layout
 from modelcheck.explicit.abi.packing import SparseSetOverflow
+from modelcheck.explicit.codegen.sparse_set import CAPACITIES, sparsify_sets
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
@@ -25,6 +26,11 @@ from modelcheck.explicit.engines.result_cache import CachedLiveness, SearchRecor
 from modelcheck.explicit.jit.options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, Source, code_from
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Observer
+from modelcheck.explicit.liveness.native.checker import (
+    CompleteSearch,
+    ReducedSearch,
+    check_liveness_natively,
+)
 from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.options import Options
@@ -37,6 +43,7 @@ from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.hidden_deadlock import masking_actions
+from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
 from modelcheck.ir.digest import digest_of
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
@@ -99,11 +106,6 @@ def explore_with_sparse_sets(
     program: Program, options: Options, native: NativeOptions, watch: LimitMonitor
 ) -> Result | None:
     """Explore a spec of large sets as if they had few members, then more; `None` if that fails."""
-    from modelcheck.explicit.codegen.sparse_set import (  # few specs have some
-        CAPACITIES,
-        sparsify_sets,
-    )
-
     for most in CAPACITIES:
         with suppress(SparseSetOverflow):
             try:
@@ -170,12 +172,6 @@ def _explore(
                 watch.bounded(lambda: runs.choose(telling.findings(), options, native.cache))
         result = telling.result(watch)
         if ahead.code is not None:
-            from modelcheck.explicit.liveness.native.checker import (  # slow to load
-                CompleteSearch,
-                ReducedSearch,
-                check_liveness_natively,
-            )
-
             steps = found.generated * group.order
             seen = (
                 CompleteSearch(found, reference) if group.order == 1 else ReducedSearch(code, steps)
@@ -185,8 +181,6 @@ def _explore(
             )
     unread: tuple[str, ...] = ()
     if any(each.ghost for each in module.fields):
-        from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts  # few specs have some
-
         unread = wasteful_ghosts(module, lambda: _fields(found, code.layout))
         result = replace(result, unread=unread)
     whole = result if judged is None else merge_results(result, judged)

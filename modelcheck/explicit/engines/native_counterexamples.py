@@ -25,6 +25,8 @@ from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck, InitialStateHit
 from modelcheck.explicit.search.initial_states import InitialStates, each_state
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult
+from modelcheck.explicit.traces.native_shortest import NativePathOracle, functions_for
+from modelcheck.explicit.traces.shortest import best_shown, memoised_successors, targets
 from modelcheck.explicit.traces.validation import validate_trace
 from modelcheck.explicit.vacuity.diagnostics import hidden_deadlock_diagnostic, vacuity_diagnostics
 from modelcheck.explicit.vacuity.native_coverage import (
@@ -190,17 +192,12 @@ class TraceBuilder:
         """Look for the best of the shortest runs to what was found."""
         if not findings.looked_at(options):
             return
-        from modelcheck.explicit.traces.shortest import best_shown, memoised_successors, targets
 
         found, known = self._found, len(self._found.levels)
         wanted = targets(self._machine, findings, options, lambda where: where.is_stuck)
         near = [each for each in wanted if known > each.depth + each.is_over]
         if not near:
             return
-        from modelcheck.explicit.traces.native_shortest import (  # slow to load
-            NativePathOracle,
-            functions_for,
-        )
 
         functions = functions_for(self._code, found.kernels[-1].engine, cache)
         steps_of = memoised_successors(self._machine)

@@ -33,6 +33,12 @@ from modelcheck.explicit.liveness.checker import check_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.liveness.state_graph import ReferenceStateGraph
 from modelcheck.explicit.options import Options
+from modelcheck.explicit.traces.shortest import (
+    ReferencePathOracle,
+    best_shown,
+    memoised_successors,
+    targets,
+)
 from modelcheck.explicit.traces.validation import validate_trace
 from modelcheck.explicit.vacuity.diagnostics import hidden_deadlock_diagnostic, vacuity_diagnostics
 from modelcheck.explicit.vacuity.hidden_deadlock import (
@@ -348,12 +354,6 @@ class _Search:
         """Look for the best of the shortest runs to what was found."""
         if not self._findings.looked_at(self._options):
             return
-        from modelcheck.explicit.traces.shortest import (
-            ReferencePathOracle,
-            best_shown,
-            memoised_successors,
-            targets,
-        )
 
         steps_of = memoised_successors(self.machine)
         ends = [*self._begins[1:], len(self._states)]

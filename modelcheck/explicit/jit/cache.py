@@ -19,7 +19,10 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import mkstemp
 from typing import Final
+
+from platformdirs import user_cache_path
 
 from modelcheck.explicit.jit.cache_eviction import evict_stale, touch
 
@@ -65,7 +68,6 @@ class Cache:
 
     @staticmethod
     def _put(folder: Path, key: str, entry: bytes) -> None:
-        from tempfile import mkstemp  # slow to load
 
         handle, name = mkstemp(dir=folder, prefix=f".{key[:16]}-")
         try:
@@ -115,7 +117,6 @@ def _user_cache_dir() -> Path:
         named = Path(os.environ.get(name, ""))
         if sys.platform == "linux" and named.is_absolute():
             return named / inner / "modelcheck"
-    from platformdirs import user_cache_path  # see above
 
     return user_cache_path("modelcheck")
 

@@ -13,12 +13,14 @@ from modelcheck.explicit.abi.claim_bits import ClaimBits, assign_claim_bits
 from modelcheck.explicit.abi.layout import WORD_BITS, Layout, layout_of
 from modelcheck.explicit.abi.state_ids import StateIdFormat, state_id_format
 from modelcheck.explicit.codegen.llvm.binding import binding, compiler_version
+from modelcheck.explicit.jit import ir_modules
 from modelcheck.explicit.jit.cache import Cache, cache_key
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
 from modelcheck.explicit.jit.future import Future
 from modelcheck.explicit.kernel.config import KernelConfig
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.host.build_id import build_id
+from modelcheck.ir.digest import digest_of
 from modelcheck.ir.module import Module
 
 _TIER_UP_S_PER_BYTE: Final = 3.5e-6
@@ -64,8 +66,6 @@ def compile_spec(
     search may take at most.  The code is compiled with `care`; without it, quickly first.
     Raises: `Unsupported` when something of the spec has no bits.
     """
-    from modelcheck.ir.digest import digest_of  # who knows it loads none of this
-
     source = Source(digest_of(module), lambda: module)
     return code_from(source, module, group, cache, most_bytes, care)
 
@@ -100,19 +100,16 @@ def code_from(
 
     @once
     def kernel_text() -> str:
-        from modelcheck.explicit.jit import ir_modules  # slow to load
 
         return ir_modules.kernel_ir(shape)
 
     @once
     def actions_text() -> str:
-        from modelcheck.explicit.jit import ir_modules  # slow to load
 
         return ir_modules.actions_ir(source.module(), group)
 
     @once
     def claims_text() -> str:
-        from modelcheck.explicit.jit import ir_modules  # slow to load
 
         return ir_modules.claims_ir(source.module(), group)
 

@@ -21,6 +21,7 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, reason_of
 from modelcheck.explicit.liveness.automata.graph import StateLasso, positions_of
 from modelcheck.explicit.liveness.bad_prefix import shortest_bad_prefix
+from modelcheck.explicit.liveness.best_lasso import LivenessViolation
 from modelcheck.explicit.liveness.fair_refinement import (
     AbstractFairness,
     AbstractFairnessClaim,
@@ -59,7 +60,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from modelcheck.explicit.cpython.execution import InternedState
-    from modelcheck.explicit.liveness.best_lasso import LivenessViolation
     from modelcheck.explicit.liveness.lasso_finder import LassoFinder, StateGraph
     from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Module, Refinement
@@ -207,8 +207,6 @@ def _check_fair_refinement(
     try:
         unfair = _unfair_there(looking, refinement, asking)
         if unfair is not None:
-            from modelcheck.explicit.liveness.best_lasso import LivenessViolation  # slow to load
-
             asked, run = unfair
             found = LivenessViolation(asked, run, asked.binding()).best(looking)
             verdict = replace(found, message=asked.told(run.loop))
@@ -301,8 +299,6 @@ def _judgement(
         asked = TemporalInstance(machine, claim, arguments, start)
         run = _find_fair_lasso(looking, asked, sets, asking)
         if run is not None:
-            from modelcheck.explicit.liveness.best_lasso import LivenessViolation  # slow to load
-
             return LivenessViolation(asked, run, machine.binding(claim.parameters, arguments))
         prefix = shortest_bad_prefix(looking, asked) if find_prefix else None
         if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):

@@ -52,6 +52,7 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.free_variables import children_with_binders
 from modelcheck.ir.module import Module
+from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.ir.stmt import (
     Assign,
     Break,
@@ -213,8 +214,6 @@ def _what(loop: For) -> str:
         case Items(FieldRead(name)):
             return f"self.{name}.items()"
         case iterable:
-            from modelcheck.ir.printer.expressions import show_expr  # slow to load
-
             return show_expr(iterable)
 
 

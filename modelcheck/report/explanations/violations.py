@@ -16,6 +16,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Arith, Compare, Domain, Expr, Membership
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.values import format_value
+from modelcheck.report.explanations.liveness import explain_liveness_violation
 from modelcheck.report.explanations.refinement import explain_refinement_failure
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.semantics.explanation import (
@@ -67,10 +68,6 @@ def explain_violation(
             writer = _Writer(sources, width)
             return writer.aligned(_of_claim(module, writer, claim, binding, trace))
         case ClaimKind.TEMPORAL:
-            from modelcheck.report.explanations.liveness import (
-                explain_liveness_violation,  # few reports show a run's end
-            )
-
             return explain_liveness_violation(module, sources, found.name, found.verdict)
         case ClaimKind.REFINEMENT:
             unmatched = found.verdict.unmatched

@@ -9,6 +9,8 @@ import re
 from textwrap import dedent
 from typing import TYPE_CHECKING, Final
 
+from tabulate import tabulate
+
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 
 if TYPE_CHECKING:
@@ -105,8 +107,6 @@ def _longest_backtick_run(text: str) -> int:
 
 def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     """Return a table with aligned columns; each cell is one line of Markdown."""
-    from tabulate import tabulate  # slow to load, and a check's report has no table
-
     cells = [[_escape_pipes(each) for each in row] for row in rows]
     return tabulate([header, *cells], headers="firstrow", tablefmt="github", disable_numparse=True)
 

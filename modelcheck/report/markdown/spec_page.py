@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import GuardedCommand, Module, NormalClaim, NormalModule

@@ -6,6 +6,8 @@ import re
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
+from wcwidth import wcswidth
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
@@ -38,7 +40,6 @@ def _width(text: str) -> int:
     seen = _ANSI_ESCAPE.sub("", text) if "\x1b" in text else text
     if seen.isascii():
         return len(seen)
-    from wcwidth import wcswidth  # slow to load
 
     width = wcswidth(seen)
     return len(seen) if width < 0 else width

@@ -10,6 +10,10 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
+from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.explanations.fairness import required_fairness_lines
+from modelcheck.report.explanations.vacuity import vacuity_line, vacuity_trace
+from modelcheck.report.explanations.violations import assumption_lines
 from modelcheck.report.phrases import (
     cover_command_lines,
     debug_command_lines,
@@ -20,6 +24,7 @@ from modelcheck.report.phrases import (
 from modelcheck.report.results.outcome import Outcome, OverallVerdict
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
+from modelcheck.report.text.counterexamples import trace_sections
 from modelcheck.semantics.results.verdict import (
     Holds,
     Inconclusive,
@@ -45,10 +50,6 @@ def text_report(outcome: Outcome, page: RenderOptions) -> str:
     ]
     parts, untested = list[str](), list[str]()
     if broken or result.untested or page.asked.intersection(each.name for each in result.covers):
-        # Where all is well, nothing of this is loaded.
-        from modelcheck.report.explanations.vacuity import vacuity_line, vacuity_trace
-        from modelcheck.report.text.counterexamples import trace_sections
-
         parts = trace_sections(outcome, page)
         untested = [
             vacuity_line(each, outcome.module, outcome.sources)
@@ -149,8 +150,6 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> N
         if told is None:
             rows.wrapped("", f"  {short}")
         if label == "unreached":
-            from modelcheck.report.descriptions import claim_docstring  # see `text_report`
-
             says = claim_docstring(outcome.module, name)
             rows.wrapped("", f"  {says}" if says else "")
     _needs(rows, outcome)
@@ -170,10 +169,6 @@ def _needs(rows: LabeledRows, outcome: Outcome) -> None:
     """Add which fairness each claim needs, where that was asked."""
     for each in outcome.result.properties:
         if not isinstance(each.verdict, Violated) and each.verdict.needs:
-            from modelcheck.report.explanations.fairness import (
-                required_fairness_lines,  # see `text_report`
-            )
-
             for line in required_fairness_lines(each.name, each.verdict):
                 rows.wrapped("needs", line)
 
@@ -296,8 +291,6 @@ def _bmc_depth_text(outcome: Outcome) -> str:
 
 def _assumed(rows: LabeledRows, outcome: Outcome) -> None:
     """Say which assumptions are false, and that nothing was explored for that reason."""
-    from modelcheck.report.explanations.violations import assumption_lines  # see `text_report`
-
     rows.add("inconclusive", "nothing was explored: an assumption is false", Style.OPEN)
     for each in outcome.result.assumptions:
         if not each.holds:

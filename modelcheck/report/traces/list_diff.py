@@ -6,6 +6,7 @@ From [A, B, C] to [B, C, D], A is cut at 0 and D is put at 2.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from difflib import SequenceMatcher
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -68,7 +69,6 @@ def _matching_block_edits(old: tuple[Value, ...], new: tuple[Value, ...]) -> Ite
     if len(old) * len(new) > _MAX_COMPARISONS:
         yield _middle_edit(old, new)
         return
-    from difflib import SequenceMatcher  # slow to load, and few lists need it
 
     for what, at, end, to, until in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
         if what != "equal":

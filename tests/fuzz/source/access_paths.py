@@ -9,7 +9,6 @@ from fuzz.source import expressions
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Pen
 from fuzz.source.scope import Scope, fits, is_ordered
-
 from modelcheck.ir.types import (
     BOOL,
     INT,

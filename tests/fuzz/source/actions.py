@@ -10,7 +10,6 @@ from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scalars import called
 from fuzz.source.scope import Scope
 from fuzz.source.updates import change, whole
-
 from modelcheck.ir.types import (
     BOOL,
     NONE,

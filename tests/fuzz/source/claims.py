@@ -10,7 +10,6 @@ from fuzz.source.declarations import Var, annotation, either
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.helpers import Written
 from fuzz.source.scope import Helper, Scope
-
 from modelcheck.ir.types import BOOL, NONE, IntType, Type, UnionType
 
 

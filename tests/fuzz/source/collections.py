@@ -10,7 +10,6 @@ from fuzz.source.access_paths import Way, reach
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Pen
 from fuzz.source.scope import Scope, is_ordered
-
 from modelcheck.ir.types import (
     BOOL,
     INT,

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from fuzz.source.draw import Lines, Pen, indented
-
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -6,7 +6,6 @@ from fuzz.source import collections, comprehensions, conditions, integers, scala
 from fuzz.source.access_paths import Way, reach
 from fuzz.source.draw import Pen
 from fuzz.source.scope import Helper, Scope, fits
-
 from modelcheck.ir.types import (
     BOOL,
     INT,

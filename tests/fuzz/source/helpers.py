@@ -10,7 +10,6 @@ from fuzz.source import expressions, statements
 from fuzz.source.declarations import Var, annotation
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scope import Helper, Scope
-
 from modelcheck.ir.types import BOOL, INT, ListType, SetType, Type, is_mutable
 
 

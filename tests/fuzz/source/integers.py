@@ -6,7 +6,6 @@ from fuzz.source import comprehensions, expressions
 from fuzz.source.access_paths import Way
 from fuzz.source.draw import Pen
 from fuzz.source.scope import Scope
-
 from modelcheck.ir.types import (
     BOOL,
     INT,

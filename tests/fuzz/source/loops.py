@@ -9,7 +9,6 @@ from fuzz.source.comprehensions import Source, sources
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scope import Scope
-
 from modelcheck.ir.types import (
     BOOL,
     BagType,

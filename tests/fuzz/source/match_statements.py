@@ -9,7 +9,6 @@ from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scalars import called
 from fuzz.source.scope import Scope
-
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -7,7 +7,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from fuzz.source.declarations import Var, World
-
 from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import IntType, Type, UnionType
 

@@ -13,7 +13,6 @@ from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.match_statements import matched
 from fuzz.source.scope import Helper, Scope
 from fuzz.source.updates import change, guarded, whole
-
 from modelcheck.ir.types import (
     BOOL,
     INT,

@@ -5,7 +5,6 @@ from __future__ import annotations
 from fuzz.source import comprehensions, expressions, scalars
 from fuzz.source.draw import Pen
 from fuzz.source.scope import Scope
-
 from modelcheck.ir.types import INT, IntType, ListType, SetType, Type, is_mutable
 
 

@@ -10,7 +10,6 @@ from fuzz.source import expressions
 from fuzz.source.declarations import Var, annotation
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scope import Scope
-
 from modelcheck.ir.types import BOOL, Type
 
 

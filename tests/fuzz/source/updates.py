@@ -9,7 +9,6 @@ from fuzz.source.collections import copied
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scope import Scope, is_ordered
-
 from modelcheck.ir.types import (
     INT,
     BagType,

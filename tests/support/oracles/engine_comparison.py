@@ -10,7 +10,6 @@ from typing import Final
 from unittest.mock import patch
 
 from fuzz.source.specs import MadeUp
-from support.engines import means, natively, program_of
 
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.cpython.program import Program
@@ -21,6 +20,7 @@ from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.search.initial_states import BAD_START, JIT_THRESHOLD
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
+from support.engines import means, natively, program_of
 
 STATES_EACH: Final = 40
 """How many states of a made-up spec are visited, at most; of every third one fewer."""

@@ -12,9 +12,6 @@ from itertools import product
 from pathlib import Path
 from typing import Final, TypeAlias
 
-from support.nearby_states import Reachable, states_after
-from support.oracles.semantics_comparison import DisagreementError
-
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.parametric.unbounded_sorts import analyse_unbounded_sorts
 from modelcheck.frontend.pipeline import lower
@@ -70,6 +67,8 @@ from modelcheck.symbolic.smt.terms import (
     neg,
     z3,
 )
+from support.nearby_states import Reachable, states_after
+from support.oracles.semantics_comparison import DisagreementError
 
 _INTEGERS: Final[tuple[Term, ...]] = tuple(map(z3.IntVal, range(-3, 9)))
 """What is said of all integers is said of these."""

@@ -13,8 +13,6 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any, TypeAlias
 
-from support.nearby_states import Reachable, Reached, different, of_actions, otherwise
-
 from modelcheck.explicit.cpython.domains import all_bindings
 from modelcheck.explicit.cpython.execution import InternedState, use_context
 from modelcheck.explicit.cpython.program import Program
@@ -36,6 +34,7 @@ from modelcheck.semantics.interpreter.transition_system import (
     successors,
 )
 from modelcheck.semantics.trace import Binding, State, Step
+from support.nearby_states import Reachable, Reached, different, of_actions, otherwise
 
 Answer: TypeAlias = bool | str
 """What a claim says: its truth, or that it raises."""

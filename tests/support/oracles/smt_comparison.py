@@ -7,9 +7,6 @@ from dataclasses import dataclass
 from itertools import islice, product
 from typing import Final, TypeAlias
 
-from support.nearby_states import states_after
-from support.oracles.semantics_comparison import RAISES, DisagreementError
-
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.types import Type
@@ -28,6 +25,8 @@ from modelcheck.symbolic.smt.integers import SymbolicInt
 from modelcheck.symbolic.smt.terms import Formula, Substitution, Term, as_term, z3
 from modelcheck.symbolic.values.flattening import BoolLeaf, Leaf, decode, flatten, leaves
 from modelcheck.symbolic.values.types import lift
+from support.nearby_states import states_after
+from support.oracles.semantics_comparison import RAISES, DisagreementError
 
 MOST_AFTER: Final = 4
 """Of how many steps out of a state claims are asked."""

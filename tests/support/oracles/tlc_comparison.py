@@ -14,10 +14,6 @@ from pathlib import Path
 from threading import Lock
 from typing import Final
 
-from support.engines import natively
-from support.oracles.tlc import Answer, UnansweredError, ask_tlc
-from support.spec_library import opened
-
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
@@ -33,6 +29,9 @@ from modelcheck.ir.module import Guard
 from modelcheck.ir.traversal import walk
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.verdict import Holds, PropertyResult, Result, Violated
+from support.engines import natively
+from support.oracles.tlc import Answer, UnansweredError, ask_tlc
+from support.spec_library import opened
 
 SMALLER: Final[Mapping[str, Mapping[str, str]]] = {
     "causal_broadcast": {"K": "1,1,0"},

@@ -8,7 +8,7 @@ writes a loop.  Numbers are of 64 bits and without a sign.  This is the one file
 that writes LLVM's instructions.
 """
 
-# ruff: noqa: D105  # operators mean what they say
+# operators mean what they say
 
 from __future__ import annotations
 

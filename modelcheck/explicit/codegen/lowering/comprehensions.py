@@ -26,6 +26,7 @@ from modelcheck.explicit.codegen.values.representation import (
     store,
     zeroed_variable,
 )
+from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.expr import Concat, Convert, Expr, MapComprehension, MapLiteral, Sorted
 from modelcheck.ir.type_relations.accessors import element_type as elements
 from modelcheck.ir.types import BagType, ListType, MapType, SetType
@@ -151,8 +152,6 @@ def _insertion_sorted(
     writer: LoweringContext, expr: Sorted, type_: ListType, most: int, frame: Scope
 ) -> TypedValue:
     """Give the elements in order, without a look at all that there could be."""
-    from modelcheck.explicit.codegen.values.sorted_array import SortedArray  # see `tries`
-
     emitter = writer.emitter
     few, is_set = SortedArray(emitter, most), expr.type.is_set
 

@@ -27,6 +27,7 @@ from modelcheck.explicit.codegen.values.representation import (
     store,
     zeroed_variable,
 )
+from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Constant, Expr, ListLiteral, Literal, SetLiteral, Subsets
 from modelcheck.ir.type_relations.accessors import element_type as elements
@@ -69,8 +70,6 @@ def _choose_from_sorted_array(
     writer: LoweringContext, options: Expr, element: Type, frame: Scope
 ) -> TypedValue:
     """Choose one of some values, of however many there could be."""
-    from modelcheck.explicit.codegen.values.sorted_array import SortedArray  # see `tries`
-
     emitter, few = writer.emitter, SortedArray(writer.emitter, _MAX_OPTIONS)
     for_each(
         writer,
