@@ -15,8 +15,8 @@ from modelcheck.ir.expr import Expr
 SOURCE: Final = Path(__file__).parents[2] / "modelcheck"
 LOWERING: Final = "frontend/lowering"
 TABLES: Final = {
-    "words.py": "",
-    "frontend/lowering/primitives/builtin_functions.py": "",
+    "primitives/intrinsics.py": "",
+    "primitives/builtin_functions.py": "",
     "primitives/sets.py": "set.",
     "primitives/dicts.py": "dict.",
     "primitives/lists.py": "list.",
@@ -26,12 +26,12 @@ TABLES: Final = {
 NODES: Final = {each.__name__: each for each in get_args(Expr)}
 ENGINES: Final = {
     "meaning": ("semantics/interpreter/expressions.py", "evaluate"),
-    "machine code": ("explicit/codegen/lowering/expressions.py", "_value"),
+    "machine code": ("explicit/codegen/lowering/expressions.py", "_dispatch"),
     "formula": ("symbolic/encoding/expressions.py", "evaluate"),
 }
 """Where each engine has a case for each expression."""
 
-_WRAPPING: Final = {"Val": -1, "Truth": -1, "_found": 0}
+_WRAPPING: Final = {"TypedValue": -1, "Truth": -1, "_unwrap_partial": 0}
 """What gives one of its arguments in another form, and which that is."""
 _SMALL: Final = ("Generator", "Literal", "Local", "TupleOf")
 """What stands in most calls, whatever they do."""
@@ -152,9 +152,11 @@ Each is declared once, with the arguments that it takes and their types.
 _MIDDLE: Final = """
 ## Expressions
 
-The meaning stands in `semantics/interpreter/expressions.py`, the machine code in `explicit/codegen/lowering/expressions.py`,
-the formula in `symbolic/encoding/expressions.py`: a case for each expression, and here the function that it
-calls. Where there is none, the engine says that it cannot, or goes through the elements without
+The interpreter (`semantics/interpreter/expressions.py`), the code generator
+(`explicit/codegen/lowering/expressions.py`) and the SMT encoder
+(`symbolic/encoding/expressions.py`) each have a case for every expression. The table names the
+function that the case calls.
+ Where there is none, the engine says that it cannot, or goes through the elements without
 making a value of them. What all must give is what CPython gives.
 
 | expression | what it is | type | meaning | machine code | formula |

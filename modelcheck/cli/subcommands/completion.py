@@ -20,7 +20,8 @@ _SCRIPTS: Final = {
     "bash": f"""\
 _mc() {{
     local IFS=$'\\n'
-    COMPREPLY=($({LINE_ENV_VAR}="${{COMP_LINE:0:COMP_POINT}}" {WORDBREAKS_ENV_VAR}="$COMP_WORDBREAKS" mc 2>/dev/null))
+    COMPREPLY=($({LINE_ENV_VAR}="${{COMP_LINE:0:COMP_POINT}}" \
+{WORDBREAKS_ENV_VAR}="$COMP_WORDBREAKS" mc 2>/dev/null))
 }}
 complete -o nospace -F _mc mc""",
     "zsh": f"""\

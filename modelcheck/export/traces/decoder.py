@@ -195,7 +195,8 @@ def format_raw(raw: RawValue) -> str:
     """Give what was told, in short."""
     match raw:
         case RawFunction(items):
-            return f"[{', '.join(f'{format_raw(key)} |-> {format_raw(value)}' for key, value in items)}]"
+            entries = (f"{format_raw(key)} |-> {format_raw(value)}" for key, value in items)
+            return f"[{', '.join(entries)}]"
         case tuple():
             return f"<<{', '.join(map(format_raw, raw))}>>"
         case _:
