@@ -19,10 +19,10 @@ from modelcheck.frontend.lowering.core.arguments import (
     signature_error,
 )
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.iterables import has_distinct_elements
 from modelcheck.frontend.lowering.core.messages import format_type_with_article
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
-from modelcheck.frontend.lowering.statements.control_flow import has_distinct_elements
 from modelcheck.ir.expr import (
     Attribute,
     Compare,

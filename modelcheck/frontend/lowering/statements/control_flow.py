@@ -10,17 +10,18 @@ from modelcheck.frontend.errors.statements import LoopElse, LoopOverUnordered
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.iterables import has_distinct_elements
 from modelcheck.frontend.lowering.core.messages import format_type_with_article, redefinition_error
 from modelcheck.frontend.lowering.core.narrowing import TypeMap, narrowing_maps, roots_of
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
 from modelcheck.frontend.lowering.expressions.lvalues import local_name_for, local_target
-from modelcheck.ir.expr import Domain, Expr, Items, Keys, MapValues
+from modelcheck.ir.expr import Expr, Items, Keys, MapValues
 from modelcheck.ir.stmt import For, If, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.ordering import has_iteration_order
-from modelcheck.ir.types import BagType, SetType, Type
+from modelcheck.ir.types import Type
 from modelcheck.source.span import Span
 
 
@@ -107,12 +108,6 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     _invalidate_narrowing(node, scope)
     unpack = isinstance(node.target, ast.Tuple | ast.List)
     return (For(tuple(names), unpack, iterable, body, span=scope.span(node)),), True
-
-
-def has_distinct_elements(iterable: Expr) -> bool:
-    """Tell whether no two rounds are the same, so that each may have a place of its own."""
-    is_view = isinstance(iterable, Domain | Keys | Items)
-    return is_view or isinstance(iterable.type, SetType | BagType)
 
 
 def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> None:
