@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.api.conversion import to_check_result
 from modelcheck.api.errors import CheckError, Finding
-from modelcheck.commands.again import check
+from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.exit_status import exit_of
 from modelcheck.commands.common.loader import one_target, sources_of

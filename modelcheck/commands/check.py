@@ -6,9 +6,9 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TypeAlias
 
-from modelcheck.commands.common.engines import explore_with_snapshot
+from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.exit_status import compare_violations, variant_status
 from modelcheck.commands.common.loader import (
@@ -20,7 +20,15 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.remembering import question_of, remember
+from modelcheck.commands.common.runner import (
+    SpecContext,
+    SpecResult,
+    check_constraints,
+    check_names,
+    for_each_spec,
+    outcome_of,
+)
+from modelcheck.explicit.explanation.explainer import first_doomed_step
 from modelcheck.explicit.limits import (
     Observer,
 )
@@ -32,19 +40,6 @@ from modelcheck.semantics.results.state_constraints import relative_to_constrain
 from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
-if TYPE_CHECKING:
-    from modelcheck.explicit.engines.result_cache import SearchRecord  # which loads LLVM
-
-from modelcheck.commands.common.runner import (
-    SpecContext,
-    SpecResult,
-    check_constraints,
-    check_names,
-    for_each_spec,
-    outcome_of,
-)
-from modelcheck.explicit.explanation.explainer import first_doomed_step
-
 Search: TypeAlias = Callable[[PreparedSpec, Options], Result]
 """Looks at a spec for what the options say."""
 
@@ -54,21 +49,12 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[S
 
     Raises: `ConfigError` when the request makes no sense before any spec is opened.
     """
-    question = question_of(request)
-    searches: list[tuple[PreparedSpec, SearchRecord | None]] = []
 
     def search(spec: PreparedSpec, options: Options) -> Result:
-        result, past = explore_with_snapshot(spec, options, request.means, observer)
-        if question is not None:
-            searches.append((spec, past))
+        result = explore(spec, options, request.means, observer)
         return _add_points_of_no_return(spec, result) if request.has_pictures else result
 
     yield from check_with(request, search)
-    # By now, whoever asked knows the result.  A cached answer repeats only one search.
-    if question is not None and len(searches) == 1:
-        ((spec, past),) = searches
-        if past is not None:
-            remember(question, spec, past)
 
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:

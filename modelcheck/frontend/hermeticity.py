@@ -52,20 +52,6 @@ _PURE_NODES: Final = (
 """What an expression may be made of.  No sets: their order is another in each process."""
 
 
-def is_closed(modules: Iterable[UserModule], folder: str) -> bool:
-    """Tell whether what the modules define follows from their texts.
-
-    Those of the author must be files that stand in `folder` itself.
-    """
-    found = {each.name: each for each in modules}
-    beside = {
-        name: each.namespace.get("__file__") for name, each in found.items() if not is_library(name)
-    }
-    if any(file != f"{folder}/{name}.py" for name, file in beside.items()):
-        return False
-    return _are_hermetic(found.values(), found.keys())
-
-
 def is_hermetic(modules: Iterable[UserModule]) -> bool:
     """Tell whether what the author's modules define follows from their texts, wherever they stand.
 
@@ -73,28 +59,8 @@ def is_hermetic(modules: Iterable[UserModule]) -> bool:
     """
     found = tuple(modules)
     own = [each for each in found if not is_library(each.name)]
-    return _are_hermetic(own, {each.name for each in found})
-
-
-def _are_hermetic(modules: Iterable[UserModule], local: AbstractSet[str]) -> bool:
-    return all(_HermeticityChecker(local).is_closed(each) for each in modules)
-
-
-def modules_named(modules: Iterable[UserModule]) -> frozenset[str]:
-    """Give the first parts of the names of all that the modules import."""
-    nodes = (node for each in modules for node in walk(each.tree))
-    names = (name for node in nodes for name in _imported(node))
-    return frozenset(name.partition(".")[0] for name in names)
-
-
-def _imported(node: ast.AST) -> Iterator[str]:
-    match node:
-        case ast.ImportFrom(module=str(module)):
-            yield module
-        case ast.Import(names=names):
-            yield from (each.name for each in names)
-        case _:
-            return
+    local = {each.name for each in found}
+    return all(_HermeticityChecker(local).is_closed(each) for each in own)
 
 
 def _defined(body: list[ast.stmt]) -> Iterator[str]:

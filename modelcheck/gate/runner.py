@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.check import check_with
-from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import (
     default_workers,
-    explore_with_snapshot,
+    explore,
     native_unavailable_reason,
 )
 from modelcheck.commands.common.exit_status import worst_exit_code
@@ -201,13 +201,11 @@ def _explored(
     def search(spec: PreparedSpec, options: Options) -> Result:
         orbits: Result | None = None
         options = replace(options, is_read=False)
-        means = EngineOptions(Engine.AUTO, is_symmetric=False, workers=workers)
-        every_state, known = explore_with_snapshot(spec, options, means)
+        means = EngineOptions(workers=workers, liveness_memo={})
+        every_state = explore(spec, options, replace(means, is_symmetric=False))
         module = spec.loaded.module
         if _has_orbits(job, module) and native_unavailable_reason() is None:
-            found, _ = explore_with_snapshot(
-                spec, options, EngineOptions(workers=workers, every_state=known)
-            )
+            found = explore(spec, options, means)
             orbits = relative_to_constraints(found, module, ())
         seen.append((spec, orbits))
         return every_state

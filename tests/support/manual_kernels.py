@@ -8,13 +8,14 @@ from dataclasses import dataclass, field
 from functools import cache
 from itertools import pairwise
 
+from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
 from modelcheck.explicit.abi.state_ids import IDS_32, StateIdFormat
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
 from modelcheck.explicit.kernel.entry_points import add_kernel
-from modelcheck.explicit.search.interface import ClaimMasks, SearchConfig, SearchResult, Successors
+from modelcheck.explicit.search.interface import SearchConfig, SearchResult, Successors
 from modelcheck.semantics.results.verdict import Reason
 
 # The claims of graphs, as bits.

@@ -103,7 +103,7 @@ def command(
     SPEC is `path.py`, `path.py::Class`, or a folder: every spec in it.
     """
     from modelcheck.cli.reporter import Reporter
-    from modelcheck.commands.again import check
+    from modelcheck.commands.check import check
 
     means = parse_engine_options(engine, symmetry, workers)
     limits = Limits(max_states, max_depth, seconds, memory)

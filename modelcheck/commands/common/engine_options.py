@@ -7,7 +7,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.engines.result_cache import SearchRecord  # which loads LLVM
+    from modelcheck.explicit.liveness.result import LivenessMemo
 
 
 class Engine(Enum):
@@ -22,13 +22,13 @@ class Engine(Enum):
 class EngineOptions:
     """By what a spec is explored; `workers` are those of compiled code, `None` as many as fit.
 
-    `every_state` is what a search without symmetry has found, which was asked the same.
+    Searches that share a `liveness_memo` check the liveness of a model only once.
     """
 
     engine: Engine = Engine.AUTO
     is_symmetric: bool = True
     workers: int | None = None
-    every_state: SearchRecord | None = None
+    liveness_memo: LivenessMemo | None = None
 
 
 DEFAULT_ENGINE_OPTIONS: Final = EngineOptions()

@@ -20,7 +20,6 @@ from modelcheck.source.diagnostic import ConfigError
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.explicit.abi.errors import Unsupported
-    from modelcheck.explicit.engines.result_cache import SearchRecord
     from modelcheck.explicit.engines.simulation import SimulationOptions
     from modelcheck.explicit.jit.options import NativeOptions
     from modelcheck.explicit.options import Options
@@ -44,19 +43,12 @@ def explore(
     ends, or a person, before there is anything to search, the result says that.
     Raises: `ConfigError` (MC303) where compiled code is asked for and cannot be used.
     """
-    return explore_with_snapshot(spec, options, means, observer)[0]
-
-
-def explore_with_snapshot(
-    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None = None
-) -> tuple[Result, SearchRecord | None]:
-    """Explore as `explore` does; give also what another search like it can begin with, if any."""
     try:
         return _explored(spec, options, means, observer)
     except STOP_EXCEPTIONS as end:
         from modelcheck.explicit.engines.reference import empty_result  # slow to load
 
-        return empty_result(spec.program, options, reason_of(end)), None
+        return empty_result(spec.program, options, reason_of(end))
 
 
 def run_simulation(
@@ -122,13 +114,13 @@ def native_unavailable_reason() -> str | None:
 
 def _explored(
     spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None
-) -> tuple[Result, SearchRecord | None]:
+) -> Result:
     start = time.monotonic()
     if means.engine is Engine.PYTHON:
-        return _explore_in_python(spec, options, observer), None
+        return _explore_in_python(spec, options, observer)
     missing = native_unavailable_reason()
     found = missing or _explore_natively(spec, options, means, observer)
-    if isinstance(found, tuple):
+    if isinstance(found, Result):
         return found
     if means.engine is Engine.NATIVE:
         why, instead = (found, None) if isinstance(found, str) else (found.told, found.instead)
@@ -137,7 +129,7 @@ def _explored(
     what = "explores" if missing else f"explores {spec.spec}"
     note = f"the python engine {what}: {found if isinstance(found, str) else found.advised}"
     rest = replace(options, limits=options.limits.after(time.monotonic() - start))
-    return replace(_explore_in_python(spec, rest, observer), note=note), None
+    return replace(_explore_in_python(spec, rest, observer), note=note)
 
 
 def _explore_in_python(spec: PreparedSpec, options: Options, observer: Observer | None) -> Result:
@@ -149,23 +141,23 @@ def _explore_in_python(spec: PreparedSpec, options: Options, observer: Observer 
 
 def _explore_natively(
     spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None
-) -> tuple[Result, SearchRecord | None] | Unsupported:
+) -> Result | Unsupported:
     """Give the result, or why compiled code cannot take the spec."""
     # Whoever asks for the python engine does not wait for LLVM to be loaded.
     from modelcheck.explicit.abi.errors import Unsupported
-    from modelcheck.explicit.engines.native import explore_and_record
+    from modelcheck.explicit.engines import native
     from modelcheck.explicit.search.initial_states import BAD_START
 
     start = time.monotonic()
     try:
-        return explore_and_record(
-            spec.program, options, native_options(means), observer, means.every_state
+        return native.explore(
+            spec.program, options, native_options(means), observer, means.liveness_memo
         )
     except Unsupported as unsupported:
         if unsupported.why == BAD_START:
             # The class makes the initial states, whatever explores: it shows what is wrong.
             rest = replace(options, limits=options.limits.after(time.monotonic() - start))
-            return _explore_in_python(spec, rest, observer), None
+            return _explore_in_python(spec, rest, observer)
         return unsupported
 
 

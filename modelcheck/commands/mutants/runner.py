@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.common.engine_options import EngineOptions
-from modelcheck.commands.common.engines import explore_with_snapshot
+from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.exit_status import BaselineError, spec_status
 from modelcheck.commands.common.loader import program_of
 from modelcheck.commands.mutants.errors import FailingBaseline
@@ -60,7 +60,7 @@ def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:
 
 def _checked(spec: PreparedSpec, limits: Limits) -> Result:
     """Check a spec; Ctrl-C ends the whole command, not only this check."""
-    result, _ = explore_with_snapshot(spec, Options(limits, is_read=False), _ENGINE_OPTIONS)
+    result = explore(spec, Options(limits, is_read=False), _ENGINE_OPTIONS)
     current_latch().heed()
     return relative_to_constraints(result, spec.loaded.module, ())
 

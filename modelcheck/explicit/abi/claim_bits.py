@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
-from modelcheck.explicit.search.interface import ClaimMasks, SearchResult
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 
@@ -22,6 +21,19 @@ MAX_CLAIM_BITS: Final = DEADLOCK
 
 SHARED_BIT: Final = MAX_CLAIM_BITS - 1
 """The bit of all those that have none of their own, where there are more: one of them is false."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClaimMasks:
+    """Which bits of `judge` say what; `steps` are those of `judge_step` that are violations.
+
+    The bits `DEADLOCK` and `RAISED` may be among the `violations`, `RAISED` among the `steps`.
+    """
+
+    violations: int = 0
+    outside: int = 0
+    final: int = 0
+    steps: int = 0
 
 
 @dataclass(frozen=True)
@@ -116,9 +128,3 @@ def _mask(
         for number, claim in enumerate(claims)
         if claim.kind in kinds and (names is None or claim.name in names)
     )
-
-
-def is_shared(found: SearchResult, bits: ClaimBits) -> bool:
-    """Tell whether a search has found one false of the claims that share a bit."""
-    of_states, of_steps = bits.more_states and found.first, bits.more_steps and found.steps
-    return SHARED_BIT in of_states or SHARED_BIT in of_steps

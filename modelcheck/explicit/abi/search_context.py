@@ -14,6 +14,9 @@ ACTION: Final = 16
 MOST_ACTIONS: Final = (1 << ACTION) - 1
 """A spec has no more than these: the number after theirs is that of an initial state."""
 
+MAX_TRACKED_ACTIONS: Final = 64
+"""How many actions, the first ones, have a bit in the mask of always-enabled actions."""
+
 POSITION: Final = 32
 """The bits of a position on a desk, which has room for as many successors as these can tell."""
 

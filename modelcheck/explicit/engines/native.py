@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import replace
-from typing import Final
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.claim_bits import is_shared, spec_to_compile, with_claims
+from modelcheck.explicit.abi.claim_bits import SHARED_BIT, spec_to_compile, with_claims
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.layout import Layout
 from modelcheck.explicit.abi.packing import SparseSetOverflow
@@ -22,9 +22,8 @@ from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
-from modelcheck.explicit.engines.result_cache import CachedLiveness, SearchRecord, search_config
 from modelcheck.explicit.jit.options import NativeOptions
-from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, Source, code_from
+from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Observer
 from modelcheck.explicit.liveness.native.checker import (
     CompleteSearch,
@@ -32,13 +31,13 @@ from modelcheck.explicit.liveness.native.checker import (
     check_liveness_natively,
 )
 from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
-from modelcheck.explicit.liveness.result import LivenessResult, merge_results
+from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, merge_results
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.bfs import search
 from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck
 from modelcheck.explicit.search.initial_states import InitialStates, enumerate_initial_states
-from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult
+from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult, search_config
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
@@ -47,6 +46,9 @@ from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
 from modelcheck.ir.digest import digest_of
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.liveness.native.compilation import LivenessCode
 
 EVERY_STATE: Final = (
     "every state is visited, not one per orbit: in some state a step or a claim raises, has no "
@@ -61,230 +63,262 @@ LARGE_SETS: Final = (
 
 
 def explore(
-    program: Program, options: Options, native: NativeOptions, observer: Observer | None = None
-) -> Result:
-    """Visit the reachable states of `program`, as `reference.explore.explore` does.
-
-    Raises: `Unsupported` when the spec cannot be compiled, or an initial state raises;
-    `InternalError` if a run, replayed, does not show what it should.
-    Cost: time in generated states, memory in distinct states.
-    """
-    return explore_and_record(program, options, native, observer)[0]
-
-
-def explore_and_record(
     program: Program,
     options: Options,
     native: NativeOptions,
     observer: Observer | None = None,
-    every_state: SearchRecord | None = None,
-) -> tuple[Result, SearchRecord | None]:
-    """Explore as `explore` does; give also what a search that is asked the same can begin with.
+    liveness_memo: LivenessMemo | None = None,
+) -> Result:
+    """Model-check `program` with compiled code; the verdicts are those of `reference.explore`.
 
-    That is `None` where the class has to be asked while states are visited.  Where `every_state`
-    was visited by a search that was asked the same, whole runs are not looked for again.
+    Liveness is not checked again if `liveness_memo` has its result, and is recorded there if not.
+    Raises: `Unsupported` if the spec cannot be compiled or an initial state raises;
+    `InternalError` if a trace fails to replay.
+    Cost: time linear in the generated states, memory linear in the distinct states.
     """
     program = replace(program, module=spec_to_compile(program.module, options.properties))
-    watch, group = LimitMonitor(options.limits, observer), TRIVIAL_GROUP
+    module, monitor, group = program.module, LimitMonitor(options.limits, observer), TRIVIAL_GROUP
     if native.is_symmetric:
-        group = watch.bounded(lambda: symmetry_group(program.module))
+        group = monitor.bounded(lambda: symmetry_group(module))
+    check = _NativeCheck(program, module, group, options, native, monitor)
     try:
-        return _explore(program, options, native, group, watch, every_state=every_state)
+        return check.run(liveness_memo)
     except SymmetryUnsound:
-        found, _ = _explore(program, options, native, TRIVIAL_GROUP, watch)
-        return replace(found, note=f"{program.module.name}: {EVERY_STATE}"), None
+        result = replace(check, group=TRIVIAL_GROUP).run()
+        return replace(result, note=f"{module.name}: {EVERY_STATE}")
     except Unsupported:
-        found = explore_with_sparse_sets(program, options, native, watch)
-        if found is None:
+        result = explore_with_sparse_sets(program, options, native, monitor)
+        if result is None:
             raise
         if group.order > 1:
-            found = replace(found, note=found.note or f"{program.module.name}: {LARGE_SETS}")
-        return found, None
+            result = replace(result, note=result.note or f"{module.name}: {LARGE_SETS}")
+        return result
 
 
 def explore_with_sparse_sets(
-    program: Program, options: Options, native: NativeOptions, watch: LimitMonitor
+    program: Program, options: Options, native: NativeOptions, monitor: LimitMonitor
 ) -> Result | None:
-    """Explore a spec of large sets as if they had few members, then more; `None` if that fails."""
-    for most in CAPACITIES:
+    """Model-check with large sets stored as sorted arrays, which grow on each overflow.
+
+    Returns `None` if there is no such set, the spec still cannot be compiled, or the largest
+    capacity overflows.
+    """
+    for capacity in CAPACITIES:
         with suppress(SparseSetOverflow):
             try:
-                module = sparsify_sets(program.module, most)
+                module = sparsify_sets(program.module, capacity)
                 if module is program.module:
                     return None
-                return _explore(program, options, native, TRIVIAL_GROUP, watch, module)[0]
+                return _NativeCheck(program, module, TRIVIAL_GROUP, options, native, monitor).run()
             except Unsupported:
                 return None
     return None
 
 
-def _explore(
-    program: Program,
-    options: Options,
-    native: NativeOptions,
-    group: SymmetryGroup,
-    watch: LimitMonitor,
-    compiled: Typed | None = None,
-    every_state: SearchRecord | None = None,
-) -> tuple[Result, SearchRecord | None]:
-    """Explore a spec, which may be `compiled` in another form."""
-    module, names, is_symmetric = compiled or program.module, options.properties, group.order > 1
-    most = max_budget_bytes(options.limits.memory_bytes)
-    source = Source(digest_of(module), lambda: module)
-    ahead = LivenessPrecompiler(module, options, native.cache)
-    judged = _cached_liveness(every_state, source)
-    beside = () if judged else (ahead.write,)
-    code = watch.bounded(
-        lambda: code_from(source, module, group, native.cache, most, native.care, *beside)
-    )
-    ahead.begin()
-    machine = watch.bounded(lambda: TransitionSystem(program))
-    hiding = sum(1 << at for at in masking_actions(module))
-    with use_context(machine.run):
-        reference = watch.bounded(
+@dataclass(frozen=True)
+class _SafetySearch:
+    """A finished BFS, with what the later phases need of it."""
+
+    result: SearchResult
+    code: CompiledSpec
+    fallback: ReferenceFallback
+    initial_states: InitialStates
+    initial_batches: list[bytes]
+    initial_refinement: InitialRefinementCheck | None
+
+
+@dataclass(frozen=True)
+class _NativeCheck:
+    """One pass of the native engine; `module` is the form of `program` that is compiled."""
+
+    program: Program
+    module: Typed
+    group: SymmetryGroup
+    options: Options
+    native: NativeOptions
+    monitor: LimitMonitor
+
+    def run(self, memo: LivenessMemo | None = None) -> Result:
+        """Compile, search, build the traces, and check liveness."""
+        liveness = None if memo is None else memo.get(self._memo_key())
+        code, liveness_code = self._compile(with_liveness=liveness is None)
+        system = self.monitor.bounded(lambda: TransitionSystem(self.program))
+        with use_context(system.run):
+            safety = self._search(code, system)
+            result = self._build_traces(safety)
+            if liveness_code is not None:
+                liveness = self._check_liveness(safety, liveness_code, result.stopped)
+                if memo is not None and result.stopped is None and _is_reproducible(liveness):
+                    states = liveness.states or result.figures.distinct
+                    memo[self._memo_key()] = replace(liveness, states=states)
+        if any(field.ghost for field in self.module.fields):
+            unread = wasteful_ghosts(self.module, lambda: _field_values(safety.result, code.layout))
+            result = replace(result, unread=unread)
+        if liveness is not None:
+            result = merge_results(result, liveness)
+        if (unsupported := safety.initial_states.left) is not None:
+            note = f"{self.module.name}: the class makes the initial states, which takes long"
+            result = replace(result, note=result.note or f"{note}: {unsupported.advised}")
+        if _is_shared_bit_set(safety) and result.stopped not in NONDETERMINISTIC_STOPS:
+            return self._resolve_shared_bit(code, result)
+        return result
+
+    def _memo_key(self) -> tuple[str, Options]:
+        return digest_of(self.module), self.options
+
+    def _compile(self, *, with_liveness: bool) -> tuple[CompiledSpec, LivenessCode | None]:
+        """Compile the spec, and start compiling its liveness code, if any, in the background."""
+        native = self.native
+        max_bytes = max_budget_bytes(self.options.limits.memory_bytes)
+        precompiler = LivenessPrecompiler(self.module, self.options, native.cache)
+        interleaved = (precompiler.write,) if with_liveness else ()
+        code = self.monitor.bounded(
+            lambda: compile_spec(
+                self.module, self.group, native.cache, max_bytes, native.care, *interleaved
+            )
+        )
+        precompiler.begin()
+        return code, precompiler.code
+
+    def _search(self, code: CompiledSpec, system: TransitionSystem) -> _SafetySearch:
+        """Run the BFS that checks safety claims, covers and deadlock."""
+        module, names, monitor = self.module, self.options.properties, self.monitor
+        fallback = monitor.bounded(
             lambda: ReferenceFallback(
-                machine,
+                system,
                 code.layout,
                 code.bits,
                 names,
-                is_symmetric=is_symmetric,
+                is_symmetric=self.group.order > 1,
                 canonical=code.canonical,
                 compiled=module,
             )
         )
-        refining = InitialRefinementCheck(reference, code) if reference.judge_of.refined else None
-        initial: list[bytes] = []
-        starts = watch.bounded(lambda: enumerate_initial_states(reference, native.cache))
-        found = search(
+        refinement = InitialRefinementCheck(fallback, code) if fallback.judge_of.refined else None
+        initial = monitor.bounded(lambda: enumerate_initial_states(fallback, self.native.cache))
+        batches: list[bytes] = []
+        masking = sum(1 << action for action in masking_actions(module))
+        result = search(
             code.kernel,
             code.bits.meaning(names),
-            _record_initial_states(starts, reference, refining, initial),
-            reference,
-            search_config(module, options, native, code, hiding),
-            watch,
+            _record_initial_states(initial, code.layout, refinement, batches),
+            fallback,
+            search_config(module, self.options, self.native, code, masking),
+            monitor,
             code.better,
-            lambda: refining is not None and refining.has_violation,
+            lambda: refinement is not None and refinement.has_violation,
         )
-        runs = TraceBuilder(program, code, reference, starts, found, refining, names)
-        telling = ResultBuilder(module, names, code.bits, group, found, runs)
+        return _SafetySearch(result, code, fallback, initial, batches, refinement)
+
+    def _build_traces(self, safety: _SafetySearch) -> Result:
+        """Return the safety verdicts, with a replayed trace for each violation and cover."""
+        options, names = self.options, self.options.properties
+        traces = TraceBuilder(
+            self.program,
+            safety.code,
+            safety.fallback,
+            safety.initial_states,
+            safety.result,
+            safety.initial_refinement,
+            names,
+        )
+        builder = ResultBuilder(
+            self.module, names, safety.code.bits, self.group, safety.result, traces
+        )
         if options.is_read:
-            with suppress(*STOP_EXCEPTIONS):  # the runs that were found first are as short
-                watch.bounded(lambda: runs.choose(telling.findings(), options, native.cache))
-        result = telling.result(watch)
-        if ahead.code is not None:
-            steps = found.generated * group.order
-            seen = (
-                CompleteSearch(found, reference) if group.order == 1 else ReducedSearch(code, steps)
-            )
-            judged = check_liveness_natively(
-                machine, options, native, watch, result.stopped, initial, seen, ahead.code
-            )
-    unread: tuple[str, ...] = ()
-    if any(each.ghost for each in module.fields):
-        unread = wasteful_ghosts(module, lambda: _fields(found, code.layout))
-        result = replace(result, unread=unread)
-    whole = result if judged is None else merge_results(result, judged)
-    if starts.left is not None:
-        note = f"{module.name}: the class makes the initial states, which takes long"
-        whole = replace(whole, note=whole.note or f"{note}: {starts.left.advised}")
-    if is_shared(found, code.bits) and whole.stopped not in NONDETERMINISTIC_STOPS:
-        return _resolve_shared_bit(program, options, native, group, watch, code, whole), None
-    is_by_chance = whole.liveness_cutoff in NONDETERMINISTIC_STOPS or any(
+            with suppress(*STOP_EXCEPTIONS):  # the traces that BFS found are equally short
+                self.monitor.bounded(
+                    lambda: traces.choose(builder.findings(), options, self.native.cache)
+                )
+        return builder.result(self.monitor)
+
+    def _check_liveness(
+        self, safety: _SafetySearch, code: LivenessCode, stopped: Reason | None
+    ) -> LivenessResult:
+        order = self.group.order
+        searched = (
+            CompleteSearch(safety.result, safety.fallback)
+            if order == 1
+            else ReducedSearch(safety.code, safety.result.generated * order)
+        )
+        return check_liveness_natively(
+            safety.fallback.machine,
+            self.options,
+            self.native,
+            self.monitor,
+            stopped,
+            safety.initial_batches,
+            searched,
+            code,
+        )
+
+    def _resolve_shared_bit(self, code: CompiledSpec, result: Result) -> Result:
+        """Find which of the claims that share a bit are violated, and update `result`.
+
+        Searches again, to the same depth, for these claims alone.
+        """
+        names = frozenset(each.name for each in code.bits.more_states + code.bits.more_steps)
+        refinements = tuple(
+            replace(each, compares_fairness=False)
+            for each in self.program.module.refinements
+            if each.name in names
+        )
+        claims = with_claims(self.program.module, names)
+        module = Typed(replace(claims, temporal=(), fair=(), refinements=refinements))
+        limits = self.options.limits
+        if result.stopped is Reason.STOPPED:
+            limits = replace(limits, depth=result.figures.depth)
+        options = replace(self.options, limits=limits, keep_going=True, properties=names)
+        program = replace(self.program, module=module)
+        second = replace(self, program=program, module=module, options=options).run()
+        updated = {
+            each.name: each
+            for each in second.properties
+            if each.name in names
+            and (isinstance(each.verdict, Violated) or second.stopped in NONDETERMINISTIC_STOPS)
+        }
+        properties = tuple(updated.get(each.name, each) for each in result.properties)
+        untested = tuple(each for each in result.untested if each.name not in updated)
+        return replace(result, properties=properties, untested=untested)
+
+
+def _is_reproducible(liveness: LivenessResult) -> bool:
+    """Return whether no timeout, lack of memory or interrupt affected the result."""
+    return liveness.cutoff not in NONDETERMINISTIC_STOPS and not any(
         isinstance(each.verdict, Inconclusive) and each.verdict.reason in NONDETERMINISTIC_STOPS
-        for each in whole.properties
+        for each in liveness.properties
     )
-    if (
-        reference.was_asked
-        or refining is not None
-        or result.stopped in NONDETERMINISTIC_STOPS
-        or is_by_chance
-    ):
-        return whole, None
-    marks = len(reference.asking.marks.clauses)
-    past = SearchRecord(
-        source.digest,
-        group,
-        tuple(initial),
-        result.assumptions,
-        runs.taken,
-        hiding,
-        marks,
-        runs.left,
-        result.untested,
-        None if judged is None else CachedLiveness(judged, result.figures, result.stopped),
-        unread,
+
+
+def _is_shared_bit_set(safety: _SafetySearch) -> bool:
+    """Return whether one of the claims that share a bit is violated."""
+    bits, result = safety.code.bits, safety.result
+    return bool(
+        (bits.more_states and SHARED_BIT in result.first)
+        or (bits.more_steps and SHARED_BIT in result.steps)
     )
-    return whole, past
 
 
-def _cached_liveness(past: SearchRecord | None, source: Source) -> LivenessResult | None:
-    """Give what is known of whole runs, if a search has seen every state of the same spec."""
-    if past is None or past.endless is None or past.digest != source.digest:
-        return None
-    endless = past.endless
-    if endless.stopped is not None:
-        return None
-    return replace(endless.judged, states=endless.figures.distinct)
-
-
-def _fields(found: SearchResult, layout: Layout) -> Iterator[list[int]]:
-    """Give the bits of each field of the states that were found."""
-    places = [(each.offset, (1 << each.width) - 1) for each in layout.slots]
-    for state in found.states():
-        yield [state >> offset & mask for offset, mask in places]
-
-
-def _resolve_shared_bit(
-    program: Program,
-    options: Options,
-    native: NativeOptions,
-    group: SymmetryGroup,
-    watch: LimitMonitor,
-    code: CompiledSpec,
-    whole: Result,
-) -> Result:
-    """Give the result with what is so of each claim that shared a bit: some of them are violated.
-
-    The states are visited again, as far as they were, and only these are asked.
-    """
-    names = frozenset(each.name for each in code.bits.more_states + code.bits.more_steps)
-    refinements = tuple(
-        replace(each, compares_fairness=False)
-        for each in program.module.refinements
-        if each.name in names
-    )
-    claims = with_claims(program.module, names)
-    bare = replace(claims, temporal=(), fair=(), refinements=refinements)
-    less = replace(program, module=Typed(bare))
-    limits = options.limits
-    if whole.stopped is Reason.STOPPED:
-        limits = replace(limits, depth=whole.figures.depth)
-    asked = replace(options, limits=limits, keep_going=True, properties=names)
-    found, _ = _explore(less, asked, native, group, watch)
-    known = {
-        each.name: each
-        for each in found.properties
-        if each.name in names
-        and (isinstance(each.verdict, Violated) or found.stopped in NONDETERMINISTIC_STOPS)
-    }
-    properties = tuple(known.get(each.name, each) for each in whole.properties)
-    holding = tuple(each for each in whole.untested if each.name not in known)
-    return replace(whole, properties=properties, untested=holding)
+def _field_values(result: SearchResult, layout: Layout) -> Iterator[list[int]]:
+    """Yield the packed value of every field, state by state."""
+    slots = [(slot.offset, (1 << slot.width) - 1) for slot in layout.slots]
+    for state in result.states():
+        yield [state >> offset & mask for offset, mask in slots]
 
 
 def _record_initial_states(
-    starts: InitialStates,
-    reference: ReferenceFallback,
-    refining: InitialRefinementCheck | None,
-    initial: list[bytes],
+    initial: InitialStates,
+    layout: Layout,
+    refinement: InitialRefinementCheck | None,
+    batches: list[bytes],
 ) -> Iterator[bytes]:
-    """Give the initial states in pieces, have each looked at, and list them as `initial`."""
-    number, size = 0, reference.layout.words * 8
-    for piece in starts.pieces():
-        if refining is not None:
-            for begin in range(0, len(piece), size):
-                refining.look(number, piece[begin : begin + size])
-                number += 1
-        if piece:
-            initial.append(piece)
-        yield piece
+    """Yield the batches of initial states, checking refinement and appending them to `batches`."""
+    index, size = 0, layout.words * 8
+    for batch in initial.pieces():
+        if refinement is not None:
+            for offset in range(0, len(batch), size):
+                refinement.look(index, batch[offset : offset + size])
+                index += 1
+        if batch:
+            batches.append(batch)
+        yield batch

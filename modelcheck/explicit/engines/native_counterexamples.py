@@ -6,6 +6,7 @@ Each run is replayed before it is shown.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from operator import itemgetter
 from typing import Final, TypeAlias
 
@@ -16,7 +17,6 @@ from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.execution import InternedState
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.transition_system import StepError, Transition
-from modelcheck.explicit.engines.native_results import HitLocation, hit_location
 from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
@@ -30,7 +30,6 @@ from modelcheck.explicit.traces.shortest import best_shown, memoised_successors,
 from modelcheck.explicit.traces.validation import validate_trace
 from modelcheck.explicit.vacuity.diagnostics import hidden_deadlock_diagnostic, vacuity_diagnostics
 from modelcheck.explicit.vacuity.native_coverage import (
-    CoverageGaps,
     coverage_gaps,
     uncovered_probes,
 )
@@ -52,6 +51,37 @@ _NO_PARENT: Final = -1
 """What stands for the state before an initial one."""
 
 
+@dataclass(frozen=True)
+class HitLocation:
+    """Where something was found: in the last of these packed states, or beyond it.
+
+    `step_to` is the state that a step from there leads to, where the finding is about a step;
+    `raises` says that it is about a step that raises, `is_stuck` that about there being none.
+    """
+
+    path: tuple[int, ...]
+    step_to: int | None = None
+    raises: bool = False
+    is_stuck: bool = False
+
+    @property
+    def depth(self) -> int:
+        """The steps of a run that shows it."""
+        return len(self.path) - 1 + (self.step_to is not None or self.raises)
+
+
+def hit_location(
+    found: SearchResult,
+    index: int,
+    *,
+    step_to: int | None = None,
+    raises: bool = False,
+    is_stuck: bool = False,
+) -> HitLocation:
+    """Say that something was found in the state of this number, or beyond it."""
+    return HitLocation(tuple(found.path(index)), step_to, raises, is_stuck)
+
+
 class TraceBuilder:
     """Takes the runs to what a search saw, by the class: see `Witness`."""
 
@@ -67,7 +97,6 @@ class TraceBuilder:
     ) -> None:
         """`names` are the claims that were asked for; `None` stands for all."""
         self._names = names
-        self.left: CoverageGaps | None = None
         self._program = program
         self._code = code
         self._reference = reference
@@ -79,7 +108,6 @@ class TraceBuilder:
         )
         self._steps: dict[tuple[InternedState | None, int], tuple[Transition, InternedState]] = {}
         self._best: dict[tuple[ClaimKind, str], tuple[Trace, Hit]] = {}
-        self.taken: dict[tuple[ClaimKind, str, HitLocation], tuple[Trace, Hit]] = {}
 
     @property
     def raisers(self) -> set[str]:
@@ -107,7 +135,6 @@ class TraceBuilder:
         asking.finish()
         marks = asking.marks
         left = coverage_gaps(self._found, self._code, len(marks.clauses), properties, names)
-        self.left = left
         unasked = left.unasked & asking.unasked
         found = vacuity_diagnostics(self._program.module, marks, unasked, left.finals, properties)
         if left.rest is None:
@@ -214,11 +241,8 @@ class TraceBuilder:
         wanted = finding.hit
         best = self._best.get((wanted.kind, wanted.name))
         if best is None:
-            shown = self._shown(wanted, finding.where)
-        else:
-            shown = validate_trace(self._program, *best)
-        self.taken[wanted.kind, wanted.name, finding.where] = shown
-        return shown
+            return self._shown(wanted, finding.where)
+        return validate_trace(self._program, *best)
 
     def _shown(self, wanted: Hit, where: HitLocation) -> tuple[Trace, Hit]:
         run, last = self._run(where.path)

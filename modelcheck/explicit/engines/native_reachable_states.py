@@ -8,17 +8,16 @@ from modelcheck.explicit.abi.layout import WORD_BITS, Layout
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
-from modelcheck.explicit.engines.result_cache import search_config
-from modelcheck.explicit.jit.tiered_compilation import Source, code_from
+from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.bfs import search
 from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.search.initial_states import enumerate_initial_states
+from modelcheck.explicit.search.interface import search_config
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
-from modelcheck.ir.digest import digest_of
 from modelcheck.semantics.packed_states import PackedStates
 
 if TYPE_CHECKING:
@@ -49,8 +48,7 @@ def _collect(
 ) -> PackedStates:
     module, watch = program.module, LimitMonitor(limits, None)
     most = max_budget_bytes(limits.memory_bytes)
-    source = Source(digest_of(module), lambda: module)
-    code = code_from(source, module, group, native.cache, most, native.care)
+    code = compile_spec(module, group, native.cache, most, native.care)
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
     machine = TransitionSystem(program)
     with use_context(machine.run):

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from modelcheck.explicit.abi.search_context import DEADLOCK
-from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
+from modelcheck.explicit.engines.native_counterexamples import (
+    HitLocation,
+    TraceBuilder,
+    hit_location,
+)
+from modelcheck.explicit.hits import Hit, HitLog
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, reason_of
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import (
@@ -24,62 +29,6 @@ if TYPE_CHECKING:
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.explicit.symmetry.permutations import SymmetryGroup
     from modelcheck.ir.module import Module
-    from modelcheck.semantics.results.vacuity import Untested
-    from modelcheck.semantics.results.verdict import (
-        AbstractActionCoverage,
-        AssumptionResult,
-        PropertyResult,
-    )
-    from modelcheck.semantics.trace import Trace
-
-
-@dataclass(frozen=True)
-class HitLocation:
-    """Where something was found: in the last of these packed states, or beyond it.
-
-    `step_to` is the state that a step from there leads to, where the finding is about a step;
-    `raises` says that it is about a step that raises, `is_stuck` that about there being none.
-    """
-
-    path: tuple[int, ...]
-    step_to: int | None = None
-    raises: bool = False
-    is_stuck: bool = False
-
-    @property
-    def depth(self) -> int:
-        """The steps of a run that shows it."""
-        return len(self.path) - 1 + (self.step_to is not None or self.raises)
-
-
-class TraceSource(Protocol):
-    """Knows the runs to what a search saw, as the class takes them."""
-
-    @property
-    def raisers(self) -> set[str]:
-        """The claims that raised somewhere."""
-        ...
-
-    @property
-    def assumptions(self) -> tuple[AssumptionResult, ...]:
-        """What the spec assumes of its parameters."""
-        ...
-
-    def others(self) -> Iterator[tuple[Hit, HitLocation]]:
-        """Give what was seen that no bit stands for."""
-        ...
-
-    def shown(self, finding: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
-        """Give the run to a finding, and the hit at its end."""
-        ...
-
-    def matched(self) -> tuple[AbstractActionCoverage, ...]:
-        """Give what was seen of the abstract specs, for each refinement that was asked for."""
-        ...
-
-    def untested(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
-        """Give what was not put to the test, though every state was seen, with these verdicts."""
-        ...
 
 
 @dataclass(frozen=True)
@@ -91,7 +40,7 @@ class ResultBuilder:
     bits: ClaimBits
     group: SymmetryGroup
     found: SearchResult
-    witness: TraceSource
+    witness: TraceBuilder
 
     def result(self, watch: LimitMonitor) -> Result:
         """Give the result, with every run replayed.
@@ -147,15 +96,3 @@ class ResultBuilder:
             where = hit_location(found, found.first[DEADLOCK], is_stuck=True)
             yield Hit("deadlock", ClaimKind.DEADLOCK), where
         yield from self.witness.others()
-
-
-def hit_location(
-    found: SearchResult,
-    index: int,
-    *,
-    step_to: int | None = None,
-    raises: bool = False,
-    is_stuck: bool = False,
-) -> HitLocation:
-    """Say that something was found in the state of this number, or beyond it."""
-    return HitLocation(tuple(found.path(index)), step_to, raises, is_stuck)

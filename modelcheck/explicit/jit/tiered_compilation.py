@@ -59,41 +59,18 @@ def compile_spec(
     cache: Cache,
     most_bytes: int,
     care: OptLevel | None = None,
+    beside: Callable[[int, StateIdFormat], Iterator[None]] = lambda _, __: iter(()),
 ) -> CompiledSpec:
     """Give the code of a spec that visits one state per orbit of `group`.
 
     What is kept of a spec is found by all that its code is made from.  `most_bytes` is what a
     search may take at most.  The code is compiled with `care`; without it, quickly first.
-    Raises: `Unsupported` when something of the spec has no bits.
-    """
-    source = Source(digest_of(module), lambda: module)
-    return code_from(source, module, group, cache, most_bytes, care)
-
-
-@dataclass(frozen=True)
-class Source:
-    """What the code of a spec is made from: the digest of its module, and that, if needed."""
-
-    digest: str
-    module: Callable[[], Module]
-
-
-def code_from(
-    source: Source,
-    outline: Module,
-    group: SymmetryGroup,
-    cache: Cache,
-    most_bytes: int,
-    care: OptLevel | None = None,
-    beside: Callable[[int, StateIdFormat], Iterator[None]] = lambda _, __: iter(()),
-) -> CompiledSpec:
-    """Give the code of a spec as `compile_spec` does; the `outline` may lack bodies.
-
     The kernel, which many specs share, is compiled while the code of the spec is being written,
     and kept apart from it.  What goes on `beside` is told how many words
     states have, and their indexes; it goes on by a step whenever a part is being compiled.
+    Raises: `Unsupported` when something of the spec has no bits.
     """
-    layout, bits = layout_of(outline), assign_claim_bits(outline)
+    layout, bits, digest = layout_of(module), assign_claim_bits(module), digest_of(module)
     workshop = _CachingCompiler(cache, toolchain_key(cache), care)
     indexes = state_id_format(layout.words, layout.used, most_bytes)
     shape = KernelConfig(layout.words, indexes, group.order > 1, bool(bits.steps))
@@ -106,18 +83,18 @@ def code_from(
     @once
     def actions_text() -> str:
 
-        return ir_modules.actions_ir(source.module(), group)
+        return ir_modules.actions_ir(module, group)
 
     @once
     def claims_text() -> str:
 
-        return ir_modules.claims_ir(source.module(), group)
+        return ir_modules.claims_ir(module, group)
 
     # The kernel comes first: it is soon written, and compiled while the rest is being written.
     parts = (
         _IRModule((repr(shape),), kernel_text, OptLevel.PLAIN),
-        _IRModule((source.digest, repr(group), "actions"), actions_text, OptLevel.FULL),
-        _IRModule((source.digest, repr(group), "claims"), claims_text, OptLevel.FULL),
+        _IRModule((digest, repr(group), "actions"), actions_text, OptLevel.FULL),
+        _IRModule((digest, repr(group), "claims"), claims_text, OptLevel.FULL),
     )
     soonest = workshop.soonest(parts, beside(layout.words, indexes))
 

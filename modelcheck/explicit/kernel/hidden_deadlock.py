@@ -6,10 +6,15 @@ few states that offer nothing else are noted during the search, and looked at af
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import ACTION, RAISED, SearchField, WorkerField
+from modelcheck.explicit.abi.search_context import (
+    ACTION,
+    MAX_TRACKED_ACTIONS,
+    RAISED,
+    SearchField,
+    WorkerField,
+)
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder
 from modelcheck.explicit.kernel.state_vector import states_differ
-from modelcheck.explicit.vacuity.hidden_deadlock import MAX_TRACKED_ACTIONS
 
 
 def flag_deadlock_candidate(

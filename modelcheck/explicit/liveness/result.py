@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
+    from modelcheck.explicit.options import Options
     from modelcheck.semantics.results.vacuity import Untested
     from modelcheck.semantics.results.verdict import PropertyResult, Result
 
@@ -27,6 +28,10 @@ class LivenessResult:
     """What a person should know of how they were judged."""
     cutoff: Reason | None = None
     """The limit that ended the liveness check early."""
+
+
+LivenessMemo: TypeAlias = "dict[tuple[str, Options], LivenessResult]"
+"""The liveness results of complete searches, by module digest and options."""
 
 
 def merge_results(result: Result, runs: LivenessResult) -> Result:

@@ -12,8 +12,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar, assert_never
 
+from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.search_context import (
     DEADLOCK,
+    MAX_TRACKED_ACTIONS,
     RAISED,
     UNMATCHED,
     SearchField,
@@ -28,11 +30,10 @@ from modelcheck.explicit.limits import (
     is_memory_low,
     reason_of,
 )
-from modelcheck.explicit.search.interface import ClaimMasks, Fallback, SearchConfig, SearchResult
+from modelcheck.explicit.search.interface import Fallback, SearchConfig, SearchResult
 from modelcheck.explicit.search.thread_pool import ThreadPool, thread_pool
 from modelcheck.explicit.store.memory import Budget
 from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers, max_buffer_capacity
-from modelcheck.explicit.vacuity.hidden_deadlock import MAX_TRACKED_ACTIONS
 from modelcheck.semantics.results.verdict import Reason
 
 _KERNEL_TIME_SLICE_S: Final = 0.1

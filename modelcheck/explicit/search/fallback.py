@@ -76,7 +76,6 @@ class ReferenceFallback:
         """The clauses that no state which was left to this engine has asked."""
         self.raisers: set[str] = set()
         """The claims that raised somewhere."""
-        self.was_asked = False
         self._raised_last: set[str] = set()
         states = self._all_asked(bits.states, bits.more_states, names)
         self._states = [(at, each) for at, each in states if not each.claim.over_steps]
@@ -191,7 +190,6 @@ class ReferenceFallback:
         return said
 
     def _refuse_symmetry(self) -> None:
-        self.was_asked = True
         if self.is_symmetric:
             raise SymmetryUnsound
 
@@ -219,7 +217,6 @@ class ReferenceFallback:
 
     def stuck(self, state: int) -> int:
         """Give what is to be said of a state without a step."""
-        self.was_asked = True
         hits = self.judge_of.of_stuck(self.known(state))
         self.raisers.update(hit.raiser for hit in hits if hit.raiser is not None)
         return sum({_bit_of(hit) for hit in hits})

@@ -8,24 +8,15 @@ from typing import Final, Protocol
 
 from modelcheck.explicit.abi.search_context import SearchField
 from modelcheck.explicit.jit.compiler import Kernel
+from modelcheck.explicit.jit.options import NativeOptions
+from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
+from modelcheck.explicit.options import Options
 from modelcheck.explicit.store.state_store import StateStore
+from modelcheck.ir.module import Module
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 
 NONDETERMINISTIC_STOPS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
 """What may end a search at one time, and not at another."""
-
-
-@dataclass(frozen=True, slots=True)
-class ClaimMasks:
-    """Which bits of `judge` say what; `steps` are those of `judge_step` that are violations.
-
-    The bits `DEADLOCK` and `RAISED` may be among the `violations`, `RAISED` among the `steps`.
-    """
-
-    violations: int = 0
-    outside: int = 0
-    final: int = 0
-    steps: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +84,20 @@ class SearchConfig:
     shared: int = 2048
     patience: float = 0.0
     every_state: bool = False
+
+
+def search_config(
+    module: Module, options: Options, native: NativeOptions, code: CompiledSpec, hiding: int
+) -> SearchConfig:
+    """Return the configuration of a search of `module`; `hiding` is as in `SearchConfig`."""
+    return SearchConfig(
+        actions=len(module.actions),
+        hiding=hiding,
+        limits=options.limits,
+        keep_going=options.keep_going,
+        workers=native.workers,
+        patience=code.patience,
+    )
 
 
 @dataclass(frozen=True, slots=True, eq=False)

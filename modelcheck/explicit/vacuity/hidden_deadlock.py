@@ -20,16 +20,13 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from typing import Final, Generic, TypeVar
 
+from modelcheck.explicit.abi.search_context import MAX_TRACKED_ACTIONS
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.passes.unobserved_actions import unobserved_actions
 from modelcheck.semantics.results.verdict import PropertyResult
 
 _S = TypeVar("_S", bound=Hashable)
-
-MAX_TRACKED_ACTIONS: Final = 64
-"""The actions that can be found to be always possible: the first ones."""
-
 
 CYCLE_SEARCH_LIMIT: Final = 4096
 """How many states, the first ones, are looked at for a way to go on for ever."""

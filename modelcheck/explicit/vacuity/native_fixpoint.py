@@ -9,14 +9,13 @@ from __future__ import annotations
 import ctypes
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.search_context import ACTION, SearchField
+from modelcheck.explicit.abi.search_context import ACTION, MAX_TRACKED_ACTIONS, SearchField
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, declare, define
 from modelcheck.explicit.jit.compiler import OptLevel, compile_module, load_objects
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND, define_find
 from modelcheck.explicit.kernel.state_vector import hash_state, states_differ
-from modelcheck.explicit.vacuity.hidden_deadlock import MAX_TRACKED_ACTIONS
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -7,9 +7,9 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.abi.layout import WORD_BITS
+from modelcheck.explicit.abi.search_context import MAX_TRACKED_ACTIONS
 from modelcheck.explicit.vacuity.hidden_deadlock import (
     CYCLE_SEARCH_LIMIT,
-    MAX_TRACKED_ACTIONS,
     closed_subset,
     has_cycle,
 )

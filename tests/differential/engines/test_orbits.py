@@ -16,10 +16,11 @@ from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.engines.native import explore, explore_and_record
+from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.reference import Options
 from modelcheck.explicit.engines.reference import explore as reference
 from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.liveness.result import LivenessMemo
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
@@ -136,12 +137,11 @@ def test_whole_runs_are_not_looked_for_again_where_every_state_was_visited(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     program, options = program_of("perfect_links", {}, name), Options(keep_going=True)
-    _, past = explore_and_record(program, options, means(is_symmetric=False))
-    _, of_another = explore_and_record(
-        program, Options(properties=frozenset()), means(is_symmetric=False)
-    )
+    memo: LivenessMemo = {}
+    explore(program, Options(properties=frozenset()), means(is_symmetric=False), None, memo)
     expected = explore(program, options, means())
     assert expected.states_for_runs is not None
-    assert explore_and_record(program, options, means(), every_state=of_another)[0] == expected
-    monkeypatch.delattr("modelcheck.explicit.liveness.native.checker.check_liveness_natively")
-    assert explore_and_record(program, options, means(), every_state=past)[0] == expected
+    assert explore(program, options, means(), None, dict(memo)) == expected
+    explore(program, options, means(is_symmetric=False), None, memo)
+    monkeypatch.delattr("modelcheck.explicit.engines.native.check_liveness_natively")
+    assert explore(program, options, means(), None, memo) == expected

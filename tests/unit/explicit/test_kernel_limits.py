@@ -15,10 +15,11 @@ from support.manual_kernels import (
     grid_kernel,
 )
 
+from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.search_context import MOST_ACTIONS, SearchField, Status, WorkerField
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
 from modelcheck.explicit.search.bfs import search
-from modelcheck.explicit.search.interface import ClaimMasks, SearchConfig
+from modelcheck.explicit.search.interface import SearchConfig
 from modelcheck.explicit.store.memory import Budget
 from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers, max_buffer_capacity
 from modelcheck.semantics.results.verdict import Limits, Reason

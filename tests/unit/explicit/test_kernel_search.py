@@ -27,11 +27,12 @@ from support.manual_kernels import (
     words_of,
 )
 
+from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.search_context import DEADLOCK
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
 from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.search.bfs import search
-from modelcheck.explicit.search.interface import ClaimMasks, SearchConfig
+from modelcheck.explicit.search.interface import SearchConfig
 from modelcheck.explicit.store.memory import Budget, Region
 from modelcheck.semantics.results.verdict import Limits, Reason
 

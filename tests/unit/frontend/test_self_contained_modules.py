@@ -7,7 +7,7 @@ from pathlib import Path
 import annotated_types
 import pytest
 
-from modelcheck.frontend.hermeticity import is_closed
+from modelcheck.frontend.hermeticity import is_hermetic
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.span import SourceFile
@@ -52,13 +52,13 @@ class Counter(Spec):
 """
 
 
-def closed(more: str, sizes: str = "LARGEST = 1\n", place: str = "specs/sizes.py") -> bool:
-    texts = {"specs/counter.py": SPEC + more, place: sizes}
+def closed(more: str, sizes: str = "LARGEST = 1\n") -> bool:
+    texts = {"specs/counter.py": SPEC + more, "specs/sizes.py": sizes}
     modules = [
         UserModule(Path(path).stem, SourceFile(path, text), {"__file__": path})
         for path, text in texts.items()
     ]
-    return is_closed(modules, "specs")
+    return is_hermetic(modules)
 
 
 @pytest.mark.parametrize(
@@ -131,11 +131,6 @@ def test_a_module_beside_it_counts() -> None:
     assert not closed("", "import os\nLARGEST = len(os.sep)\n")
 
 
-def test_a_module_counts_only_where_its_name_leads_to_it() -> None:
-    assert closed("", "", "specs/sizes.py")
-    assert not closed("", "", "specs/src/sizes.py")
-
-
 def test_a_name_of_a_function_that_is_given_a_meaning_is_no_longer_known() -> None:
     assert not closed("M: Final = max(2, 1)", "LARGEST = 1\nmax = min\nN = max(1, 2)\n")
 
@@ -143,4 +138,4 @@ def test_a_name_of_a_function_that_is_given_a_meaning_is_no_longer_known() -> No
 @pytest.mark.parametrize("name", ["isis", "paxos", "two_phase_commit", "eager_reliable_broadcast"])
 def test_the_specs_of_the_catalogue_are_closed(name: str) -> None:
     loaded = load_spec_file(ROOT / f"specs/{name}.py", {})
-    assert is_closed(loaded.modules(), str(ROOT / "specs"))
+    assert is_hermetic(loaded.modules())

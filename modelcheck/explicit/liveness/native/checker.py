@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.errors import NeedsReferenceEngine, Unsupported
 from modelcheck.explicit.abi.search_context import SearchField
-from modelcheck.explicit.engines.result_cache import search_config
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, reason_of
 from modelcheck.explicit.liveness.checker import (
@@ -26,7 +25,7 @@ from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.liveness.state_graph import ReferenceStateGraph
 from modelcheck.explicit.search.bfs import search
 from modelcheck.explicit.search.fallback import ReferenceFallback
-from modelcheck.explicit.search.interface import SearchResult
+from modelcheck.explicit.search.interface import SearchResult, search_config
 from modelcheck.explicit.search.thread_pool import thread_pool
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
