@@ -35,108 +35,112 @@ _I16: Final = llvm.integer(ACTION)
 _I32: Final = llvm.integer(32)
 _WORDS: Final = I64.as_pointer()
 TAKEN, _DISABLED, BAILED_OUT = range(3)
-"""What an action's function says of a way to take it; `BAILED_OUT` to the reference engine."""
+"""Status codes of an action's function. `BAILED_OUT` hands the state to the Python engine."""
 
 STEP_CONSTRAINT_FUNCTION: Final = "cuts"
-"""The function that tells which constraints on steps leave one out."""
+"""The function that returns the mask of step constraints that exclude a step."""
 
 _INLINE_THRESHOLD: Final = 260
-"""The instructions of an action that is written into `expand`, its only caller: what is done for
-all steps from a state is then done once.  Longer ones gain little, and take longer to optimise."""
+"""Actions with fewer instructions are inlined into `expand`, their only caller, so that work common
+to all successors is done once. Longer ones gain little and take longer to optimise.
+"""
 
 
 @dataclass(frozen=True, eq=False)
 class ActionEmitter:
-    """The functions of a spec's actions, each written when it is first asked for."""
+    """Emits the function of each action on first use."""
 
     unit: CompilationUnit
     _functions: dict[str, LLVMObject] = field(default_factory=dict[str, LLVMObject])
 
     def write_expand(self) -> None:
-        """Write the function `expand`: see `steps`.
+        """Emit the successor function `expand`; see `entry_points` for its contract.
 
-        Requires: where there are marks, `STEP_CONSTRAINT_FUNCTION` is written.
+        Requires: `STEP_CONSTRAINT_FUNCTION` has been emitted if the layout has an excluded bit.
         """
         unit = self.unit
         functions = [self.function(each) for each in unit.spec.actions]
         signature = llvm.FunctionType(I64, (_WORDS, _WORDS, _I16.as_pointer(), I64))
         function = llvm.Function(unit.module, signature, "expand", apart=True)
-        state, out, numbers, room = function.arguments
-        writer, start = unit.begin(function, SLOW, SLOW)
-        emitter = writer.emitter
+        state, out, action_ids, capacity = function.arguments
+        context, start = unit.begin(function, SLOW, SLOW)
+        emitter = context.emitter
         builder = emitter.builder
         count = emitter.variable(I64)
         choices = alloca_choice_vector(emitter)
         builder.store(emitter.number(0), count)
         full = emitter.block("full")
         fields = load_state(emitter, unit.layout, state)
-        for number, action in enumerate(unit.spec.actions):
+        for action_id, action in enumerate(unit.spec.actions):
 
-            def take(arguments: list[Value], number: int = number) -> None:
-                at = builder.load(count)
-                within = emitter.block("room")
-                builder.cbranch(builder.icmp_signed("<", at, room), within, full)
-                builder.go_to(within)
-                target = builder.gep(out, [builder.mul(at, emitter.number(unit.layout.words))])
-                taken = is_taken(emitter, functions[number], [state, target, choices, *arguments])
+            def emit_step(arguments: list[Value], action_id: int = action_id) -> None:
+                index = builder.load(count)
+                has_capacity = emitter.block("room")
+                builder.cbranch(builder.icmp_signed("<", index, capacity), has_capacity, full)
+                builder.go_to(has_capacity)
+                target = builder.gep(out, [builder.mul(index, emitter.number(unit.layout.words))])
+                taken = is_taken(
+                    emitter, functions[action_id], [state, target, choices, *arguments]
+                )
                 if unit.layout.is_marked:
                     with emitter.where(taken):
                         _mark(emitter, unit, state, target)
-                builder.store(llvm.Constant(_I16, number), builder.gep(numbers, [at]))
-                builder.store(builder.add(at, builder.zext(taken, I64)), count)
+                builder.store(llvm.Constant(_I16, action_id), builder.gep(action_ids, [index]))
+                builder.store(builder.add(index, builder.zext(taken, I64)), count)
 
-            for_each_action_instance(writer, Scope(fields), action, choices, take)
+            for_each_action_instance(context, Scope(fields), action, choices, emit_step)
         builder.ret(builder.load(count))
         builder.go_to(full)
         builder.ret(emitter.number(BUFFER_FULL))
         finalise_function(emitter, start)
 
     def function(self, action: Action) -> LLVMObject:
-        """Give `i32 @action(state, out, choices, argument...)`; see `is_taken`."""
+        """Return `i32 @action(state, out, choices, argument...)`; see `emit_action_call`."""
         if action.name not in self._functions:
             self._functions[action.name] = _written(self.unit, action)
         return self._functions[action.name]
 
 
 def _mark(emitter: FunctionEmitter, unit: CompilationUnit, state: Value, after: Value) -> None:
-    """Mark the state that a step leads to if it is left out; what changes nothing is not."""
+    """Set the successor's excluded bit if a step constraint rejects a non-stuttering step."""
     builder = emitter.builder
-    said = builder.call(unit.module.functions[STEP_CONSTRAINT_FUNCTION], [state, after])
-    emitter.slow_unless(builder.icmp_signed(">=", said, emitter.number(0)))
-    is_cut = builder.icmp_unsigned("!=", said, emitter.number(0))
-    is_step = builder.not_(states_equal(emitter, unit.layout, state, after))
-    set_excluded_if(emitter, unit.layout, builder.and_(is_cut, is_step), after)
+    mask = builder.call(unit.module.functions[STEP_CONSTRAINT_FUNCTION], [state, after])
+    emitter.slow_unless(builder.icmp_signed(">=", mask, emitter.number(0)))
+    is_rejected = builder.icmp_unsigned("!=", mask, emitter.number(0))
+    changes_state = builder.not_(states_equal(emitter, unit.layout, state, after))
+    set_excluded_if(emitter, unit.layout, builder.and_(is_rejected, changes_state), after)
 
 
 def is_taken(emitter: FunctionEmitter, function: LLVMObject, arguments: list[Value]) -> Value:
-    """Write a call of an action's function, and tell whether there is such a step."""
+    """Emit a call of an action's function, and return whether it produced a successor."""
     builder = emitter.builder
     status = builder.call(function, arguments)
-    left = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
-    emitter.slow_unless(builder.not_(left))
+    bailed_out = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
+    emitter.slow_unless(builder.not_(bailed_out))
     return builder.icmp_unsigned("==", status, llvm.Constant(_I32, TAKEN))
 
 
 def for_each_action_instance(
-    writer: LoweringContext,
-    frame: Scope,
+    context: LoweringContext,
+    scope: Scope,
     action: Action,
     choices: Value,
-    take: Callable[[list[Value]], None],
+    emit_step: Callable[[list[Value]], None],
     given: tuple[Value, ...] = (),
 ) -> None:
-    """Write loops over the ways to take an action, whose first parameters are given as numbers."""
+    """Emit loops over an action's arguments and choices; `given` ranks its leading arguments."""
 
-    def take_all(arguments: list[Value]) -> None:
-        for_each_choice_vector(writer.emitter, choices, lambda: take(arguments))
+    def for_all_choices(arguments: list[Value]) -> None:
+        for_each_choice_vector(context.emitter, choices, lambda: emit_step(arguments))
 
-    each = take_all if may_choose(action.function.body) else take
-    for_each_binding(writer, frame, action.function.parameters[len(given) :], each, given)
+    body = for_all_choices if may_choose(action.function.body) else emit_step
+    for_each_binding(context, scope, action.function.parameters[len(given) :], body, given)
 
 
 def _written(unit: CompilationUnit, action: Action) -> LLVMObject:
     body = action.function
-    if may_choose(body.body) and not unit.is_thorough:  # which looks at all there is anyway
+    # an unpruned run evaluates everything anyway
+    if may_choose(body.body) and not unit.is_thorough:
         body = hoist_guards(body)
     parameters = body.parameters
     function = llvm.Function(
@@ -147,17 +151,17 @@ def _written(unit: CompilationUnit, action: Action) -> LLVMObject:
         is_internal=True,
         apart=True,
     )
-    state, out, choices, *numbers = function.arguments
-    writer, start = unit.begin(function, BAILED_OUT, _DISABLED, choices)
-    emitter = writer.emitter
+    state, out, choices, *ranks = function.arguments
+    context, start = unit.begin(function, BAILED_OUT, _DISABLED, choices)
+    emitter = context.emitter
     fields = load_state(emitter, unit.layout, state)
     arguments = {
-        parameter.name: unrank(emitter, number, parameter.type)
-        for parameter, number in zip(parameters, numbers, strict=True)
+        parameter.name: unrank(emitter, argument_rank, parameter.type)
+        for parameter, argument_rank in zip(parameters, ranks, strict=True)
     }
     done = emitter.block("done")
-    frame = Scope(fields, locals=allocate_locals(emitter, body, arguments), leave=done)
-    emit_body(writer, body.body, frame)
+    scope = Scope(fields, locals=allocate_locals(emitter, body, arguments), leave=done)
+    emit_body(context, body.body, scope)
     emitter.go_on_in(done)
     store_state(emitter, unit.layout, fields, out)
     emitter.builder.ret(llvm.Constant(_I32, TAKEN))

@@ -1,6 +1,6 @@
 """Encode claim instances (claim id and arguments) as a table that native code reads.
 
-An entry has the number of a claim, and then the words of each value.
+An entry is a claim's index followed by the 64-bit words of each argument.
 """
 
 from __future__ import annotations
@@ -27,48 +27,51 @@ _MASK: Final = (1 << _WORD) - 1
 
 @dataclass(frozen=True)
 class TableLocation:
-    """Where a list is, among some numbers."""
+    """Where a context struct of 64-bit words stores a claim table."""
 
     place: int
-    """The place of its address."""
+    """The index of the field with the table's address."""
     count: int
-    """The place of the number of its entries."""
+    """The index of the field with the number of entries."""
     size: int
-    """How many numbers an entry has."""
+    """The number of words per entry."""
 
 
 def entry_words(claims: Iterable[Claim]) -> int:
-    """Give how many numbers an entry has in a list of these claims.
+    """Return the number of words per entry in a table of these claims.
 
-    Raises: `Unsupported` when a parameter has no bits.
+    Raises: `Unsupported` if a parameter's type has no bit encoding.
     """
     parameters = (each.function.parameters for each in claims)
-    return 1 + max((sum(_words(one.type) for one in each) for each in parameters), default=0)
+    return 1 + max(
+        (sum(_words(parameter.type) for parameter in each) for each in parameters), default=0
+    )
 
 
-def encode_entry(number: int, claim: Claim, given: Sequence[values.Value], size: int) -> list[int]:
-    """Give the entry of a claim, by its number, for the values of its parameters.
+def encode_entry(
+    claim_index: int, claim: Claim, arguments: Sequence[values.Value], size: int
+) -> list[int]:
+    """Return the entry for a claim and its arguments, zero-padded to `size` words.
 
-    It is filled up to `size`.
-    Raises: `Unsupported` when a value has no bits.
+    Raises: `Unsupported` if an argument has no bit encoding.
     """
-    pairs = zip(given, claim.function.parameters, strict=True)
+    pairs = zip(arguments, claim.function.parameters, strict=True)
     words = [word for value, each in pairs for word in _words_of(value, each.type)]
-    return [number, *words, *[0] * (size - 1 - len(words))]
+    return [claim_index, *words, *[0] * (size - 1 - len(words))]
 
 
 def emit_decode_argument(
     emitter: FunctionEmitter, words: Iterator[Value], type_: Type
 ) -> TypedValue:
-    """Write how the next of these words become a value."""
-    own = islice(words, _words(type_))
+    """Emit code that decodes one argument, consuming its words from `words`."""
+    argument_words = islice(words, _words(type_))
     if isinstance(type_, IntType):
-        return TypedValue(type_, tuple(own))
+        return TypedValue(type_, tuple(argument_words))
     width = max(1, checked_width(type_))
-    packed = emitter.resized(next(own), width)
-    for place, word in enumerate(own, 1):
-        moved = shifted_left(emitter, emitter.resized(word, width), emitter.number(place * _WORD))
-        packed = emitter.builder.or_(packed, moved)
+    packed = emitter.resized(next(argument_words), width)
+    for index, word in enumerate(argument_words, 1):
+        shifted = shifted_left(emitter, emitter.resized(word, width), emitter.number(index * _WORD))
+        packed = emitter.builder.or_(packed, shifted)
     return unpack(emitter, packed, type_)
 
 
@@ -79,10 +82,10 @@ def _words(type_: Type) -> int:
 def _words_of(value: values.Value, type_: Type) -> Iterator[int]:
     if isinstance(type_, IntType):
         if not (isinstance(value, int) and is_word(value)):
-            message = f"{value} goes beyond the numbers of compiled code, which have 64 bits"
+            message = f"{value} does not fit in the 64-bit integers of compiled code"
             raise Unsupported(message)
         yield value & _MASK
         return
     packed = pack(value, type_)
-    for place in range(_words(type_)):
-        yield packed >> place * _WORD & _MASK
+    for index in range(_words(type_)):
+        yield packed >> index * _WORD & _MASK

@@ -34,14 +34,14 @@ from modelcheck.ir.module import Claim, Refinement
 from modelcheck.passes.coverage_instrumentation import InstrumentedClaims
 
 BAILOUT_BIT: Final = 63
-"""The bit that leaves a state to the reference engine."""
+"""The result bit that hands a state to the Python engine."""
 
 _WORDS: Final = I64.as_pointer()
 
 
 @dataclass(frozen=True, eq=False)
 class ClaimEmitter:
-    """Writes functions that judge states and steps, with the actions that claims ask about."""
+    """Emits the functions that evaluate claims on states and steps."""
 
     actions: ActionEmitter
     marks: InstrumentedClaims
@@ -50,39 +50,42 @@ class ClaimEmitter:
         self,
         name: str,
         claims: Sequence[CheckedItem],
-        more: Sequence[CheckedItem] = (),
+        overflow: Sequence[CheckedItem] = (),
         *,
         over_steps: bool,
         first: int = 0,
     ) -> None:
-        """Write the function `name`, which gives a bit for each claim, from the `first` on.
+        """Emit the function `name`, which returns one bit per claim, starting at bit `first`.
 
-        Those that are `more` share one.
+        The claims in `overflow` all share `SHARED_BIT`.
         """
         unit = self.actions.unit
         signature = llvm.FunctionType(I64, (_WORDS, _WORDS) if over_steps else (_WORDS,))
         function = llvm.Function(unit.module, signature, name)
-        writer, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
-        emitter = writer.emitter
+        context, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
+        emitter = context.emitter
         builder = emitter.builder
         mask = emitter.variable(I64)
         builder.store(emitter.number(0), mask)
         states = function.arguments
         before = load_state(emitter, unit.layout, states[0]) if over_steps else None
-        frame = Scope(load_state(emitter, unit.layout, states[-1]), before)
-        writer = replace(writer, ask=partial(_emit_action_predicate, self.actions, states))
-        for number, claim in (*enumerate(claims, first), *((SHARED_BIT, each) for each in more)):
+        scope = Scope(load_state(emitter, unit.layout, states[-1]), before)
+        context = replace(context, ask=partial(_emit_action_predicate, self.actions, states))
+        for bit_index, claim in (
+            *enumerate(claims, first),
+            *((SHARED_BIT, each) for each in overflow),
+        ):
             if isinstance(claim, Refinement):
-                self._write_mapped(emitter, claim, number, mask, states)
+                self._write_mapped(emitter, claim, bit_index, mask, states)
                 continue
             if claim.over_steps and not over_steps:
-                left_out = is_excluded(emitter, unit.layout, states[0])
-                bit = builder.shl(builder.zext(left_out, I64), emitter.number(number))
+                excluded = is_excluded(emitter, unit.layout, states[0])
+                bit = builder.shl(builder.zext(excluded, I64), emitter.number(bit_index))
                 builder.store(builder.or_(builder.load(mask), bit), mask)
                 continue
-            has_marks = bool(self.marks.of(claim.name))
-            written = self.marks.claim(claim) if has_marks else claim
-            _write_bit(writer, written, number, mask, frame)
+            has_probes = bool(self.marks.of(claim.name))
+            instrumented = self.marks.claim(claim) if has_probes else claim
+            _write_bit(context, instrumented, bit_index, mask, scope)
             flush_probes(emitter, unit.module)
         builder.ret(builder.load(mask))
         finalise_function(emitter, start)
@@ -91,108 +94,112 @@ class ClaimEmitter:
         self,
         emitter: FunctionEmitter,
         refinement: Refinement,
-        number: int,
+        index: int,
         mask: Value,
         step: list[Value],
     ) -> None:
-        """Write what sets the bit of a refinement in the mask, where a step breaks it."""
+        """Emit code that sets the refinement's bit in `mask` if the step violates it."""
         unit, builder = self.actions.unit, emitter.builder
-        marks = {
-            action: number
-            for number, (name, action) in enumerate(
+        probes = {
+            action: index
+            for index, (name, action) in enumerate(
                 abstract_actions(unit.spec), len(self.marks.clauses)
             )
             if name == refinement.name
         }
 
-        def note(answer: int) -> None:
-            bits = 1 << number if answer == NO else 1 << RAISED | 1 << UNMATCHED
+        def record_outcome(outcome: int) -> None:
+            bits = 1 << index if outcome == NO else 1 << RAISED | 1 << UNMATCHED
             builder.store(builder.or_(builder.load(mask), emitter.number(bits)), mask)
 
-        emit_refinement(unit, refinement, marks).write(emitter, step, note)
+        emit_refinement(unit, refinement, probes).write(emitter, step, record_outcome)
 
     def write_listed(
-        self, name: str, claims: Sequence[Claim], listed: TableLocation, *, over_steps: bool
+        self, name: str, claims: Sequence[Claim], table: TableLocation, *, over_steps: bool
     ) -> None:
-        """Write the function `name`, which gives a bit for each claim of a list that it is given.
+        """Emit the function `name`, which returns one bit per entry of a run-time claim table.
 
-        Its parameters are the numbers that have the list, and one or two states.
+        Its parameters are the context struct that holds the table, and one or two states.
         """
         unit = self.actions.unit
         signature = llvm.FunctionType(I64, (_WORDS,) * (3 if over_steps else 2))
         function = llvm.Function(unit.module, signature, name)
-        writer, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
-        emitter, (numbers, *states) = writer.emitter, function.arguments
+        context, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
+        emitter, (struct, *states) = context.emitter, function.arguments
         builder, mask = emitter.builder, emitter.variable(I64)
         builder.store(emitter.number(0), mask)
         fields = [load_state(emitter, unit.layout, each) for each in states]
-        frame = Scope(fields[-1], fields[0] if over_steps else None)
-        writer = replace(writer, ask=partial(_emit_action_predicate, self.actions, states))
+        scope = Scope(fields[-1], fields[0] if over_steps else None)
+        context = replace(context, ask=partial(_emit_action_predicate, self.actions, states))
 
-        def at(address: Value, place: Value) -> Value:
-            return builder.load(builder.gep(address, [place]))
+        def load_word(address: Value, index: Value) -> Value:
+            return builder.load(builder.gep(address, [index]))
 
-        entries = builder.inttoptr(at(numbers, emitter.number(listed.place)), _WORDS)
+        entries = builder.inttoptr(load_word(struct, emitter.number(table.place)), _WORDS)
 
-        def look(number: Value) -> None:
-            begin = builder.mul(number, emitter.number(listed.size))
-            kind = at(entries, begin)
-            for place, claim in enumerate(claims):
-                with emitter.where(builder.icmp_unsigned("==", kind, emitter.number(place))):
-                    words = map(emitter.number, range(1, listed.size))
-                    given = (at(entries, builder.add(begin, each)) for each in words)
+        def evaluate_entry(entry_index: Value) -> None:
+            offset = builder.mul(entry_index, emitter.number(table.size))
+            claim_index = load_word(entries, offset)
+            for index, claim in enumerate(claims):
+                with emitter.where(builder.icmp_unsigned("==", claim_index, emitter.number(index))):
+                    words = map(emitter.number, range(1, table.size))
+                    argument_words = (
+                        load_word(entries, builder.add(offset, each)) for each in words
+                    )
                     types = (each.type for each in claim.function.parameters)
-                    arguments = [emit_decode_argument(emitter, given, each) for each in types]
-                    held = _emit_claim(writer, claim, arguments, frame)
-                    with emitter.where(held):
-                        bit = builder.shl(emitter.number(1), number)
+                    arguments = [
+                        emit_decode_argument(emitter, argument_words, each) for each in types
+                    ]
+                    holds = _emit_claim(context, claim, arguments, scope)
+                    with emitter.where(holds):
+                        bit = builder.shl(emitter.number(1), entry_index)
                         builder.store(builder.or_(builder.load(mask), bit), mask)
 
-        emitter.count_up(at(numbers, emitter.number(listed.count)), look)
+        emitter.count_up(load_word(struct, emitter.number(table.count)), evaluate_entry)
         builder.ret(builder.load(mask))
         finalise_function(emitter, start)
 
 
 def _write_bit(
-    writer: LoweringContext, claim: Claim, number: int, mask: Value, frame: Scope
+    context: LoweringContext, claim: Claim, index: int, mask: Value, scope: Scope
 ) -> None:
-    """Write what sets the bit of a claim in the mask, for whichever binding that is so."""
-    emitter = writer.emitter
+    """Emit code that sets the claim's bit if some binding violates it, or reaches a goal."""
+    emitter = context.emitter
     builder = emitter.builder
     done = emitter.block("judged")
 
-    def look(given: list[Value]) -> None:
-        pairs = zip(given, claim.function.parameters, strict=True)
-        arguments = [unrank(emitter, number, each.type) for number, each in pairs]
-        held = _emit_claim(writer, claim, arguments, frame)
-        speaks = held if claim.kind.is_reachability_goal else builder.not_(held)
-        with emitter.where(speaks):
-            bit = emitter.number(1 << number)
+    def check_binding(ranks: list[Value]) -> None:
+        pairs = zip(ranks, claim.function.parameters, strict=True)
+        arguments = [unrank(emitter, index, each.type) for index, each in pairs]
+        holds = _emit_claim(context, claim, arguments, scope)
+        sets_bit = holds if claim.kind.is_reachability_goal else builder.not_(holds)
+        with emitter.where(sets_bit):
+            bit = emitter.number(1 << index)
             builder.store(builder.or_(builder.load(mask), bit), mask)
-            if not writer.is_thorough:
+            if not context.is_thorough:
                 emitter.leave(done)
 
-    for_each_binding(writer, frame, claim.function.parameters, look)
+    for_each_binding(context, scope, claim.function.parameters, check_binding)
     emitter.go_on_in(done)
 
 
 def _emit_claim(
-    writer: LoweringContext, claim: Claim, given: list[TypedValue], frame: Scope
+    context: LoweringContext, claim: Claim, argument_values: list[TypedValue], scope: Scope
 ) -> Value:
-    """Write a claim for these arguments, and give whether it is true."""
-    emitter, function = writer.emitter, claim.function
+    """Emit the claim's body for these arguments, and return its truth value."""
+    emitter, function = context.emitter, claim.function
     names = (each.name for each in function.parameters)
-    arguments = dict(zip(names, given, strict=True))
+    arguments = dict(zip(names, argument_values, strict=True))
     done = emitter.block("claimed")
     returned = alloca_value(emitter, function.result) if function.result is not None else None
     inner = Scope(
-        frame.fields,
-        frame.before,
+        scope.fields,
+        scope.before,
         locals=allocate_locals(emitter, function, arguments),
         returned=returned,
         leave=done,
     )
-    emit_body(writer, function.body, inner)
+    emit_body(context, function.body, inner)
     emitter.go_on_in(done)
     if returned is None:
         raise Unsupported(claim)
@@ -202,52 +209,55 @@ def _emit_claim(
 def _emit_action_predicate(
     actions: ActionEmitter,
     states: list[Value],
-    writer: LoweringContext,
-    asked: Happened | Possible,
-    frame: Scope,
+    context: LoweringContext,
+    predicate: Happened | Possible,
+    scope: Scope,
 ) -> Value:
-    """Write whether an action leads from the state before to this one, or from here on.
+    """Emit `happened(action)` or `possible(action)`, and return its truth value.
 
-    `states` are the addresses of these; a claim that is not about steps has one.
+    `states` holds the addresses of the pre- and post-state, or of one state for a state claim.
     """
-    emitter, unit = writer.emitter, actions.unit
+    emitter, unit = context.emitter, actions.unit
     builder = emitter.builder
-    if asked.action is None:
+    if predicate.action is None:
         return emitter.true()
-    action = unit.spec.action(asked.action)
-    goes_on = isinstance(asked, Possible)
-    # A helper that is called on `old(self)` asks what is possible before the step.
-    here = states[0] if frame.fields is frame.before else states[-1]
-    begin, end = (here, here) if goes_on else (states[0], states[-1])
-    fields = frame.fields if goes_on else frame.before
+    action = unit.spec.action(predicate.action)
+    tests_enabled = isinstance(predicate, Possible)
+    # In a helper called on `old(self)`, enabledness refers to the pre-state.
+    current = states[0] if scope.fields is scope.before else states[-1]
+    source, target = (current, current) if tests_enabled else (states[0], states[-1])
+    fields = scope.fields if tests_enabled else scope.before
     if fields is None:
-        raise Unsupported(asked)
+        raise Unsupported(predicate)
     function = actions.function(action)
     out = alloca_words(emitter, unit.layout.words)
     choices = alloca_choice_vector(emitter)
-    found, done = emitter.variable(I1), emitter.block("asked")
-    builder.store(emitter.false(), found)
+    result, done = emitter.variable(I1), emitter.block("asked")
+    builder.store(emitter.false(), result)
 
-    def take(arguments: list[Value]) -> None:
-        with emitter.where(is_taken(emitter, function, [begin, out, choices, *arguments])):
-            same = states_equal(emitter, unit.layout, out, end)
-            with emitter.where(builder.not_(same) if goes_on else same):
-                builder.store(emitter.true(), found)
+    def try_step(arguments: list[Value]) -> None:
+        with emitter.where(is_taken(emitter, function, [source, out, choices, *arguments])):
+            same = states_equal(emitter, unit.layout, out, target)
+            with emitter.where(builder.not_(same) if tests_enabled else same):
+                builder.store(emitter.true(), result)
                 if not unit.is_thorough:
                     emitter.leave(done)
 
-    def bind(inner: Scope, numbers: tuple[Value, ...]) -> None:
-        """Write what is done for the values that are given, and all others of the rest."""
-        at = len(numbers)
-        if at == len(asked.arguments):
-            for_each_action_instance(writer, inner, action, choices, take, numbers)
+    def bind(inner: Scope, ranks: tuple[Value, ...]) -> None:
+        """Bind the explicit arguments, then loop over the remaining parameters."""
+        position = len(ranks)
+        if position == len(predicate.arguments):
+            for_each_action_instance(context, inner, action, choices, try_step, ranks)
             return
-        parameter, given = action.function.parameters[at], writer.value(asked.arguments[at], frame)
-        fits, value = try_convert(emitter, given, parameter.type)
+        parameter, argument = (
+            action.function.parameters[position],
+            context.value(predicate.arguments[position], scope),
+        )
+        fits, value = try_convert(emitter, argument, parameter.type)
         with emitter.where(fits):
             named = inner.binding({parameter.name: value})
-            bind(named, (*numbers, rank(emitter, value)))
+            bind(named, (*ranks, rank(emitter, value)))
 
     bind(Scope(fields), ())
     emitter.go_on_in(done)
-    return builder.load(found)
+    return builder.load(result)

@@ -14,10 +14,10 @@ from modelcheck.ir.module import Module
 
 @dataclass(frozen=True, eq=False)
 class CompilationUnit:
-    """A spec, how its states are laid out, and the module that its functions are written into.
+    """A spec, its state layout and the LLVM module that receives its functions.
 
-    `is_thorough` as in `writer.Writer`.  The `prefix` of its functions tells those of an abstract
-    spec from others.
+    See `LoweringContext` for `is_thorough`. `prefix` keeps the symbols of an abstract spec apart
+    from those of the spec that refines it.
     """
 
     spec: Module
@@ -27,26 +27,26 @@ class CompilationUnit:
     prefix: str = ""
 
     def begin(
-        self, function: LLVMObject, left: int, disabled: int, choices: Value = None
+        self, function: LLVMObject, bailout_status: int, disabled_status: int, choices: Value = None
     ) -> tuple[LoweringContext, Block]:
-        """Give what writes a function, and the block of its body, which follows the entry.
+        """Create a function's standard blocks; return its lowering context and first body block.
 
-        It gives `left` where it leaves a state to the reference engine, and `disabled` where a
-        guard is false.
+        The function returns `bailout_status` when it hands the state to the Python engine, and
+        `disabled_status` when a guard is false.
         """
         entry = function.block("entry")
         start = function.block("start")
-        slow = function.block("slow")
-        off = function.block("disabled")
+        bailout_block = function.block("slow")
+        disabled_block = function.block("disabled")
         result = function.signature.result
-        llvm.IRBuilder(slow).ret(llvm.Constant(result, left))
-        llvm.IRBuilder(off).ret(llvm.Constant(result, disabled))
-        emitter = FunctionEmitter(llvm.IRBuilder(start), entry, slow, off)
+        llvm.IRBuilder(bailout_block).ret(llvm.Constant(result, bailout_status))
+        llvm.IRBuilder(disabled_block).ret(llvm.Constant(result, disabled_status))
+        emitter = FunctionEmitter(llvm.IRBuilder(start), entry, bailout_block, disabled_block)
         return LoweringContext(emitter, expressions.emit_expr, choices, self.is_thorough), start
 
 
 def finalise_function(emitter: FunctionEmitter, start: Block) -> None:
-    """Join the entry, which has the variables, to the body, and end unreached blocks."""
+    """Branch from the entry block (the allocas) to the body, and terminate unreachable blocks."""
     function = emitter.builder.function
     llvm.IRBuilder(emitter.entry).branch(start)
     for block in function.blocks:

@@ -1,9 +1,8 @@
 """Emit updates of the clause-coverage bitmap used for vacuity detection.
 
-    [n x i64] @unasked    a bit for each mark; it is cleared when the mark is come by
-
-A claim gathers its marks in numbers of its own, and writes to what others read only where one is
-new: mostly in a few states.
+The global `[n x i64] @unasked` has one bit per probe, which is cleared when the probe is hit. A
+claim accumulates its hits in local words and writes to the shared bitmap only for a first hit,
+which is rare.
 """
 
 from __future__ import annotations
@@ -21,42 +20,42 @@ _WORD: Final = 64
 
 
 def declare_coverage_bitmap(module: LLVMObject, count: int) -> None:
-    """Add the bits of so many marks to a module, all of them set."""
+    """Add the bitmap for `count` probes to a module, with every bit set."""
     words = bitmap_words(count)
-    kind = llvm.array(I64, words)
-    left = (1 << count) - 1
+    array_type = llvm.array(I64, words)
+    all_set = (1 << count) - 1
     module.share(
-        COVERAGE_SYMBOL, kind, [left >> _WORD * n & (1 << _WORD) - 1 for n in range(words)]
+        COVERAGE_SYMBOL, array_type, [all_set >> _WORD * n & (1 << _WORD) - 1 for n in range(words)]
     )
 
 
-def any_uncovered(emitter: FunctionEmitter, module: LLVMObject, numbers: Iterable[int]) -> Value:
-    """Tell whether some of the marks were not come by."""
-    builder, found = emitter.builder, emitter.number(0)
-    for word, bits in _by_word(numbers).items():
-        left = builder.load_atomic(_address(emitter, module, word), "monotonic", _WORD // 8)
-        found = builder.or_(found, builder.and_(left, emitter.number(bits)))
-    return builder.icmp_unsigned("!=", found, emitter.number(0))
+def any_uncovered(emitter: FunctionEmitter, module: LLVMObject, probes: Iterable[int]) -> Value:
+    """Emit a test of whether any of these probes has not been hit yet."""
+    builder, uncovered = emitter.builder, emitter.number(0)
+    for word, bits in _by_word(probes).items():
+        pending = builder.load_atomic(_address(emitter, module, word), "monotonic", _WORD // 8)
+        uncovered = builder.or_(uncovered, builder.and_(pending, emitter.number(bits)))
+    return builder.icmp_unsigned("!=", uncovered, emitter.number(0))
 
 
 def flush_probes(emitter: FunctionEmitter, module: LLVMObject) -> None:
-    """Clear the bits of the marks that were come by since this was last written."""
+    """Emit code that clears the bits of the probes hit since the last flush."""
     builder, zero = emitter.builder, emitter.number(0)
-    for word, gathered in emitter.marks.items():
+    for word, accumulator in emitter.marks.items():
         address = _address(emitter, module, word)
-        passed = builder.load(gathered)
-        left = builder.load_atomic(address, "monotonic", _WORD // 8)
-        with emitter.where(builder.icmp_unsigned("!=", builder.and_(left, passed), zero)):
-            builder.atomic_rmw("and", address, builder.not_(passed), "monotonic")
+        hits = builder.load(accumulator)
+        pending = builder.load_atomic(address, "monotonic", _WORD // 8)
+        with emitter.where(builder.icmp_unsigned("!=", builder.and_(pending, hits), zero)):
+            builder.atomic_rmw("and", address, builder.not_(hits), "monotonic")
     emitter.marks.clear()
 
 
-def record_probe(emitter: FunctionEmitter, module: LLVMObject, number: int) -> None:
-    """Clear the bit of one mark."""
-    word, bit = divmod(number, _WORD)
-    with emitter.where(any_uncovered(emitter, module, [number])):
-        left = emitter.number(~(1 << bit) & (1 << _WORD) - 1)
-        emitter.builder.atomic_rmw("and", _address(emitter, module, word), left, "monotonic")
+def record_probe(emitter: FunctionEmitter, module: LLVMObject, probe: int) -> None:
+    """Emit code that clears one probe's bit."""
+    word, bit = divmod(probe, _WORD)
+    with emitter.where(any_uncovered(emitter, module, [probe])):
+        keep_mask = emitter.number(~(1 << bit) & (1 << _WORD) - 1)
+        emitter.builder.atomic_rmw("and", _address(emitter, module, word), keep_mask, "monotonic")
 
 
 def _address(emitter: FunctionEmitter, module: LLVMObject, word: int) -> Value:
@@ -65,9 +64,9 @@ def _address(emitter: FunctionEmitter, module: LLVMObject, word: int) -> Value:
     )
 
 
-def _by_word(numbers: Iterable[int]) -> dict[int, int]:
-    found: dict[int, int] = {}
-    for number in numbers:
-        word, bit = divmod(number, _WORD)
-        found[word] = found.get(word, 0) | 1 << bit
-    return found
+def _by_word(probes: Iterable[int]) -> dict[int, int]:
+    masks: dict[int, int] = {}
+    for probe in probes:
+        word, bit = divmod(probe, _WORD)
+        masks[word] = masks.get(word, 0) | 1 << bit
+    return masks

@@ -1,15 +1,14 @@
 """Compile a spec to LLVM modules: successor function, claims, `@init`, LTL atoms.
 
-These are two modules: a twin, or a spec whose actions were changed, mostly has the same claims.
+Actions and claims are separate modules, because variants and mutants mostly share their claims.
 
-    i64 @expand(i64* state, i64* out, i16* actions, i64 room)
+    i64 @expand(i64* state, i64* out, i16* actions, i64 capacity)
     i64 @judge(i64* state)
     i64 @judge_step(i64* before, i64* after)
 
-`expand` writes the successors of a state, a layout's words each, and the numbers of their
-actions, and gives their count; -1 where `room` is too small, -2 where the state must be left
-to the reference engine.  `judge` gives a bit per claim, as `ClaimEmitter` says; bit 63 leaves the
-state to the reference engine.
+`expand` writes the packed successors of a state and their action ids, and returns their count:
+-1 if `capacity` is too small, -2 if the Python engine must expand the state.  `judge` returns one
+bit per claim (see `ClaimEmitter`); bit 63 hands the state to the Python engine.
 """
 
 from __future__ import annotations
@@ -35,22 +34,22 @@ from modelcheck.passes.coverage_instrumentation import instrument_claims
 
 
 def compile_actions(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
-    """Give `expand`; `is_thorough` as in `writer.Writer`.
+    """Return a module with `expand`; see `LoweringContext` for `is_thorough`.
 
-    Raises: `Unsupported` when something of it has no bits.
+    Raises: `Unsupported` if an action cannot be compiled.
     """
     actions = _new_action_emitter(spec, assign_claim_bits(spec), is_thorough=is_thorough)
     if actions.unit.layout.is_marked:
-        bounds = [each for each in spec.of_kind(ClaimKind.CONSTRAINT) if each.over_steps]
+        step_constraints = [each for each in spec.of_kind(ClaimKind.CONSTRAINT) if each.over_steps]
         ClaimEmitter(actions, instrument_claims(spec)).write_judge(
-            STEP_CONSTRAINT_FUNCTION, bounds, over_steps=True
+            STEP_CONSTRAINT_FUNCTION, step_constraints, over_steps=True
         )
     actions.write_expand()
     return actions.unit.module
 
 
 def compile_claims(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
-    """Give `judge`, and `judge_step` if steps are asked something, as `compile_actions` does."""
+    """Return a module with `judge`, and with `judge_step` if any claim is about steps."""
     bits = assign_claim_bits(spec)
     claims = ClaimEmitter(
         _new_action_emitter(spec, bits, is_thorough=is_thorough), instrument_claims(spec)
@@ -64,15 +63,14 @@ def compile_claims(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
 
 
 def compile_init(spec: Module) -> LLVMObject:
-    """Give a function that makes the initial states, one after the other.
+    """Return a module with `i64 @begin(i64* choices, i64* out, i64 capacity, i64 tries)`.
 
-        i64 @begin(i64* choices, i64* out, i64 room, i64 tries)
+    `begin` enumerates the initial states and can be resumed: `choices`, initially zero, records its
+    progress and the choices of the last run of `@init` (see `abi.choice_vector`). It writes at most
+    `capacity` packed states and returns their count, after at most `tries` runs. It returns -2 if
+    the last run must be repeated by the Python engine, and must not be called again then.
 
-    `choices`, which begin with zeros, say how far it has come, and which options the last run of
-    `@init` took: see `choices`.  It writes no more than `room` states, a layout's words each, and
-    gives their count; after so many `tries` it comes back with those that it has, after -2 it is
-    not to be called again: the last run is left to the reference engine.
-    Raises: `Unsupported` when something of `@init` has no bits.
+    Raises: `Unsupported` if `@init` cannot be compiled.
     """
     unit = _new_action_emitter(spec, assign_claim_bits(spec)).unit
     emit_init_enumerator(unit)
@@ -81,53 +79,53 @@ def compile_init(spec: Module) -> LLVMObject:
 
 @dataclass(frozen=True)
 class LivenessPredicates:
-    """What is asked of the moments of runs: see `compile_liveness_predicates`."""
+    """The fairness predicates and LTL atoms to compile; see `compile_liveness_predicates`."""
 
     rousing: tuple[Claim, ...]
     steps: tuple[Claim, ...]
-    """The first are about what the claims of `rousing` are about."""
+    """The fair steps. The leading ones correspond to the entries of `enabled`."""
     steps_listed: TableLocation
     still: tuple[Claim, ...]
     moved: tuple[Claim, ...]
     conditions_listed: TableLocation
 
 
-def compile_liveness_predicates(spec: Module, asked: LivenessPredicates) -> LLVMObject:
-    """Give functions that judge moments, and tell what runs are fair to.
+def compile_liveness_predicates(spec: Module, predicates: LivenessPredicates) -> LLVMObject:
+    """Return a module that evaluates fairness predicates and LTL atoms, one bit each.
 
-        i64 @rouses(i64* state)                a bit for each claim of `rousing`
-        i64 @stirred(i64* before, i64* after)  the same of the other `steps`, for any parameters
-        i64 @taken(i64* web, i64* before, i64* after)
-                                               a bit for each of `steps` that the web lists
-        i64 @still(i64* web, i64* state)       the same of conditions where no step led there
-        i64 @moved(i64* web, i64* before, i64* after)
-                                               and after a step
+        i64 @rouses(i64* state)                which fairness constraints are enabled
+        i64 @stirred(i64* before, i64* after)  which other `steps` are taken, with any arguments
+        i64 @taken(i64* ctx, i64* before, i64* after)
+                                               which entries of the step table are taken
+        i64 @still(i64* ctx, i64* state)       the atoms at an initial or stuttering position
+        i64 @moved(i64* ctx, i64* before, i64* after)
+                                               the atoms after a step
 
-    Raises: `Unsupported` when something of them has no bits.
+    Raises: `Unsupported` if a predicate cannot be compiled.
     """
     actions = _new_action_emitter(spec, assign_claim_bits(spec))
-    claims, first = ClaimEmitter(actions, instrument_claims(spec)), len(asked.rousing)
-    claims.write_judge("rouses", asked.rousing, over_steps=False)
-    claims.write_judge("stirred", asked.steps[first:], over_steps=True, first=first)
-    claims.write_listed("taken", asked.steps, asked.steps_listed, over_steps=True)
-    claims.write_listed("still", asked.still, asked.conditions_listed, over_steps=False)
-    claims.write_listed("moved", asked.moved, asked.conditions_listed, over_steps=True)
+    claims, first = ClaimEmitter(actions, instrument_claims(spec)), len(predicates.rousing)
+    claims.write_judge("rouses", predicates.rousing, over_steps=False)
+    claims.write_judge("stirred", predicates.steps[first:], over_steps=True, first=first)
+    claims.write_listed("taken", predicates.steps, predicates.steps_listed, over_steps=True)
+    claims.write_listed("still", predicates.still, predicates.conditions_listed, over_steps=False)
+    claims.write_listed("moved", predicates.moved, predicates.conditions_listed, over_steps=True)
     return actions.unit.module
 
 
 def _new_action_emitter(
     spec: Module, bits: ClaimBits, *, is_thorough: bool = False
 ) -> ActionEmitter:
-    """Give what writes the actions of a spec, and nothing written yet."""
+    """Return an emitter with an empty module, after checking the limits on claims and actions."""
     layout = layout_of(spec)
-    for things, most, what in (
+    for items, limit, description in (
         (bits.states, MAX_CLAIM_BITS, "covers, finals and constraints"),
         (bits.steps, MAX_CLAIM_BITS, "covers and constraints about steps"),
         (spec.actions, MOST_ACTIONS, "actions"),
     ):
-        if len(things) > most:
-            message = f"it has {len(things):,} {what}, and {most:,} are the most"
-            unsupported = Unsupported(message, "ask for some of them at a time, by `--property`")
-            unsupported.at(things[most].function.span)
+        if len(items) > limit:
+            message = f"it has {len(items):,} {description}, and the limit is {limit:,}"
+            unsupported = Unsupported(message, "check a few at a time with `--property`")
+            unsupported.at(items[limit].function.span)
             raise unsupported
     return ActionEmitter(CompilationUnit(spec, layout, llvm.Module("spec"), is_thorough))

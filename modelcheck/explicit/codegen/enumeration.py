@@ -28,73 +28,72 @@ from modelcheck.ir.types import IterableType, ListType, SetType
 
 
 def for_each_binding(
-    writer: LoweringContext,
-    frame: Scope,
+    context: LoweringContext,
+    scope: Scope,
     parameters: tuple[Parameter, ...],
     body: Callable[[list[Value]], None],
     given: tuple[Value, ...] = (),
 ) -> None:
-    """Write the loops over the values of parameters, `body` given their numbers."""
+    """Emit nested loops over the parameters' values; `body` receives their ranks."""
     if not parameters:
         body(list(given))
         return
-    emitter = writer.emitter
+    emitter = context.emitter
     first, *rest = parameters
 
-    def bind(value: TypedValue, number: Value) -> None:
-        inner = frame.binding({first.name: value})
-        for_each_binding(writer, inner, tuple(rest), body, (*given, number))
+    def bind(value: TypedValue, value_rank: Value) -> None:
+        inner = scope.binding({first.name: value})
+        for_each_binding(context, inner, tuple(rest), body, (*given, value_rank))
 
     if first.domain is None:
         size = emitter.number(checked_cardinality(first.type))
         emitter.count_up(size, lambda n: bind(unrank(emitter, n, first.type), n))
         return
 
-    def member(value: TypedValue) -> None:
+    def bind_element(value: TypedValue) -> None:
         fits, converted = try_convert(emitter, value, first.type)
         with emitter.where(fits):
             bind(converted, rank(emitter, converted))
 
     match first.domain.type:
         case ListType(element, int(most)) if has_large_domain(element):
-            _each_of_few(writer, first.domain, most, frame, member)
+            _each_of_few(context, first.domain, most, scope, bind_element)
         case _:
-            each_element(emitter, writer.value(_as_set(first.domain), frame), member)
+            each_element(emitter, context.value(_as_set(first.domain), scope), bind_element)
 
 
 def _each_of_few(
-    writer: LoweringContext,
+    context: LoweringContext,
     domain: Expr,
-    most: int,
-    frame: Scope,
-    member: Callable[[TypedValue], None],
+    capacity: int,
+    scope: Scope,
+    body: Callable[[TypedValue], None],
 ) -> None:
-    """Write a loop over the different elements of a list, in canonical order."""
-    emitter = writer.emitter
-    element = elements(known_type(domain, frame))
-    few = SortedArray(emitter, most)
+    """Emit a loop over the distinct elements of a list, in canonical order."""
+    emitter = context.emitter
+    element = elements(known_type(domain, scope))
+    ranks = SortedArray(emitter, capacity)
     for_each(
-        writer,
+        context,
         domain,
-        frame,
-        lambda item: few.add(rank(emitter, convert(emitter, item, element))),
+        scope,
+        lambda item: ranks.add(rank(emitter, convert(emitter, item, element))),
     )
-    few.each(lambda number: member(unrank(emitter, number, element)))
+    ranks.each(lambda element_rank: body(unrank(emitter, element_rank, element)))
 
 
 def alloca_choice_vector(emitter: FunctionEmitter) -> Value:
-    """Give the address of a new place for the choices of a step."""
     return alloca_words(emitter, LENGTH)
 
 
 def alloca_words(emitter: FunctionEmitter, words: int) -> Value:
-    """Give the address of the first of some new words."""
+    """Allocate 64-bit words on the stack and return the address of the first."""
     zero = llvm.Constant(llvm.integer(32), 0)
     return emitter.builder.gep(emitter.variable(llvm.array(I64, words)), [zero, zero])
 
 
 def may_choose(body: tuple[Stmt, ...]) -> bool:
-    """Tell whether running a body may make a choice."""
+    """Return whether executing `body` may make a nondeterministic choice."""
     for statement in body:
         for node in walk(statement):
             if isinstance(node, OneOf):
@@ -105,47 +104,47 @@ def may_choose(body: tuple[Stmt, ...]) -> bool:
 
 
 def for_each_choice_vector(
-    emitter: FunctionEmitter, choices: Value, run: Callable[[], None]
+    emitter: FunctionEmitter, choices: Value, body: Callable[[], None]
 ) -> None:
-    """Write a loop over the choices of a step: like a counter with a digit per choice."""
+    """Emit a loop over all choice vectors of a step, like an odometer with one digit per choice."""
     builder = emitter.builder
     builder.store(emitter.number(0), _at(emitter, choices, PREFIX_LENGTH))
     again, after = emitter.block("again"), emitter.block("chosen")
     emitter.go_on_in(again)
     builder.store(emitter.number(0), _at(emitter, choices, CHOICE_COUNT))
-    run()
+    body()
     advance_choices(emitter, choices, again, after)
     builder.go_to(after)
 
 
 def advance_choices(emitter: FunctionEmitter, choices: Value, again: Block, after: Block) -> None:
-    """Force the choices that follow those of the last run; go to `after` where there are none."""
+    """Advance to the next choice vector and jump to `again`, or to `after` if there is none."""
     builder = emitter.builder
     one, length = emitter.number(1), _at(emitter, choices, PREFIX_LENGTH)
     builder.store(builder.load(_at(emitter, choices, CHOICE_COUNT)), length)
     head, last = emitter.block("digit"), emitter.block("last")
     emitter.go_on_in(head)
     digits = builder.load(length)
-    some = builder.icmp_unsigned(">", digits, emitter.number(0))
-    builder.cbranch(some, last, after)
+    has_digits = builder.icmp_unsigned(">", digits, emitter.number(0))
+    builder.cbranch(has_digits, last, after)
     builder.go_to(last)
     slot = builder.gep(choices, [builder.add(digits, emitter.number(SELECTED_OFFSET - 1))])
-    number = builder.add(builder.load(slot), one)
-    builder.store(number, slot)
-    of = builder.load(builder.gep(choices, [builder.add(digits, emitter.number(COUNTS - 1))]))
+    digit = builder.add(builder.load(slot), one)
+    builder.store(digit, slot)
+    radix = builder.load(builder.gep(choices, [builder.add(digits, emitter.number(COUNTS - 1))]))
     carry = emitter.block("carry")
-    builder.cbranch(builder.icmp_unsigned("<", number, of), again, carry)
+    builder.cbranch(builder.icmp_unsigned("<", digit, radix), again, carry)
     builder.go_to(carry)
     builder.store(builder.sub(digits, one), length)
     builder.branch(head)
 
 
-def _at(emitter: FunctionEmitter, choices: Value, place: int) -> Value:
-    return emitter.builder.gep(choices, [emitter.number(place)])
+def _at(emitter: FunctionEmitter, choices: Value, offset: int) -> Value:
+    return emitter.builder.gep(choices, [emitter.number(offset)])
 
 
 def _as_set(domain: Expr) -> Expr:
-    """Give the members of a parameter's container once each, also where that is a list."""
+    """Convert a list-valued domain to a set, so that each element is visited once."""
     match domain.type:
         case ListType(element=element) | IterableType(element=element):
             return Convert(domain, SetType(element, frozen=True), span=domain.span)

@@ -24,57 +24,59 @@ _WORDS: Final = I64.as_pointer()
 
 
 def emit_init_enumerator(unit: CompilationUnit) -> None:
-    """Write the function `begin`: see `steps.compile_starts`."""
+    """Emit the function `begin`; see `entry_points.compile_init` for its contract."""
     init = ActionEmitter(unit).function(Action(unit.spec.init, None, None))
     signature = llvm.FunctionType(I64, (_WORDS, _WORDS, I64, I64))
     function = llvm.Function(unit.module, signature, "begin", apart=True)
-    choices, out, room, tries = function.arguments
-    writer, start = unit.begin(function, SLOW, SLOW)
-    emitter = writer.emitter
+    choices, out, capacity, tries = function.arguments
+    context, start = unit.begin(function, SLOW, SLOW)
+    emitter = context.emitter
     builder, words = emitter.builder, unit.layout.words
     before = _dummy_state(emitter, words)
     count, tried = emitter.variable(I64), emitter.variable(I64)
     for variable in (count, tried):
         builder.store(emitter.number(0), variable)
 
-    def at(place: int) -> Value:
-        return builder.gep(choices, [emitter.number(place)])
+    def field_address(offset: int) -> Value:
+        return builder.gep(choices, [emitter.number(offset)])
 
     names = ("again", "first", "following", "run", "over", "done")
-    again, first, following, run, over, done = map(emitter.block, names)
+    again, first, advance, run, exhausted, done = map(emitter.block, names)
     emitter.go_on_in(again)
-    is_first = builder.icmp_unsigned("==", builder.load(at(PROGRESS_OFFSET)), emitter.number(0))
-    builder.cbranch(is_first, first, following)
+    is_first = builder.icmp_unsigned(
+        "==", builder.load(field_address(PROGRESS_OFFSET)), emitter.number(0)
+    )
+    builder.cbranch(is_first, first, advance)
     builder.go_to(first)
-    builder.store(emitter.number(0), at(PREFIX_LENGTH))
-    builder.store(emitter.number(1), at(PROGRESS_OFFSET))
+    builder.store(emitter.number(0), field_address(PREFIX_LENGTH))
+    builder.store(emitter.number(1), field_address(PROGRESS_OFFSET))
     builder.branch(run)
-    builder.go_to(following)
-    advance_choices(emitter, choices, run, over)
-    builder.go_to(over)
-    builder.store(emitter.number(EXHAUSTED), at(PROGRESS_OFFSET))
+    builder.go_to(advance)
+    advance_choices(emitter, choices, run, exhausted)
+    builder.go_to(exhausted)
+    builder.store(emitter.number(EXHAUSTED), field_address(PROGRESS_OFFSET))
     builder.branch(done)
     builder.go_to(run)
-    builder.store(emitter.number(0), at(CHOICE_COUNT))
-    found = builder.load(count)
-    target = builder.gep(out, [builder.mul(found, emitter.number(words))])
+    builder.store(emitter.number(0), field_address(CHOICE_COUNT))
+    index = builder.load(count)
+    target = builder.gep(out, [builder.mul(index, emitter.number(words))])
     taken = is_taken(emitter, init, [before, target, choices])
-    builder.store(builder.add(found, builder.zext(taken, I64)), count)
+    builder.store(builder.add(index, builder.zext(taken, I64)), count)
     builder.store(builder.add(builder.load(tried), emitter.number(1)), tried)
-    has_room = builder.icmp_unsigned("<", builder.load(count), room)
-    has_time = builder.icmp_unsigned("<", builder.load(tried), tries)
-    builder.cbranch(builder.and_(has_room, has_time), again, done)
+    has_capacity = builder.icmp_unsigned("<", builder.load(count), capacity)
+    has_tries = builder.icmp_unsigned("<", builder.load(tried), tries)
+    builder.cbranch(builder.and_(has_capacity, has_tries), again, done)
     builder.go_to(done)
     builder.ret(builder.load(count))
     finalise_function(emitter, start)
 
 
 def _dummy_state(emitter: FunctionEmitter, words: int) -> Value:
-    """Give the address of a state that nobody looks at: `@init` sets each field before."""
+    """Return the address of a zeroed pre-state. `@init` assigns each field before reading it."""
     state = alloca_words(emitter, words)
     builder = emitter.builder
     emitter.count_up(
         emitter.number(words),
-        lambda at: builder.store(emitter.number(0), builder.gep(state, [at])),
+        lambda index: builder.store(emitter.number(0), builder.gep(state, [index])),
     )
     return state

@@ -1,10 +1,10 @@
 """Generate LLVM IR for refinement mappings and the step-simulation check.
 
-    i32 @"NAME/image"(i64* state, i64* out)     writes the abstract state that a state is mapped to
-    i32 @"NAME/matches"(i64* from, i64* to)     whether a step of the abstract spec leads there
+    i32 @"NAME/image"(i64* state, i64* out)     writes the abstract state that a state maps to
+    i32 @"NAME/matches"(i64* from, i64* to)     whether an abstract action takes this step
 
-Both leave to the reference engine what they cannot tell.  Which actions of the abstract spec lead
-somewhere is noted as marks are: see `marks`.
+Both may bail out to the Python engine.  Coverage probes record which abstract actions are matched
+(see `coverage`).
 """
 
 from __future__ import annotations
@@ -37,70 +37,78 @@ if TYPE_CHECKING:
 _I32: Final = llvm.integer(32)
 _WORDS: Final = I64.as_pointer()
 NO, YES, UNKNOWN = range(3)
-"""What the functions say; `UNKNOWN` where the class has to tell."""
+"""The results of both functions. `UNKNOWN` leaves the decision to the Python engine."""
 
 
 def mapping_symbol(name: str) -> str:
-    """Give the name of the function that maps a state, for the refinement `name`."""
+    """Return the symbol of the mapping function of the refinement `name`."""
     return f"{name}/image"
 
 
 @dataclass(frozen=True, eq=False)
 class RefinementEmitter:
-    """Tells in compiled code whether steps are those of an abstract spec, by a refinement."""
+    """Emits the check that a concrete step maps to an abstract step."""
 
     layout: Layout
     image: LLVMObject
     matches: LLVMObject
 
     def write(
-        self, emitter: FunctionEmitter, step: list[Value], note: Callable[[int], None]
+        self, emitter: FunctionEmitter, step: list[Value], on_failure: Callable[[int], None]
     ) -> None:
-        """Write what `note` does about `NO` and `UNKNOWN`, where a step changes the abstract state.
+        """Emit the check of one step; `on_failure` emits the handling of `NO` and `UNKNOWN`.
 
-        The step is left to the reference engine where a state is not mapped to one.
+        A step that stutters in the abstract spec passes. The code bails out if a state cannot be
+        mapped.
         """
         builder = emitter.builder
         images = [alloca_words(emitter, self.layout.words) for _ in range(2)]
         for state, image in zip(step, images, strict=True):
-            said = builder.call(self.image, [state, image])
-            emitter.slow_unless(builder.icmp_unsigned("==", said, llvm.Constant(_I32, YES)))
+            status = builder.call(self.image, [state, image])
+            emitter.slow_unless(builder.icmp_unsigned("==", status, llvm.Constant(_I32, YES)))
         with emitter.where(builder.not_(states_equal(emitter, self.layout, *images))):
-            said = builder.call(self.matches, images)
-            for answer in (NO, UNKNOWN):
-                with emitter.where(builder.icmp_unsigned("==", said, llvm.Constant(_I32, answer))):
-                    note(answer)
+            status = builder.call(self.matches, images)
+            for outcome in (NO, UNKNOWN):
+                with emitter.where(
+                    builder.icmp_unsigned("==", status, llvm.Constant(_I32, outcome))
+                ):
+                    on_failure(outcome)
 
 
 def emit_refinement(
-    unit: CompilationUnit, refinement: Refinement, marks: Mapping[str, int]
+    unit: CompilationUnit, refinement: Refinement, probes: Mapping[str, int]
 ) -> RefinementEmitter:
-    """Write the functions of a refinement of the spec of `unit`.
+    """Emit the mapping and matching functions of a refinement.
 
-    The actions of the abstract spec have these `marks`, by name.
-    Raises: `Unsupported` when something of it has no bits.
+    `probes` has the coverage probe of each abstract action, by name.
+
+    Raises: `Unsupported` if they cannot be compiled.
     """
     abstract = refinement.abstract
-    other = CompilationUnit(
+    abstract_unit = CompilationUnit(
         abstract, layout_fields(abstract.fields), unit.module, False, f"{refinement.name}/"
     )
-    return RefinementEmitter(other.layout, _image(unit, other, refinement), _matches(other, marks))
+    return RefinementEmitter(
+        abstract_unit.layout,
+        _image(unit, abstract_unit, refinement),
+        _matches(abstract_unit, probes),
+    )
 
 
 def _image(unit: CompilationUnit, abstract: CompilationUnit, refinement: Refinement) -> LLVMObject:
     signature = llvm.FunctionType(_I32, (_WORDS, _WORDS))
     function = llvm.Function(unit.module, signature, mapping_symbol(refinement.name), apart=True)
     state, out = function.arguments
-    writer, start = unit.begin(function, UNKNOWN, UNKNOWN)
-    emitter, body = writer.emitter, refinement.function
+    context, start = unit.begin(function, UNKNOWN, UNKNOWN)
+    emitter, body = context.emitter, refinement.function
     done = emitter.block("mapped")
     names = {each.name: f"{refinement.mapped}.{each.name}" for each in abstract.spec.fields}
     types = {names[each.name]: each.type for each in abstract.spec.fields}
-    here, locals_ = (
+    concrete_fields, locals_ = (
         load_state(emitter, unit.layout, state),
         allocate_locals(emitter, body, {}, types),
     )
-    emit_body(writer, body.body, Scope(here, locals=locals_, leave=done))
+    emit_body(context, body.body, Scope(concrete_fields, locals=locals_, leave=done))
     emitter.go_on_in(done)
     fields = {name: locals_[local] for name, local in names.items()}
     store_state(emitter, abstract.layout, fields, out)
@@ -109,41 +117,44 @@ def _image(unit: CompilationUnit, abstract: CompilationUnit, refinement: Refinem
     return function
 
 
-def _matches(abstract: CompilationUnit, marks: Mapping[str, int]) -> LLVMObject:
+def _matches(abstract: CompilationUnit, probes: Mapping[str, int]) -> LLVMObject:
     actions, module = ActionEmitter(abstract), abstract.module
     signature = llvm.FunctionType(_I32, (_WORDS, _WORDS))
     function = llvm.Function(module, signature, f"{abstract.prefix}matches", apart=True)
     before, after = function.arguments
-    writer, start = abstract.begin(function, UNKNOWN, UNKNOWN)
-    emitter = writer.emitter
+    context, start = abstract.begin(function, UNKNOWN, UNKNOWN)
+    emitter = context.emitter
     builder = emitter.builder
     out, choices = alloca_words(emitter, abstract.layout.words), alloca_choice_vector(emitter)
-    said = emitter.variable(_I32)
-    builder.store(llvm.Constant(_I32, NO), said)
-    frame = Scope(load_state(emitter, abstract.layout, before))
+    result = emitter.variable(_I32)
+    builder.store(llvm.Constant(_I32, NO), result)
+    scope = Scope(load_state(emitter, abstract.layout, before))
     for action in abstract.spec.actions:
-        over, mark = emitter.block("tried"), marks[action.name]
+        tried, probe = emitter.block("tried"), probes[action.name]
 
-        def take(
-            arguments: list[Value], action: Action = action, mark: int = mark, over: Value = over
+        def try_step(
+            arguments: list[Value],
+            action: Action = action,
+            probe: int = probe,
+            tried: Value = tried,
         ) -> None:
             status = builder.call(actions.function(action), [before, out, choices, *arguments])
-            is_open = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
-            is_no = builder.icmp_unsigned("==", builder.load(said), llvm.Constant(_I32, NO))
-            with emitter.where(builder.and_(is_open, is_no)):
-                builder.store(llvm.Constant(_I32, UNKNOWN), said)
+            bailed_out = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
+            is_no = builder.icmp_unsigned("==", builder.load(result), llvm.Constant(_I32, NO))
+            with emitter.where(builder.and_(bailed_out, is_no)):
+                builder.store(llvm.Constant(_I32, UNKNOWN), result)
             is_taken = builder.icmp_unsigned("==", status, llvm.Constant(_I32, TAKEN))
             same = states_equal(emitter, abstract.layout, out, after)
             with emitter.where(builder.and_(is_taken, same)):
-                builder.store(llvm.Constant(_I32, YES), said)
-                record_probe(emitter, module, mark)
-                emitter.leave(over)
+                builder.store(llvm.Constant(_I32, YES), result)
+                record_probe(emitter, module, probe)
+                emitter.leave(tried)
 
-        is_known = builder.icmp_unsigned("==", builder.load(said), llvm.Constant(_I32, YES))
-        is_wanted = builder.or_(builder.not_(is_known), any_uncovered(emitter, module, [mark]))
-        with emitter.where(is_wanted):
-            for_each_action_instance(writer, frame, action, choices, take)
-        emitter.go_on_in(over)
-    builder.ret(builder.load(said))
+        is_matched = builder.icmp_unsigned("==", builder.load(result), llvm.Constant(_I32, YES))
+        must_try = builder.or_(builder.not_(is_matched), any_uncovered(emitter, module, [probe]))
+        with emitter.where(must_try):
+            for_each_action_instance(context, scope, action, choices, try_step)
+        emitter.go_on_in(tried)
+    builder.ret(builder.load(result))
     finalise_function(emitter, start)
     return function

@@ -1,14 +1,14 @@
 """IR pass that rewrites sets over large domains as bounded sorted lists.
 
-A set takes a bit for each value of its elements' type.  Where that is more than compiled code can
-hold, as of messages with several numbers, few of them mostly are there at a time: the set is then a
-list of these, in order, each once.
+A bitset takes one bit per value of the element type.  Where that is too many, as for messages with
+several integer fields, the set usually has few members at a time, and becomes a sorted list without
+duplicates.
 
     sent: set[Vote]                       sent: [Vote], at most 8, as a set
-    sent = sent | {Vote(a, 3)}            sent = sorted(sent + [Vote(a, 3)]), each once
+    sent = sent | {Vote(a, 3)}            sent = sorted(sent + [Vote(a, 3)]), deduplicated
     v in sent                             v in sent
 
-What the spec means is unchanged; a state with more members is `Outgrown`.
+The semantics are unchanged; a state that exceeds the capacity raises `Outgrown`.
 """
 
 from __future__ import annotations
@@ -75,53 +75,54 @@ if TYPE_CHECKING:
 _PARTS: Final = ("fields", "init", "actions", "claims", "refinements", "temporal", "fair")
 
 _NARROW: Final = MAX_COLLECTION_BITS.bit_length()
-"""A collection that is a part of a member takes fewer bits."""
+"""A collection nested in a member must take fewer bits than this."""
 
 CAPACITIES: Final = (8, 32, 128)
-"""How many members are tried, one after the other."""
+"""The list capacities that are tried in turn."""
 
 _ONE, _OTHER, _MEMBER = "one set", "the other", "a member"
-"""No name of a spec has spaces."""
+"""Names of temporaries. The spaces rule out a clash with the spec's names."""
 
 _TYPES: Final = frozenset(get_args(Type))
 _EXPRESSIONS: Final = frozenset(get_args(Expr))
 _T = TypeVar("_T")
 
 
-def sparsify_sets(module: Typed, most: int) -> Typed:
-    """Give the spec with its large sets as lists of at most `most` members.
+def sparsify_sets(module: Typed, capacity: int) -> Typed:
+    """Return the spec with its large sets rewritten as lists of at most `capacity` members.
 
-    So are smaller sets that may have a member in common with them.  Where there are no large ones,
-    it is unchanged.
-    Raises: `Unsupported` where the members of such a set hold large collections, or one is put to
-    a use that a list does not have.
+    Smaller sets that may share a member with a large one are rewritten too. A spec without large
+    sets is returned unchanged.
+
+    Raises: `Unsupported` if the members of such a set contain large collections, or the set is used
+    in a way that a list does not support.
     """
-    kinds = _kinds_of_large({each.element for each in _sets_in(module, set())})
-    if not kinds:
+    tags = _kinds_of_large({each.element for each in _sets_in(module, set())})
+    if not tags:
         return module
-    writer = _Rewriter(most, kinds)
-    changed = {name: writer.of(getattr(module, name)) for name in _PARTS}
-    made = replace(module, **changed)
+    rewriter = _Rewriter(capacity, tags)
+    changed = {name: rewriter.of(getattr(module, name)) for name in _PARTS}
+    rewritten = replace(module, **changed)
     if fault := next(
-        iter(verify_module(made, Stage.COMPILED)), None
-    ):  # such a set meets one of another kind
-        message = f"a large set is used as something else: {fault.what}"
+        iter(verify_module(rewritten, Stage.COMPILED)), None
+    ):  # a sparse set is combined with a bitset
+        message = f"unsupported use of a large set: {fault.what}"
         raise Unsupported(message)
-    return made
+    return rewritten
 
 
-def _sets_in(thing: object, seen: set[int]) -> Iterator[SetType]:
-    """Give the types of sets in all that a part of a module is made from."""
-    if id(thing) in seen:
+def _sets_in(node: object, seen: set[int]) -> Iterator[SetType]:
+    """Yield every set type that occurs in an IR node."""
+    if id(node) in seen:
         return
-    seen.add(id(thing))
-    if isinstance(thing, SetType):
-        yield thing
-    if type(thing) is tuple:
-        inner = cast("tuple[object, ...]", thing)
-    elif is_dataclass(thing) and not isinstance(thing, Span):
-        names = _PARTS if isinstance(thing, Module) else _field_names(type(thing))
-        inner = tuple(getattr(thing, name) for name in names)
+    seen.add(id(node))
+    if isinstance(node, SetType):
+        yield node
+    if type(node) is tuple:
+        inner = cast("tuple[object, ...]", node)
+    elif is_dataclass(node) and not isinstance(node, Span):
+        names = _PARTS if isinstance(node, Module) else _field_names(type(node))
+        inner = tuple(getattr(node, name) for name in names)
     else:
         return
     for each in inner:
@@ -129,20 +130,21 @@ def _sets_in(thing: object, seen: set[int]) -> Iterator[SetType]:
 
 
 def _kinds_of_large(elements: set[Type]) -> frozenset[str]:
-    """Give the kinds of the members that large sets have, and sets that may meet them."""
-    found: set[str] = set()
+    """Return the type tags of the members of large sets, and of sets that overlap those."""
+    tags: set[str] = set()
     for element in elements:
         if cardinality(element) > MAX_COLLECTION_BITS:
-            found |= _kinds(element)
+            tags |= _kinds(element)
     while (
-        more := {kind for each in elements if found & _kinds(each) for kind in _kinds(each)} - found
+        overlapping := {kind for each in elements if tags & _kinds(each) for kind in _kinds(each)}
+        - tags
     ):
-        found |= more
-    return frozenset(found)
+        tags |= overlapping
+    return frozenset(tags)
 
 
 def _kinds(type_: Type) -> set[str]:
-    """Name the kinds of values that a type has."""
+    """Return the type tags of a type's values."""
     match type_:
         case UnionType(options=options):
             return set[str]().union(*map(_kinds, options))
@@ -155,46 +157,47 @@ def _kinds(type_: Type) -> set[str]:
 
 
 class _Rewriter:
-    """Rewrites types and whatever makes values of them; each thing once."""
+    """A memoising rewriter of set types and of the expressions that construct such sets."""
 
-    def __init__(self, most: int, kinds: frozenset[str]) -> None:
-        self._most, self._kinds = most, kinds
+    def __init__(self, capacity: int, tags: frozenset[str]) -> None:
+        self._most, self._kinds = capacity, tags
         self._known: dict[int, tuple[object, object]] = {}
 
-    def of(self, thing: _T) -> _T:
-        """Give a part of a module as it is with these lists."""
-        known = self._known.get(id(thing))
-        if known is None:
-            known = self._known[id(thing)] = thing, self._of(thing)
-        return cast("_T", known[1])
+    def of(self, node: _T) -> _T:
+        cached = self._known.get(id(node))
+        if cached is None:
+            cached = self._known[id(node)] = node, self._of(node)
+        return cast("_T", cached[1])
 
-    def _of(self, thing: object) -> object:
-        if type(thing) in _TYPES:
-            type_ = self.type(cast("Type", thing))
-            return thing if type_ == thing else type_
-        if type(thing) is tuple:
-            parts = cast("tuple[object, ...]", thing)
-            found = tuple(map(self.of, parts))
-            return parts if all(a is b for a, b in zip(parts, found, strict=True)) else found
-        if not is_dataclass(thing) or isinstance(thing, Span):
-            return thing
-        changed: dict[str, Any] = {}  # Any: what a field holds depends on the node
-        for name in _field_names(type(thing)):
-            before = getattr(thing, name)
+    def _of(self, node: object) -> object:
+        if type(node) in _TYPES:
+            type_ = self.type(cast("Type", node))
+            return node if type_ == node else type_
+        if type(node) is tuple:
+            parts = cast("tuple[object, ...]", node)
+            rewritten = tuple(map(self.of, parts))
+            return (
+                parts if all(a is b for a, b in zip(parts, rewritten, strict=True)) else rewritten
+            )
+        if not is_dataclass(node) or isinstance(node, Span):
+            return node
+        changed: dict[str, Any] = {}  # Any: the type of a field depends on the node
+        for name in _field_names(type(node)):
+            before = getattr(node, name)
             after = self.of(before)
             if after is not before:
                 changed[name] = after
         if not changed:
-            return thing
-        made = replace(cast("Any", thing), **changed)
-        return self._made(made) if type(made) in _EXPRESSIONS else made
+            return node
+        rebuilt = replace(cast("Any", node), **changed)
+        return self._made(rebuilt) if type(rebuilt) in _EXPRESSIONS else rebuilt
 
     def type(self, type_: Type) -> Type:
-        """Give a type with a list in the place of each large set."""
+        """Return the type with each large set replaced by a list."""
         match type_:
             case SetType(element=element) if _kinds(element) & self._kinds:
-                is_numbered = _has_numbers(element) and cardinality(element) < SATURATION_LIMIT
-                if not is_numbered or self.type(element) != element:
+                is_rankable = _has_numbers(element) and cardinality(element) < SATURATION_LIMIT
+                if not is_rankable or self.type(element) != element:
                     raise Unsupported(type_)
                 return ListType(element, self._most, is_set=True)
             case SetType() | ListType() | BagType() | IterableType():
@@ -210,53 +213,57 @@ class _Rewriter:
             case _:
                 return type_
 
-    def _made(self, made: Expr) -> Expr:
-        """Give what makes the list that a set has become."""
-        few = _sparse_type(made)
-        match made:
-            case SetLiteral(elements=elements) if few:
+    def _made(self, expr: Expr) -> Expr:
+        """Translate a set operation, whose operands are already rewritten, to list operations."""
+        sparse = _sparse_type(expr)
+        match expr:
+            case SetLiteral(elements=elements) if sparse:
                 return _sorted_unique(
-                    ListLiteral(elements, _plain(few, len(elements)), span=made.span), few
+                    ListLiteral(elements, _plain(sparse, len(elements)), span=expr.span), sparse
                 )
-            case SetComprehension(element=element, generators=generators) if few:
+            case SetComprehension(element=element, generators=generators) if sparse:
                 return _sorted_unique(
-                    ListComprehension(element, generators, _plain(few), span=made.span), few
+                    ListComprehension(element, generators, _plain(sparse), span=expr.span), sparse
                 )
-            case SetBinary(op=op, left=left, right=right) if few:
-                return _joined(op, left, right, few)
-            case Convert(operand=operand) if few:
-                return operand if _sparse_type(operand) else _sorted_unique(operand, few)
+            case SetBinary(op=op, left=left, right=right) if sparse:
+                return _joined(op, left, right, sparse)
+            case Convert(operand=operand) if sparse:
+                return operand if _sparse_type(operand) else _sorted_unique(operand, sparse)
             case Removed(operand=operand, key=key) if _sparse_type(operand):
-                held = _held(operand, _ONE)
-                return _let(held, operand, replace(made, operand=held, key=IndexOf(held, key)))
-            case Membership(container=Sorted(operand=ListLiteral() as shown)):
-                return replace(made, container=shown)
+                temporary = _held(operand, _ONE)
+                return _let(
+                    temporary,
+                    operand,
+                    replace(expr, operand=temporary, key=IndexOf(temporary, key)),
+                )
+            case Membership(container=Sorted(operand=ListLiteral() as literal)):
+                return replace(expr, container=literal)
             case Compare(op=op, left=left, right=right) if _sparse_type(left) or _sparse_type(
                 right
             ):
                 if _is_empty(left) or _is_empty(right):
-                    return _compared_with_none(made)
-                return made if op in {Relation.EQ, Relation.NE} else _included(made)
+                    return _compared_with_none(expr)
+                return expr if op in {Relation.EQ, Relation.NE} else _included(expr)
             case Subsets() | Domain():
-                raise _unsupported(made)
+                raise _unsupported(expr)
             case _:
-                return made
+                return expr
 
 
 def _unsupported(expr: Expr) -> Unsupported:
-    found = Unsupported(expr)
-    found.at(expr.span)
-    return found
+    error = Unsupported(expr)
+    error.at(expr.span)
+    return error
 
 
 def _sparse_type(expr: Expr) -> ListType | None:
-    """Give the type of an expression that stands for a set; `None` of others."""
+    """Return the expression's type if it is a sparse set, else `None`."""
     type_: Type = expr.type
     return type_ if isinstance(type_, ListType) and type_.is_set else None
 
 
 def _has_numbers(type_: Type) -> bool:
-    """Tell whether compiled code numbers the values of a type, however many: see `number_of`."""
+    """Return whether `values.encoding.rank` supports the type, however large it is."""
     match type_:
         case RecordType(fields=fields):
             return all(_has_numbers(part) or bit_width(part) < _NARROW for _, part in fields)
@@ -266,12 +273,11 @@ def _has_numbers(type_: Type) -> bool:
             return not isinstance(type_, SetType | MapType | ListType | BagType)
 
 
-def _plain(type_: ListType, most: int | None = None) -> ListType:
-    return ListType(type_.element, type_.max_length if most is None else most)
+def _plain(type_: ListType, capacity: int | None = None) -> ListType:
+    return ListType(type_.element, type_.max_length if capacity is None else capacity)
 
 
 def _sorted_unique(operand: Expr, type_: ListType) -> Sorted:
-    """Give the members of something in order, each once."""
     return Sorted(operand, descending=False, type=type_, span=operand.span)
 
 
@@ -280,18 +286,16 @@ def _held(expr: Expr, name: str) -> Local:
 
 
 def _let(name: Local, value: Expr, body: Expr) -> Let:
-    """Give `body`, in which a name stands for a value: that is found once, and before."""
     return Let(name.name, value, body, body.type, span=body.span)
 
 
-def _of_both(left: Expr, right: Expr, make: Callable[[Local, Local], Expr]) -> Let:
-    """Give what is made of two sets, each of which is found once, the left one first."""
+def _of_both(left: Expr, right: Expr, build: Callable[[Local, Local], Expr]) -> Let:
+    """Bind both operands to temporaries, the left one first, and apply `build` to these."""
     one, other = _held(left, _ONE), _held(right, _OTHER)
-    return _let(one, left, _let(other, right, make(one, other)))
+    return _let(one, left, _let(other, right, build(one, other)))
 
 
 def _joined(op: SetOp, left: Expr, right: Expr, type_: ListType) -> Expr:
-    """Give the members of either of two sets, of both, or of one alone."""
 
     def union(one: Expr, other: Expr) -> Expr:
         return _sorted_unique(
@@ -303,71 +307,71 @@ def _joined(op: SetOp, left: Expr, right: Expr, type_: ListType) -> Expr:
             return union(left, right)
         case SetOp.INTERSECTION:
             return _of_both(
-                left, right, lambda a, b: _filter_by_membership(a, b, type_, are_there=True)
+                left, right, lambda a, b: _filter_by_membership(a, b, type_, keep_present=True)
             )
         case SetOp.DIFFERENCE:
             return _of_both(
-                left, right, lambda a, b: _filter_by_membership(a, b, type_, are_there=False)
+                left, right, lambda a, b: _filter_by_membership(a, b, type_, keep_present=False)
             )
         case SetOp.SYMMETRIC:
 
-            def alone(one: Local, other: Local) -> Expr:
-                first = _filter_by_membership(one, other, type_, are_there=False)
-                return union(first, _filter_by_membership(other, one, type_, are_there=False))
+            def symmetric_difference(one: Local, other: Local) -> Expr:
+                first = _filter_by_membership(one, other, type_, keep_present=False)
+                return union(first, _filter_by_membership(other, one, type_, keep_present=False))
 
-            return _of_both(left, right, alone)
+            return _of_both(left, right, symmetric_difference)
 
 
 def _is_empty(expr: Expr) -> bool:
     return isinstance(expr.type, SetType) and isinstance(expr.type.element, NeverType)
 
 
-def _compared_with_none(compared: Compare) -> Compare:
-    """Compare a set with an empty one: by the numbers of their members."""
+def _compared_with_none(comparison: Compare) -> Compare:
+    """Rewrite a comparison with the empty set as a comparison of sizes."""
     zero = Literal(0, INT)
-    left, right = ((zero if _is_empty(e) else Size(e)) for e in (compared.left, compared.right))
-    return replace(compared, left=left, right=right)
+    left, right = ((zero if _is_empty(e) else Size(e)) for e in (comparison.left, comparison.right))
+    return replace(comparison, left=left, right=right)
 
 
-def _included(compared: Compare) -> Expr:
-    """Tell whether a set is a part of another: none of its members is missing there.
+def _included(comparison: Compare) -> Expr:
+    """Rewrite set inclusion in terms of the number of missing members.
 
-    It stays one comparison, as a claim has as many clauses in every form.
+    The result is a single comparison, so that a claim has the same clauses in both representations.
     """
-    few = _sparse_type(compared.left) or _sparse_type(compared.right)
-    if few is None:
-        raise _unsupported(compared)
+    sparse = _sparse_type(comparison.left) or _sparse_type(comparison.right)
+    if sparse is None:
+        raise _unsupported(comparison)
 
     def compare(left: Local, right: Local) -> Expr:
-        part, whole = left, right
-        if compared.op in {Relation.GT, Relation.GE}:
-            part, whole = right, left
-        missing = Size(_filter_by_membership(part, whole, few, are_there=False))
-        if compared.op in {Relation.LE, Relation.GE}:
-            return replace(compared, op=Relation.EQ, left=missing, right=Literal(0, INT))
-        # Where some are missing, this is more than there can be.
-        many = Arith(ArithOp.MUL, missing, Literal((few.max_length or 0) + 1, INT), INT)
-        size = Arith(ArithOp.ADD, Size(part), many, INT)
-        return replace(compared, op=Relation.LT, left=size, right=Size(whole))
+        subset, superset = left, right
+        if comparison.op in {Relation.GT, Relation.GE}:
+            subset, superset = right, left
+        missing = Size(_filter_by_membership(subset, superset, sparse, keep_present=False))
+        if comparison.op in {Relation.LE, Relation.GE}:
+            return replace(comparison, op=Relation.EQ, left=missing, right=Literal(0, INT))
+        # If any member is missing, this exceeds every possible size.
+        penalty = Arith(ArithOp.MUL, missing, Literal((sparse.max_length or 0) + 1, INT), INT)
+        size = Arith(ArithOp.ADD, Size(subset), penalty, INT)
+        return replace(comparison, op=Relation.LT, left=size, right=Size(superset))
 
-    return _of_both(compared.left, compared.right, compare)
+    return _of_both(comparison.left, comparison.right, compare)
 
 
 def _inner(expr: Expr) -> Expr:
-    """Give what is put in order, where something else will do that."""
+    """Strip the sort from an operand whose consumer sorts anyway."""
     return expr.operand if isinstance(expr, Sorted) and _sparse_type(expr) else expr
 
 
 def _filter_by_membership(
-    left: Local, right: Local, type_: ListType, *, are_there: bool
+    left: Local, right: Local, type_: ListType, *, keep_present: bool
 ) -> ListComprehension:
-    """Give the members of `left` that are in `right`, or those that are not."""
+    """Return the members of `left` that are (or are not) in `right`."""
     member = Local(_MEMBER, type_.element, span=left.span)
     within: Expr = Membership(member, right, span=left.span)
-    if not are_there:
+    if not keep_present:
         within = Not(within, span=left.span)
-    one = Generator((_MEMBER,), False, left, (within,), span=left.span)  # `unpack`
-    return ListComprehension(member, (one,), type_, span=left.span)
+    generator = Generator((_MEMBER,), False, left, (within,), span=left.span)  # `False` is `unpack`
+    return ListComprehension(member, (generator,), type_, span=left.span)
 
 
 @cache

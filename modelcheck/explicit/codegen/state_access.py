@@ -11,7 +11,7 @@ from modelcheck.explicit.codegen.values.representation import TypedValue, alloca
 
 
 def load_state(emitter: FunctionEmitter, layout: Layout, state: Value) -> dict[str, TypedValue]:
-    """Read a state into variables, one for each field."""
+    """Unpack a state into one stack variable per field."""
     fields: dict[str, TypedValue] = {}
     for slot in layout.slots:
         name, type_ = slot.field.name, slot.field.type
@@ -27,7 +27,7 @@ def load_state(emitter: FunctionEmitter, layout: Layout, state: Value) -> dict[s
 def store_state(
     emitter: FunctionEmitter, layout: Layout, fields: dict[str, TypedValue], out: Value
 ) -> None:
-    """Write the state that the variables have to an address."""
+    """Pack the field variables into the state at `out`."""
     words: list[Value] = [emitter.number(0)] * layout.words
     for slot in layout.slots:
         if slot.width == 0:
@@ -36,40 +36,40 @@ def store_state(
         first, last = slot.offset // WORD_BITS, (slot.offset + slot.width - 1) // WORD_BITS
         total = (last - first + 1) * WORD_BITS
         start = emitter.number(slot.offset - first * WORD_BITS)
-        moved = shifted_left(emitter, emitter.resized(packed, total), start)
+        shifted = shifted_left(emitter, emitter.resized(packed, total), start)
         for word in range(first, last + 1):
             shift = emitter.number((word - first) * WORD_BITS)
-            part = emitter.resized(shifted_right(emitter, moved, shift), WORD_BITS)
+            part = emitter.resized(shifted_right(emitter, shifted, shift), WORD_BITS)
             words[word] = emitter.builder.or_(words[word], part)
     for word, value in enumerate(words):
         emitter.builder.store(value, emitter.builder.gep(out, [emitter.number(word)]))
 
 
 def states_equal(emitter: FunctionEmitter, layout: Layout, one: Value, other: Value) -> Value:
-    """Tell whether the states at two addresses are the same, whatever their marks."""
+    """Emit a comparison of two packed states that ignores their excluded bits."""
     builder, difference = emitter.builder, emitter.number(0)
     for word in range(layout.words):
-        place = [emitter.number(word)]
-        pair = (builder.load(builder.gep(each, place)) for each in (one, other))
-        found = builder.xor(*pair)
+        index = [emitter.number(word)]
+        pair = (builder.load(builder.gep(each, index)) for each in (one, other))
+        changed_bits = builder.xor(*pair)
         if layout.is_marked and word == layout.words - 1:
-            found = builder.shl(found, emitter.number(1))
-        difference = builder.or_(difference, found)
+            changed_bits = builder.shl(changed_bits, emitter.number(1))
+        difference = builder.or_(difference, changed_bits)
     return builder.icmp_unsigned("==", difference, emitter.number(0))
 
 
 def set_excluded_if(
     emitter: FunctionEmitter, layout: Layout, condition: Value, state: Value
 ) -> None:
-    """Set the mark of the state at an address where the condition is true."""
+    """Set the state's excluded bit if the condition is true."""
     builder = emitter.builder
     last = builder.gep(state, [emitter.number(layout.words - 1)])
-    mark = builder.shl(builder.zext(condition, I64), emitter.number(WORD_BITS - 1))
-    builder.store(builder.or_(builder.load(last), mark), last)
+    bit = builder.shl(builder.zext(condition, I64), emitter.number(WORD_BITS - 1))
+    builder.store(builder.or_(builder.load(last), bit), last)
 
 
 def is_excluded(emitter: FunctionEmitter, layout: Layout, state: Value) -> Value:
-    """Tell whether the state at an address has its mark."""
+    """Emit a test of the state's excluded bit."""
     last = emitter.builder.gep(state, [emitter.number(layout.words - 1)])
     return emitter.builder.icmp_signed("<", emitter.builder.load(last), emitter.number(0))
 

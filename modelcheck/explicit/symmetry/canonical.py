@@ -1,15 +1,11 @@
 """Emit `@canonical`, which replaces a state with the representative of its orbit.
 
-    void @canonical(i64* state)
+`void @canonical(i64* state)` works in place, in two phases that touch disjoint bits. First, for
+each sort that has columns (see `columns`), it sorts the columns of each class. Then it labels the
+other sorts jointly (see `canonical_labelling`), and keeps the lexicographically least candidate,
+comparing unsigned words from the first.
 
-puts the canonical state in the place of any state of its orbit.  It is found in two parts,
-which touch different bits of the state.
-
-1. Sorts with columns (see `columns`): the columns of each class come in order.
-2. The other sorts, jointly: see `search`.  Of the states that it arrives at, the first in the
-   order of their words, as unsigned numbers, the first word counting most.
-
-Both depend on nothing but the orbit; nothing is decided by a hash.
+Both results depend only on the orbit; no hash decides anything.
 """
 
 from __future__ import annotations
@@ -27,40 +23,38 @@ from modelcheck.explicit.symmetry.columns import StridedBits, columns_of
 from modelcheck.explicit.symmetry.permutations import SortPartition, SymmetryGroup
 
 _LARGEST_TABLE: Final = 4096
-"""How many parts of columns are written out at most."""
+"""The most column segments of a sort for which code is emitted."""
 
 
 @dataclass(frozen=True, slots=True)
 class CanonicalisationPlan:
-    """How the sorts of a group are treated: those with columns, with these; the others."""
+    """The sorts whose columns are sorted, with those columns, and the sorts that need labelling."""
 
     columns: tuple[tuple[SortPartition, tuple[StridedBits, ...]], ...]
     entangled: SymmetryGroup
 
 
 def plan_canonicalisation(group: SymmetryGroup, layout: Layout) -> CanonicalisationPlan:
-    """Tell how the canonical states of a spec are found."""
+    """Decide for each sort between column sorting and canonical labelling."""
     columns: list[tuple[SortPartition, tuple[StridedBits, ...]]] = []
     others: list[SortPartition] = []
     for classes in group.sorts:
-        runs = columns_of(classes.sort, group, layout)
-        if runs is None or len(runs) * classes.sort.size > _LARGEST_TABLE:
+        segments = columns_of(classes.sort, group, layout)
+        if segments is None or len(segments) * classes.sort.size > _LARGEST_TABLE:
             others.append(classes)
-        elif runs:
-            columns.append((classes, runs))
+        elif segments:
+            columns.append((classes, segments))
     return CanonicalisationPlan(tuple(columns), SymmetryGroup(tuple(others)))
 
 
 def emit_canonical(module: LLVMObject, layout: Layout, group: SymmetryGroup) -> None:
-    """Add `@canonical` to a module of LLVM IR: it does nothing where the group is trivial.
+    """Add `@canonical` to a module. It does nothing if the group is trivial.
 
-    Raises: `Unsupported` when a field has no bits.
+    Raises: `Unsupported` if a field has no bit encoding.
     """
-    planned = plan_canonicalisation(group, layout)
+    plan = plan_canonicalisation(group, layout)
     search = (
-        emit_canonical_labelling(module, layout, planned.entangled)
-        if planned.entangled.sorts
-        else None
+        emit_canonical_labelling(module, layout, plan.entangled) if plan.entangled.sorts else None
     )
     signature = llvm.FunctionType(llvm.VOID, (I64.as_pointer(),))
     function = llvm.Function(module, signature, "canonical")
@@ -70,12 +64,12 @@ def emit_canonical(module: LLVMObject, layout: Layout, group: SymmetryGroup) -> 
     builder = llvm.IRBuilder(start)
     emitter = FunctionEmitter(builder, entry, start, start)
     sorting = ColumnSortEmitter(emitter)
-    mark = is_excluded(emitter, layout, state) if layout.is_marked else None
-    for classes, runs in planned.columns:
-        sorting.sort_columns(state, runs, classes.classes)
+    excluded = is_excluded(emitter, layout, state) if layout.is_marked else None
+    for classes, segments in plan.columns:
+        sorting.sort_columns(state, segments, classes.classes)
     if search is not None:
         builder.call(search, [state])
-        if mark is not None:  # what is permuted are the fields
-            set_excluded_if(emitter, layout, mark, state)
+        if excluded is not None:  # permuting copies only the fields
+            set_excluded_if(emitter, layout, excluded, state)
     builder.ret_void()
     llvm.IRBuilder(entry).branch(start)

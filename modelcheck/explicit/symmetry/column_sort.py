@@ -12,60 +12,68 @@ from modelcheck.explicit.symmetry.columns import StridedBits
 from modelcheck.explicit.symmetry.packed_access import BitAddress, PackedAccess
 
 _MAX_NETWORK_SIZE: Final = 24
-"""How many columns are sorted without a loop."""
+"""The most columns that are sorted by a network, without a loop."""
 
 
 class ColumnSortEmitter(PackedAccess):
-    """Adds to packed values the sorting of columns."""
+    """Emits code that sorts the columns of a packed state."""
 
     def sort_columns(
-        self, state: Value, runs: tuple[StridedBits, ...], classes: tuple[tuple[int, ...], ...]
+        self, state: Value, segments: tuple[StridedBits, ...], classes: tuple[tuple[int, ...], ...]
     ) -> None:
-        """Write code that sorts the columns of each class of elements, the least first."""
+        """Emit an ascending sort of the columns of each class of elements."""
         for members in classes:
             if len(members) > 1:
-                self._sort_class(state, runs, members)
+                self._sort_class(state, segments, members)
 
     def _sort_class(
-        self, state: Value, runs: tuple[StridedBits, ...], members: tuple[int, ...]
+        self, state: Value, segments: tuple[StridedBits, ...], members: tuple[int, ...]
     ) -> None:
-        width = sum(run.width for run in runs)
-        columns = [self._column(state, runs, member, width) for member in members]
+        width = sum(segment.width for segment in segments)
+        columns = [self._column(state, segments, member, width) for member in members]
         if len(members) <= _MAX_NETWORK_SIZE:
             for low, high in batcher_network(len(members)):
                 self._exchange(columns, low, high)
         else:
             columns = self._inserted(columns)
-        self._clear(state, runs, members)
+        self._clear(state, segments, members)
         for member, column in zip(members, columns, strict=True):
-            self._put_column(state, runs, member, column)
+            self._put_column(state, segments, member, column)
 
     def _column(
-        self, state: Value, runs: tuple[StridedBits, ...], member: int, width: int
+        self, state: Value, segments: tuple[StridedBits, ...], member: int, width: int
     ) -> Value:
         column = self.emitter.number(0, width)
-        for run in runs:
-            here = self.read(BitAddress(state, run.start + member * run.stride), run.width)
-            moved = self.builder.shl(column, llvm.Constant(column.type, run.width % max(width, 1)))
-            column = self.builder.or_(moved, self.emitter.resized(here, width))
+        for segment in segments:
+            bits = self.read(
+                BitAddress(state, segment.start + member * segment.stride), segment.width
+            )
+            shifted = self.builder.shl(
+                column, llvm.Constant(column.type, segment.width % max(width, 1))
+            )
+            column = self.builder.or_(shifted, self.emitter.resized(bits, width))
         return column
 
     def _put_column(
-        self, state: Value, runs: tuple[StridedBits, ...], member: int, column: Value
+        self, state: Value, segments: tuple[StridedBits, ...], member: int, column: Value
     ) -> None:
         offset = 0
-        for run in reversed(runs):
+        for segment in reversed(segments):
             shifted = self.builder.lshr(column, llvm.Constant(column.type, offset))
-            mask = self.emitter.number((1 << run.width) - 1)
-            here = self.builder.and_(self.emitter.resized(shifted, WORD_BITS), mask)
-            self.fill(BitAddress(state, run.start + member * run.stride), here, run.width)
-            offset += run.width
+            mask = self.emitter.number((1 << segment.width) - 1)
+            bits = self.builder.and_(self.emitter.resized(shifted, WORD_BITS), mask)
+            self.fill(
+                BitAddress(state, segment.start + member * segment.stride), bits, segment.width
+            )
+            offset += segment.width
 
-    def _clear(self, state: Value, runs: tuple[StridedBits, ...], members: tuple[int, ...]) -> None:
+    def _clear(
+        self, state: Value, segments: tuple[StridedBits, ...], members: tuple[int, ...]
+    ) -> None:
         used = 0
         for member in members:
-            for run in runs:
-                used |= ((1 << run.width) - 1) << (run.start + member * run.stride)
+            for segment in segments:
+                used |= ((1 << segment.width) - 1) << (segment.start + member * segment.stride)
         for word in range(-(-used.bit_length() // WORD_BITS)):
             mask = used >> word * WORD_BITS & ((1 << WORD_BITS) - 1)
             if mask:
@@ -79,47 +87,47 @@ class ColumnSortEmitter(PackedAccess):
         columns[high] = self.builder.select(ordered, b, a)
 
     def _inserted(self, columns: list[Value]) -> list[Value]:
-        """Give the columns in order; they mostly are, but for a few that the step changed."""
-        builder, number = self.builder, self.emitter.number
-        kind = storage_int_type(columns[0].type.width)
-        array = self.emitter.variable(llvm.array(kind, len(columns)))
+        """Emit an insertion sort, which suits columns that a step has left nearly sorted."""
+        builder, constant = self.builder, self.emitter.number
+        column_type = storage_int_type(columns[0].type.width)
+        array = self.emitter.variable(llvm.array(column_type, len(columns)))
         first = builder.gep(array, [llvm.Constant(llvm.integer(32), 0)] * 2)
 
-        def at(place: Value) -> Value:
-            return builder.gep(first, [place])
+        def address(index: Value) -> Value:
+            return builder.gep(first, [index])
 
-        for place, column in enumerate(columns):
-            builder.store(column, at(number(place)))
+        for index, column in enumerate(columns):
+            builder.store(column, address(constant(index)))
         free = self.emitter.variable(I64)
 
-        def insert(place: Value) -> None:
-            column = builder.load(at(builder.add(place, number(1))))
-            builder.store(builder.add(place, number(1)), free)
+        def insert(index: Value) -> None:
+            column = builder.load(address(builder.add(index, constant(1))))
+            builder.store(builder.add(index, constant(1)), free)
             head, move, put = (self.emitter.block(each) for each in ("gap", "move", "put"))
-            look = self.emitter.block("look")
+            compare = self.emitter.block("look")
             builder.branch(head)
             builder.go_to(head)
-            now = builder.load(free)
-            builder.cbranch(builder.icmp_unsigned("==", now, number(0)), put, look)
-            builder.go_to(look)
-            before = builder.sub(now, number(1))
-            lower = builder.load(at(before))
+            gap = builder.load(free)
+            builder.cbranch(builder.icmp_unsigned("==", gap, constant(0)), put, compare)
+            builder.go_to(compare)
+            before = builder.sub(gap, constant(1))
+            lower = builder.load(address(before))
             builder.cbranch(builder.icmp_unsigned(">", lower, column), move, put)
             builder.go_to(move)
-            builder.store(lower, at(now))
+            builder.store(lower, address(gap))
             builder.store(before, free)
             builder.branch(head)
             builder.go_to(put)
-            builder.store(column, at(builder.load(free)))
+            builder.store(column, address(builder.load(free)))
 
-        self.emitter.count_up(number(len(columns) - 1), insert)
-        return [builder.load(at(number(place))) for place in range(len(columns))]
+        self.emitter.count_up(constant(len(columns) - 1), insert)
+        return [builder.load(address(constant(index))) for index in range(len(columns))]
 
 
 def batcher_network(size: int) -> Iterator[tuple[int, int]]:
-    """Give the pairs of places to put in order, one after the other, to sort `size` values.
+    """Yield the comparators of a sorting network for `size` values.
 
-    Source: K. Batcher, "Sorting networks and their applications", AFIPS 1968: odd-even merging.
+    Source: K. Batcher, "Sorting networks and their applications", AFIPS 1968 (odd-even merge).
     """
     part = 1
     while part < size:

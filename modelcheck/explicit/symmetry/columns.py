@@ -2,10 +2,9 @@
 
     rm: dict[Manager, Phase]       |  Manager1   Manager2   Manager3
     prepared: set[Manager]         |  working    prepared   prepared    column: its bits in
-    messages: set[Prepared]        |     -       there         -        all fields, in order
+    messages: set[Prepared]        |     -      present        -        all fields, in order
 
-A permutation of such a sort permutes its columns, whatever the rest of the state is: the least
-arrangement is the sorted one.
+A permutation of such a sort only permutes its columns, so the sorted arrangement is canonical.
 """
 
 from __future__ import annotations
@@ -32,29 +31,31 @@ from modelcheck.ir.types import (
 
 @dataclass(frozen=True, slots=True)
 class StridedBits:
-    """Bits of every element's column: `width` of them, from `start + element * stride`."""
+    """A segment of every element's column: `width` bits from `start + element * stride`."""
 
     start: int
     stride: int
     width: int
 
 
-class _NotSeparable(Exception):  # a fact about a type, no error of it
-    """Some bits speak of two elements at once, or an element is itself a value."""
+class _NotSeparable(Exception):  # control flow, not an error
+    """Some bits refer to two elements at once, or an element is stored as a value."""
 
 
 def columns_of(
     sort: SortType, group: SymmetryGroup, layout: Layout
 ) -> tuple[StridedBits, ...] | None:
-    """Give the runs of bits that speak of each element, in the order of the fields.
+    """Return the segments of the sort's columns, in field order.
 
-    Give `None` where the sort has no columns: where some bits speak of two of its elements, or
-    of one and an element of another sort of the group, or where an element stands as a value.
+    Return `None` if the sort has no columns: some bits refer to two of its elements, or to one of
+    them and an element of another permuted sort, or an element is stored as a value.
     """
     finder = _ColumnFinder(sort.name, frozenset(group.names))
     try:
         return tuple(
-            run for slot in layout.slots for run in finder.runs(slot.field.type, slot.offset)
+            segment
+            for slot in layout.slots
+            for segment in finder.runs(slot.field.type, slot.offset)
         )
     except _NotSeparable:
         return None
@@ -66,7 +67,7 @@ class _ColumnFinder:
     moved: frozenset[str]
 
     def runs(self, type_: Type, offset: int) -> Iterator[StridedBits]:
-        """Give the runs of a value of a type whose bits begin at `offset`."""
+        """Yield the column segments of a value whose bits begin at `offset`."""
         if not self._speaks_of_it(type_):
             return
         match type_:
@@ -83,9 +84,9 @@ class _ColumnFinder:
                     yield from _chunks(StridedBits(offset + first * width, stride * width, width))
             case MapType(key=key, value=value):
                 yield from self._map_runs(key, value, offset)
-            case ListType(element=element, max_length=int() as most):
-                start = offset + most.bit_length()
-                for position in range(most):
+            case ListType(element=element, max_length=int() as capacity):
+                start = offset + capacity.bit_length()
+                for position in range(capacity):
                     yield from self.runs(element, start + position * bit_width(element))
             case _:
                 raise _NotSeparable
@@ -95,8 +96,8 @@ class _ColumnFinder:
         if not self._speaks_of_it(key):
             if not self._is_free(key):
                 raise _NotSeparable
-            for number in range(cardinality(key)):
-                yield from self.runs(value, values + number * width)
+            for rank in range(cardinality(key)):
+                yield from self.runs(value, values + rank * width)
             return
         if not self._is_free(value):
             raise _NotSeparable
@@ -105,40 +106,42 @@ class _ColumnFinder:
             yield from _chunks(StridedBits(values + first * width, stride * width, width))
 
     def _numbers(self, type_: Type) -> list[tuple[int, int]]:
-        """Give the numbers of the type's values that speak of element e: `first + e * stride`."""
+        """Return pairs `(first, stride)`: the value of rank `first + e * stride` refers to e."""
         match type_:
             case SortType(name=self.sort):
                 return [(0, 1)]
             case RecordType(fields=fields):
                 return self._record_numbers(fields)
             case UnionType():
-                found: list[tuple[int, int]] = []
+                progressions: list[tuple[int, int]] = []
                 before = 0
-                for option in union_members_in_order(type_):
-                    if self._speaks_of_it(option):
-                        found += [(before + a, stride) for a, stride in self._numbers(option)]
-                    before += cardinality(option)
-                return found
+                for member in union_members_in_order(type_):
+                    if self._speaks_of_it(member):
+                        progressions += [
+                            (before + a, stride) for a, stride in self._numbers(member)
+                        ]
+                    before += cardinality(member)
+                return progressions
             case _:
                 raise _NotSeparable
 
     def _record_numbers(self, fields: tuple[tuple[str, Type], ...]) -> list[tuple[int, int]]:
-        found = [(0, 0)]
+        progressions = [(0, 0)]
         for (_, part), stride in zip(fields, strides(fields), strict=True):
             if self._speaks_of_it(part):
-                if any(step for _, step in found):
+                if any(step for _, step in progressions):
                     raise _NotSeparable
-                here = self._numbers(part)
+                field_progressions = self._numbers(part)
             elif self._is_free(part):
-                here = [(number, 0) for number in range(cardinality(part))]
+                field_progressions = [(rank, 0) for rank in range(cardinality(part))]
             else:
                 raise _NotSeparable
-            found = [
-                (first + number * stride, step or inner * stride)
-                for first, step in found
-                for number, inner in here
+            progressions = [
+                (first + rank * stride, step or inner * stride)
+                for first, step in progressions
+                for rank, inner in field_progressions
             ]
-        return found
+        return progressions
 
     def _speaks_of_it(self, type_: Type) -> bool:
         return any(sort.name == self.sort for sort in sorts_in(type_))
@@ -147,7 +150,9 @@ class _ColumnFinder:
         return all(sort.name not in self.moved for sort in sorts_in(type_))
 
 
-def _chunks(run: StridedBits) -> Iterator[StridedBits]:
-    """Give a run in parts of at most a word."""
-    for start in range(0, run.width, WORD_BITS):
-        yield StridedBits(run.start + start, run.stride, min(WORD_BITS, run.width - start))
+def _chunks(segment: StridedBits) -> Iterator[StridedBits]:
+    """Split a segment into pieces of at most one word."""
+    for start in range(0, segment.width, WORD_BITS):
+        yield StridedBits(
+            segment.start + start, segment.stride, min(WORD_BITS, segment.width - start)
+        )

@@ -3,9 +3,9 @@
     SENDER: Final = one(Process)              Process1 | Process2 Process3
     WEIGHT: Final = each(Voter, (2, 1, 2))    Voter1 Voter3 | Voter2
 
-Two elements of a symmetric sort are interchangeable where to swap them changes no constant that
-the spec reads.  The group is all permutations that keep every element among those it is
-interchangeable with: each of them is a product of such swaps, so it changes no constant either.
+Two elements of a symmetric sort are interchangeable if swapping them changes no constant that the
+spec reads.  The group consists of the permutations that keep each element within its class.  Each
+is a product of such swaps, so it preserves the constants too.
 """
 
 from __future__ import annotations
@@ -34,20 +34,21 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 
 
 def symmetry_group(module: Module, *, of_runs: bool = False) -> SymmetryGroup:
-    """Give the symmetries of a spec under its parameters.
+    """Return the symmetry group of a model.
 
-    Those `of_runs` also leave what is claimed of whole runs as it is, and what is fair.
-    Cost: a look at every constant for every two elements of a sort.
+    With `for_liveness`, it also preserves the temporal properties and the fairness constraints.
+
+    Cost: one pass over the constants for each pair of elements of a sort.
     """
     read = [*_constants(module), *(_in_bodies(_temporal_bodies(module)) if of_runs else ())]
     constants = [value for value in read if any(_mentioned_sorts(value))]
-    found: list[SortPartition] = []
+    partitions: list[SortPartition] = []
     for sort in _symmetric_sorts(module):
-        touching = [each for each in constants if sort.name in _mentioned_sorts(each)]
-        classes = _equivalence_classes(sort, touching)
+        relevant = [each for each in constants if sort.name in _mentioned_sorts(each)]
+        classes = _equivalence_classes(sort, relevant)
         if len(classes) < sort.size:
-            found.append(SortPartition(sort, classes))
-    return SymmetryGroup(tuple(found))
+            partitions.append(SortPartition(sort, classes))
+    return SymmetryGroup(tuple(partitions))
 
 
 def _equivalence_classes(sort: SortType, constants: list[Value]) -> tuple[tuple[int, ...], ...]:
@@ -70,14 +71,14 @@ def _interchangeable(sort: SortType, a: int, b: int, constants: list[Value]) -> 
 
 
 def _symmetric_sorts(module: Module) -> tuple[SortType, ...]:
-    """Give the symmetric sorts, those that only types name last."""
+    """Return the symmetric sorts: the declared ones, then those that occur only in field types."""
     declared = [named.type for named in module.named if isinstance(named.type, SortType)]
     used = [sort for field in module.fields for sort in sorts_in(field.type)]
     return tuple(each for each in dict.fromkeys((*declared, *used)) if each.symmetric)
 
 
 def sorts_in(type_: Type) -> Iterator[SortType]:
-    """Give the sorts of whose elements a value of the type may speak; some more than once."""
+    """Yield the sorts that occur in a type, possibly with repeats."""
     match type_:
         case SortType():
             yield type_
@@ -102,9 +103,9 @@ def sorts_in(type_: Type) -> Iterator[SortType]:
 
 
 def _constants(module: Module) -> Iterator[Value]:
-    """Give the constants that the bodies read, and what they write out.
+    """Yield the constants and literals that the spec's functions read.
 
-    One that nothing reads, but maybe a twin of the spec, tells no elements apart.
+    A constant that none reads (a variant might) does not break symmetry.
     """
     bodies = [module.init]
     bodies += [action.function for action in module.actions]
@@ -121,7 +122,7 @@ def _temporal_bodies(module: Module) -> list[Function]:
 
 
 def _in_bodies(bodies: list[Function]) -> Iterator[Value]:
-    """Give the constants in these bodies, and in those of the helpers that they call."""
+    """Yield the constants in these functions and in the helpers that they call."""
     seen: set[int] = set()
     while bodies:
         function = bodies.pop()
@@ -149,7 +150,7 @@ def _literals_and_calls(function: Function) -> Iterator[tuple[Value, Function | 
 
 
 def _mentioned_sorts(value: Value) -> set[str]:
-    """Give the names of the sorts and enums that a value speaks of."""
+    """Return the names of the sorts and enums whose elements occur in a value."""
     match value:
         case Atom(type_name=name):
             return {name}

@@ -13,9 +13,9 @@ from modelcheck.ir.values import Atom, Value
 
 @dataclass(frozen=True, slots=True)
 class SortPartition:
-    """A sort and its elements, by index, in classes of interchangeable ones.
+    """A sort's elements, by index, partitioned into classes of interchangeable ones.
 
-    Classes come in the order of their first elements, elements in the order of the sort.
+    Classes are ordered by their first element, and elements by index.
     """
 
     sort: SortType
@@ -24,33 +24,34 @@ class SortPartition:
 
 @dataclass(frozen=True, slots=True)
 class SymmetryGroup:
-    """The symmetries of a spec: the sorts of which some elements are interchangeable."""
+    """The symmetries of a spec: the sorts that have interchangeable elements."""
 
     sorts: tuple[SortPartition, ...]
 
     @property
     def order(self) -> int:
-        """How many permutations there are, the one that changes nothing included."""
+        """The number of permutations, including the identity."""
         return prod(factorial(len(each)) for sort in self.sorts for each in sort.classes)
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names of the sorts, in the order of the spec."""
+        """The names of the sorts, in declaration order."""
         return tuple(each.sort.name for each in self.sorts)
 
 
 def is_orbit_minimum(values: Sequence[Value], group: SymmetryGroup) -> bool:
-    """Tell whether no permutation leads from these values to some that come before them.
+    """Return whether `values` is the lexicographically least tuple of its orbit.
 
-    So it is where the elements of each class are named in their order.
-    Requires: each value is an element of a sort, or speaks of none.
+    That is so if the elements of each class first occur in order.
+
+    Requires: each value is a sort element or contains none.
     """
-    named = tuple(dict.fromkeys(each for each in values if isinstance(each, Atom)))
+    distinct_atoms = tuple(dict.fromkeys(each for each in values if isinstance(each, Atom)))
     for sort in group.sorts:
         for members in sort.classes:
             of_class = [
                 each.index
-                for each in named
+                for each in distinct_atoms
                 if each.type_name == sort.sort.name and each.index in members
             ]
             if tuple(of_class) != members[: len(of_class)]:
@@ -59,4 +60,4 @@ def is_orbit_minimum(values: Sequence[Value], group: SymmetryGroup) -> bool:
 
 
 TRIVIAL_GROUP: Final = SymmetryGroup(())
-"""The group that leaves every element where it is: every state is visited."""
+"""The identity alone: no symmetry reduction."""

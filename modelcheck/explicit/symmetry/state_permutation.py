@@ -2,7 +2,7 @@
 
     void @permuted(i64* state, i64* out, i64* images)
 
-`images` has the new index of every element, sort after sort; `out` is given the packed state.
+`images` has the new index of every element, sort after sort; `out` receives the permuted state.
 """
 
 from __future__ import annotations
@@ -32,43 +32,45 @@ from modelcheck.ir.types import (
 
 
 class PermutationEmitter(PackedAccess):
-    """Adds to packed values how a permutation changes them."""
+    """Emits code that applies a permutation to packed values."""
 
     def __init__(self, emitter: FunctionEmitter, bases: Mapping[str, int], images: Value) -> None:
-        """Write with `emitter`; `bases` has where the images of every moved sort begin."""
+        """`bases` has the offset of each permuted sort in `images`."""
         super().__init__(emitter)
         self._bases = bases
         self._images = images
 
     def permute(self, type_: Type, source: BitAddress, target: BitAddress) -> None:
-        """Write the permuted value to `target`, where all bits are 0 before."""
+        """Emit a permuted copy of a value. The bits at `target` must be 0."""
         if self._is_fixed(type_):
-            for (here, width), (there, _) in zip(
+            for (source_part, width), (target_part, _) in zip(
                 self.chunks(source, bit_width(type_)),
                 self.chunks(target, bit_width(type_)),
                 strict=True,
             ):
-                self.fill(there, self.read(here, width), width)
+                self.fill(target_part, self.read(source_part, width), width)
             return
         match type_:
             case SortType():
-                number = self.read(source, bit_width(type_))
-                self.fill(target, self._image(number, type_), bit_width(type_))
+                rank = self.read(source, bit_width(type_))
+                self.fill(target, self._image(rank, type_), bit_width(type_))
             case RecordType():
                 pairs = zip(
                     record_field_addresses(source, type_),
                     record_field_addresses(target, type_),
                     strict=True,
                 )
-                for (here, part), (there, _) in pairs:
-                    self.permute(part, here, there)
+                for (source_part, part), (target_part, _) in pairs:
+                    self.permute(part, source_part, target_part)
             case UnionType(options=options):
                 tag = (len(options) - 1).bit_length()
                 self.fill(target, self.read(source, tag), tag)
                 self.where_tagged(
                     source,
                     type_,
-                    lambda _, here, option: self.permute(option, here, target.after(tag)),
+                    lambda _, source_part, option: self.permute(
+                        option, source_part, target.after(tag)
+                    ),
                 )
             case SetType(element=element):
                 self.each_one(
@@ -85,17 +87,17 @@ class PermutationEmitter(PackedAccess):
             case _:
                 raise Unsupported(type_)
 
-    def _mark(self, target: BitAddress, number: Value) -> None:
-        self.fill(self.moved(target, number, 1), self.emitter.number(1), 1)
+    def _mark(self, target: BitAddress, rank: Value) -> None:
+        self.fill(self.moved(target, rank, 1), self.emitter.number(1), 1)
 
     def _permute_map(self, type_: MapType, source: BitAddress, target: BitAddress) -> None:
         count, width = cardinality(type_.key), bit_width(type_.value)
 
         def move(key: Value) -> None:
-            after = self.permuted_number(key, type_.key)
-            self._mark(target, after)
-            here = self.moved(source.after(count), key, width)
-            self.permute(type_.value, here, self.moved(target.after(count), after, width))
+            image = self.permuted_number(key, type_.key)
+            self._mark(target, image)
+            source_part = self.moved(source.after(count), key, width)
+            self.permute(type_.value, source_part, self.moved(target.after(count), image, width))
 
         self.each_one(source, count, move)
 
@@ -105,59 +107,59 @@ class PermutationEmitter(PackedAccess):
         self.fill(target, length, start)
         self.emitter.count_up(
             length,
-            lambda at: self.permute(
+            lambda index: self.permute(
                 type_.element,
-                self.moved(source.after(start), at, width),
-                self.moved(target.after(start), at, width),
+                self.moved(source.after(start), index, width),
+                self.moved(target.after(start), index, width),
             ),
         )
 
     def _permute_bag(self, type_: BagType, source: BitAddress, target: BitAddress) -> None:
         width = (type_.max_count or 0).bit_length()
 
-        def move(number: Value) -> None:
-            count = self.read(self.moved(source, number, width), width)
+        def move(rank: Value) -> None:
+            count = self.read(self.moved(source, rank, width), width)
             with self.emitter.where(
                 self.builder.icmp_unsigned("!=", count, self.emitter.number(0))
             ):
-                after = self.permuted_number(number, type_.element)
-                self.fill(self.moved(target, after, width), count, width)
+                image = self.permuted_number(rank, type_.element)
+                self.fill(self.moved(target, image, width), count, width)
 
         self.emitter.count_up(self.emitter.number(cardinality(type_.element)), move)
 
-    def permuted_number(self, number: Value, type_: Type) -> Value:
-        """Give the number of the permuted value, of the value with this number."""
+    def permuted_number(self, rank: Value, type_: Type) -> Value:
+        """Emit the rank of the image of the value that has this rank."""
         if self._is_fixed(type_):
-            return number
+            return rank
         match type_:
             case SortType():
-                return self._image(number, type_)
+                return self._image(rank, type_)
             case RecordType():
                 total = self.emitter.number(0)
-                for digit, part, stride in self.digits(number, type_):
-                    after = self.permuted_number(digit, part)
-                    scaled = self.builder.mul(after, self.emitter.number(stride))
+                for digit, part, stride in self.digits(rank, type_):
+                    image = self.permuted_number(digit, part)
+                    scaled = self.builder.mul(image, self.emitter.number(stride))
                     total = self.builder.add(total, scaled)
                 return total
             case UnionType():
                 result = self.emitter.variable(I64)
-                self.builder.store(number, result)
+                self.builder.store(rank, result)
 
-                def option(_: int, inner: Value, option: Type, before: int) -> None:
-                    after = self.permuted_number(inner, option)
-                    total = self.builder.add(after, self.emitter.number(before))
+                def option(_: int, inner: Value, option: Type, first_rank: int) -> None:
+                    image = self.permuted_number(inner, option)
+                    total = self.builder.add(image, self.emitter.number(first_rank))
                     self.builder.store(total, result)
 
-                self.where_option(number, type_, option)
+                self.where_option(rank, type_, option)
                 return self.builder.load(result)
             case _:
                 target = self.boxed(self.emitter.number(0))
-                self.permute(type_, self.boxed(bits_of_rank(self.emitter, number, type_)), target)
+                self.permute(type_, self.boxed(bits_of_rank(self.emitter, rank, type_)), target)
                 return rank_of_bits(self.emitter, self.read(target, bit_width(type_)), type_)
 
-    def _image(self, number: Value, sort: SortType) -> Value:
+    def _image(self, rank: Value, sort: SortType) -> Value:
         base = self.emitter.number(self._bases[sort.name])
-        return self.word(self._images, self.builder.add(number, base))
+        return self.word(self._images, self.builder.add(rank, base))
 
     def _is_fixed(self, type_: Type) -> bool:
         return all(sort.name not in self._bases for sort in sorts_in(type_))

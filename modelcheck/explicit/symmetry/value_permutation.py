@@ -9,11 +9,11 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.trace import State
 
 Permutation: TypeAlias = Mapping[str, tuple[int, ...]]
-"""For some sorts, by name, a permutation: the new index of every element, by the old one."""
+"""The new index of each element, by sort name and old index. Other sorts are fixed."""
 
 
 def permute_value(value: Value, renaming: Permutation) -> Value:
-    """Give the value with every element of a sort replaced by the one that it becomes."""
+    """Return the value with each sort element replaced by its image."""
     match value:
         case None | bool() | int():
             return value
@@ -39,5 +39,5 @@ def permute_value(value: Value, renaming: Permutation) -> Value:
 
 
 def permute_state(state: State, renaming: Permutation) -> State:
-    """Give the state with every element of a sort replaced by the one that it becomes."""
+    """Return the state with each sort element replaced by its image."""
     return tuple(permute_value(value, renaming) for value in state)

@@ -137,7 +137,7 @@ def test_numbers_that_no_word_holds_are_left_to_the_class(
 ) -> None:
     program, options = program_of(written(tmp_path, **parts), "Numbers"), Options()
     explore_in_python(program, options)
-    with pytest.raises(Unsupported, match=r"goes beyond|more numbers than"):
+    with pytest.raises(Unsupported, match=r"does not fit in the 64-bit|more values than"):
         natively(program, options, workers=1)
 
 

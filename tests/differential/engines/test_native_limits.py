@@ -166,8 +166,8 @@ def test_more_covers_than_bits_are_left_to_the_class_and_the_result_says_so(
     path = counting(tmp_path, COVER, 63)
     spec = prepare_single_spec(str(path), ())
     found = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
-    why = "it has 63 covers, finals and constraints, and 62 are the most"
-    instead = "ask for some of them at a time, by `--property`"
+    why = "it has 63 covers, finals and constraints, and the limit is 62"
+    instead = "check a few at a time with `--property`"
     line = (
         path.read_text(encoding="utf-8").splitlines().index("    def cover_62(self) -> bool:") + 1
     )
@@ -184,7 +184,7 @@ def test_more_actions_than_numbers_are_refused() -> None:
     many = replace(module, actions=module.actions[:1] * 65_536)
     with pytest.raises(Unsupported) as refused:
         compile_actions(many)
-    assert refused.value.why == "it has 65,536 actions, and 65,535 are the most"
+    assert refused.value.why == "it has 65,536 actions, and the limit is 65,535"
 
 
 CHOOSING: Final = '''

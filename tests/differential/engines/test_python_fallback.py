@@ -64,27 +64,27 @@ class Board(Spec):
 '''
 PAIR: Final = "Pair(min(Cell), c)"
 HIGH: Final = "Annotated[int, Interval(ge=0, le={high})]"
-FEW: Final = "where few are there at a time, write `{few}`, and keep them in order"
+FEW: Final = "if it holds few elements at a time, use a sorted `{few}`"
 FEW_KEYS: Final = (
-    "where few keys are there at a time, write `Annotated[list[Entry], MaxLen(8)]`, records of a "
-    "key and its value, and keep them in order"
+    "if it holds few keys at a time, use a sorted `Annotated[list[Entry], MaxLen(8)]` of "
+    "key-value records"
 )
 REASONS: Final = {
     "a bag": (
         ("Annotated[Counter[Pair], Interval(le=1)]", "Counter()", f"self.held[{PAIR}] = 1"),
-        "a `set[Pair]` takes 10,000 bits, and 8,192 are the most",
+        "a `set[Pair]` takes 10,000 bits, and the limit is 8,192",
         FEW.format(few="Annotated[list[Pair], MaxLen(8)]"),
         ("Annotated[list[Pair], MaxLen(8)]", "[]", f"self.held = sorted([*self.held, {PAIR}])"),
     ),
     "a number of more than 64 bits": (
         (HIGH.format(high="2**70"), "0", "self.held = 5"),
-        "`0..1180591620717411303424` goes beyond the numbers of compiled code, which have 64 bits",
-        "keep numbers below 2**63",
+        "`0..1180591620717411303424` does not fit in the 64-bit integers of compiled code",
+        "keep integers below 2**63",
         (HIGH.format(high="2**60"), "0", "self.held = 5"),
     ),
     "a dict": (
         ("dict[Pair, Cell]", "{}", f"self.held[{PAIR}] = c"),
-        "a `dict[Pair, Cell]` takes 80,000 bits, and 8,192 are the most",
+        "a `dict[Pair, Cell]` takes 80,000 bits, and the limit is 8,192",
         FEW_KEYS,
         (
             "Annotated[list[Entry], MaxLen(8)]",
@@ -94,13 +94,13 @@ REASONS: Final = {
     ),
     "a long list": (
         ("Annotated[list[Pair], MaxLen(1000)]", "[]", f"self.held.append({PAIR})"),
-        "a `list[Pair, at most 1000]` takes 14,000 bits, and 8,192 are the most",
-        "make the list shorter, by a smaller `MaxLen`",
+        "a `list[Pair, at most 1000]` takes 14,000 bits, and the limit is 8,192",
+        "use a smaller `MaxLen`",
         ("Annotated[list[Pair], MaxLen(10)]", "[]", f"self.held.append({PAIR})"),
     ),
     "sets in a set": (
         ("set[frozenset[Part]]", "set()", "self.held.add(frozenset(Part))"),
-        "a `set[frozenset[Part]]` takes 16,384 bits, and 8,192 are the most",
+        "a `set[frozenset[Part]]` takes 16,384 bits, and the limit is 8,192",
         FEW.format(few="Annotated[list[frozenset[Part]], MaxLen(8)]"),
         (
             "Annotated[list[frozenset[Part]], MaxLen(8)]",
@@ -168,6 +168,6 @@ def test_that_the_class_looks_for_runs_is_said(tmp_path: Path) -> None:
         found = explore(program, options, means())
     assert found.note == (
         "Lamp: the class looks for the runs that break a claim, which takes long: a `set[0..9900]` "
-        "takes 9,901 bits, and 8,192 are the most, in line 22; bound the numbers more closely"
+        "takes 9,901 bits, and the limit is 8,192, in line 22; use tighter integer bounds"
     )
     assert replace(found, engine="python", note=None) == explore_in_python(program, options)

@@ -115,7 +115,7 @@ def compiled(module: llvm.Module) -> Callable[[str, int, int], int]:
 def test_operands_of_different_types_do_not_go_together() -> None:
     function = llvm.Function(llvm.Module("types"), WORD, "wrong")
     builder = llvm.IRBuilder(function.block("entry"))
-    with pytest.raises(TypeError, match="i64 and i8 do not go together"):
+    with pytest.raises(TypeError, match="mismatched operand types i64 and i8"):
         builder.add(function.arguments[0], llvm.Constant(llvm.integer(8), 1))
 
 

@@ -1,4 +1,4 @@
-"""LLVM's language: functions are written with these few names, and read as text."""
+"""A minimal builder of textual LLVM IR."""
 
 from modelcheck.explicit.codegen.llvm.builder import IRBuilder
 from modelcheck.explicit.codegen.llvm.module import BasicBlock, Function, FunctionType, Module

@@ -6,10 +6,10 @@ from importlib import import_module
 from typing import Any, Final, TypeAlias
 
 LLVMObject: TypeAlias = Any
-"""A function, module or builder of LLVM."""
+"""An LLVM function, module or builder."""
 
 binding: Final[Any] = import_module("llvmlite.binding")
-"""Optimises modules, and makes machine code of them."""
+"""LLVM's optimiser and code generator."""
 
 compiler_version: Final[str] = import_module("llvmlite").__version__
-"""The release of llvmlite: with another, code may come out otherwise."""
+"""The llvmlite version, on which the generated code depends."""

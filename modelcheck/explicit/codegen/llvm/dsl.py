@@ -1,14 +1,13 @@
 """An embedded DSL for LLVM IR: unsigned 64-bit integers, arrays, branches and loops.
 
-    with code.span(0, count) as at:
-        with code.when(ages[at] < limit):
-            total.set(total.get() + ages[at])
+    with code.for_range(0, count) as i:
+        with code.when(ages[i] < limit):
+            total.set(total.get() + ages[i])
 
-writes a loop.  Numbers are of 64 bits and without a sign.  This is the one file of the kernel
-that writes LLVM's instructions.
+emits a loop.  The search kernel is written entirely in this DSL.
 """
 
-# operators mean what they say
+# the operator overloads need no docstrings
 
 from __future__ import annotations
 
@@ -27,7 +26,7 @@ _INT: Final = llvm.integer(64)
 
 @dataclass(frozen=True, eq=False)
 class Bool:
-    """A condition."""
+    """An `i1` value."""
 
     code: FunctionBuilder
     value: LLVMObject
@@ -39,13 +38,12 @@ class Bool:
         return Bool(self.code, self.code.builder.or_(self.value, other.value))
 
     def number(self) -> U64:
-        """Give 1 where it is true, 0 where it is not."""
         return U64(self.code, self.code.builder.zext(self.value, _INT))
 
 
 @dataclass(frozen=True, eq=False)
 class U64:
-    """A number of 64 bits; arithmetic wraps around, comparison takes no notice of a sign."""
+    """An unsigned 64-bit value with wrapping arithmetic."""
 
     code: FunctionBuilder
     value: LLVMObject
@@ -79,7 +77,7 @@ class U64:
         return self._with("lshr", other)
 
     def inverted(self) -> U64:
-        """Give the number with every bit turned over."""
+        """Return the bitwise complement."""
         return self ^ -1
 
     def _product(self, factor: int | U64) -> LLVMObject:
@@ -92,17 +90,17 @@ class U64:
         return self.code.builder.trunc(half, _INT)
 
     def high_product(self, factor: int | U64) -> U64:
-        """Give the higher half of the product of 128 bits."""
+        """Return the high half of the 128-bit product."""
         return U64(self.code, self._higher(self._product(factor)))
 
     def product_folded(self, factor: int) -> U64:
-        """Give both halves of the product of 128 bits, one over the other by exclusive or."""
+        """Return the XOR of the two halves of the 128-bit product."""
         product = self._product(factor)
         lower = self.code.builder.trunc(product, _INT)
         return U64(self.code, self.code.builder.xor(lower, self._higher(product)))
 
     def lowest(self) -> U64:
-        """Give the position of the lowest bit that is set; some bit must be."""
+        """Count the trailing zero bits. The value must not be zero."""
         is_never_zero = llvm.Constant(_BIT, 1)
         return U64(self.code, self.code.builder.cttz(self.value, is_never_zero))
 
@@ -123,33 +121,29 @@ class U64:
         return self._compared(">=", other)
 
     def equals(self, other: int | U64) -> Bool:
-        """Tell whether they are the same number."""
         return self._compared("==", other)
 
     def differs(self, other: int | U64) -> Bool:
-        """Tell whether they are different numbers."""
         return self._compared("!=", other)
 
 
 @dataclass(frozen=True, eq=False)
 class Variable:
-    """A number that changes, and lives as long as the call does."""
+    """A mutable 64-bit stack variable."""
 
     code: FunctionBuilder
     address: LLVMObject
 
     def get(self) -> U64:
-        """Read it."""
         return U64(self.code, self.code.builder.load(self.address))
 
     def set(self, value: int | U64) -> None:
-        """Write it."""
         self.code.builder.store(self.code.number(value).value, self.address)
 
 
 @dataclass(frozen=True, eq=False)
 class Array:
-    """Numbers of `width` bits in memory, one after another; read ones are widened to 64."""
+    """A pointer to integers of `width` bits. Loads are zero-extended to 64 bits."""
 
     code: FunctionBuilder
     address: LLVMObject
@@ -159,13 +153,13 @@ class Array:
         return self.code.builder.gep(self.address, [self.code.number(index).value])
 
     def from_(self, index: int | U64) -> Array:
-        """Give the part that begins at `index`."""
+        """Return the subarray that starts at `index`."""
         return Array(self.code, self._at(index), self.width)
 
     def as_(self, width: int) -> Array:
-        """Give the same memory as numbers of another width."""
-        kind = llvm.integer(width).as_pointer()
-        return Array(self.code, llvm.Value(kind, self.address.text), width)
+        """Reinterpret the memory as integers of another width."""
+        ir_type = llvm.integer(width).as_pointer()
+        return Array(self.code, llvm.Value(ir_type, self.address.text), width)
 
     def __getitem__(self, index: int | U64) -> U64:
         loaded = self.code.builder.load(self._at(index))
@@ -185,38 +179,35 @@ class Array:
         return self.code.builder.trunc(number, llvm.integer(self.width))
 
     def array(self, index: int | U64, width: int = 64) -> Array:
-        """Give the array whose address stands at `index`."""
-        kind = llvm.integer(width).as_pointer()
-        return Array(self.code, self.code.builder.inttoptr(self[index].value, kind), width)
+        """Load the pointer stored at `index`, as an array."""
+        ir_type = llvm.integer(width).as_pointer()
+        return Array(self.code, self.code.builder.inttoptr(self[index].value, ir_type), width)
 
     def acquire(self, index: int | U64) -> U64:
-        """Read what another thread released, and with it all that it wrote before."""
         loaded = self.code.builder.load_atomic(self._at(index), "acquire", self.width // 8)
         return self._widened(loaded)
 
     def release(self, index: int | U64, value: int | U64) -> None:
-        """Write so that who reads it by `acquire` sees all that was written before."""
         self.code.builder.store_atomic(
             self._narrowed(value), self._at(index), "release", self.width // 8
         )
 
     def draw(self, index: int | U64) -> U64:
-        """Add one, in one go with reading it; give what it was."""
+        """Atomically increment an element, and return its old value."""
         one = llvm.Constant(llvm.integer(self.width), 1)
         return self._widened(self.code.builder.atomic_rmw("add", self._at(index), one, "acq_rel"))
 
     def keep(self, index: int | U64, bits: U64) -> None:
-        """Clear all but these bits, in one go with reading them."""
         self.code.builder.atomic_rmw("and", self._at(index), bits.value, "monotonic")
 
     def fetch(self) -> None:
-        """Have the line of memory in which it begins brought near; nothing waits for it."""
+        """Prefetch the cache line of the first element."""
         self.code.fetch(self)
 
     def which_equal(self, value: U64) -> U64:
-        """Give a bit for each of the first 16 numbers, of 8 bits, that equals `value`.
+        """Return a mask of those of the first 16 bytes that equal `value`.
 
-        Requires: the address is a multiple of 16.
+        Requires: the address is 16-byte aligned.
         """
         builder, byte = self.code.builder, llvm.integer(8)
         lanes = llvm.vector(byte, 16)
@@ -228,44 +219,41 @@ class Array:
 
 @dataclass(frozen=True, eq=False)
 class Loop:
-    """A loop that is being written."""
+    """A loop under construction."""
 
     code: FunctionBuilder
     after: LLVMObject
 
     def leave_if(self, condition: Bool) -> None:
-        """End the loop where the condition is true."""
-        go_on = self.code.builder.function.block("go_on")
-        self.code.builder.cbranch(condition.value, self.after, go_on)
-        self.code.builder.go_to(go_on)
+        next_block = self.code.builder.function.block("go_on")
+        self.code.builder.cbranch(condition.value, self.after, next_block)
+        self.code.builder.go_to(next_block)
 
 
 class FunctionBuilder:
-    """A function in the making."""
+    """Emits the body of one function."""
 
     def __init__(self, module: LLVMObject, function: LLVMObject) -> None:
-        """Begin to write `function` of `module`."""
         self.module = module
         self.builder = llvm.IRBuilder(function.block("entry"))
 
     def number(self, value: int | U64) -> U64:
-        """Give a constant as a number."""
+        """Wrap a Python integer as a constant; return a `U64` unchanged."""
         if isinstance(value, U64):
             return value
         return U64(self, llvm.Constant(_INT, value))
 
     def variable(self, value: int | U64) -> Variable:
-        """Give a new variable that holds `value`."""
+        """Allocate a stack variable initialised to `value`."""
         variable = Variable(self, self.builder.alloca(_INT))
         variable.set(value)
         return variable
 
     def scratch(self, count: int) -> Array:
-        """Give an array that lives as long as the call does."""
+        """Allocate `count` words on the stack."""
         return Array(self, self.builder.alloca(_INT, count))
 
     def either(self, condition: Bool, then: int | U64, otherwise: int | U64) -> U64:
-        """Give one of two numbers."""
         a, b = self.number(then).value, self.number(otherwise).value
         return U64(self, self.builder.select(condition.value, a, b))
 
@@ -273,7 +261,7 @@ class FunctionBuilder:
 
     @contextmanager
     def when(self, condition: Bool) -> Generator[None]:
-        """Write what runs only where the condition is true."""
+        """Emit an `if` statement around the body of the `with` block."""
         then = self.builder.function.block("then")
         after = self.builder.function.block("after")
         self.builder.cbranch(condition.value, then, after)
@@ -284,7 +272,7 @@ class FunctionBuilder:
 
     @contextmanager
     def loop(self) -> Generator[Loop]:
-        """Write a loop, which goes on until it is left."""
+        """Emit an infinite loop; exit it with `Loop.break_if`."""
         inside = self.builder.function.block("loop")
         after = self.builder.function.block("after")
         self.builder.branch(inside)
@@ -295,84 +283,80 @@ class FunctionBuilder:
 
     @contextmanager
     def span(self, start: int | U64, stop: int | U64) -> Generator[U64]:
-        """Write a loop for the numbers from `start` up to `stop`, without it."""
-        at, end = self.variable(start), self.number(stop)
+        """Emit a loop over `range(start, stop)`."""
+        counter, end = self.variable(start), self.number(stop)
         with self.loop() as loop:
-            now = at.get()
-            loop.leave_if(now >= end)
-            yield now
-            at.set(now + 1)
+            index = counter.get()
+            loop.leave_if(index >= end)
+            yield index
+            counter.set(index + 1)
 
     def _go_to(self, block: LLVMObject) -> None:
         if not self.builder.block.is_terminated:
             self.builder.branch(block)
 
     def give(self, value: int | U64) -> None:
-        """End the function with this number."""
         self.builder.ret(self.number(value).value)
 
     # Calls
 
     def call(self, name: str, *arguments: Array | U64) -> U64:
-        """Call a function of the module that gives a number."""
+        """Call a function of the module that returns `i64`."""
         function = self.module.functions[name]
         values = [each.address if isinstance(each, Array) else each.value for each in arguments]
         return U64(self, self.builder.call(function, values))
 
     def fetch(self, array: Array) -> None:
-        """Have the line of memory in which `array` begins brought near."""
+        """Prefetch the cache line of the array's first element."""
         int32 = llvm.integer(32)
-        kind = llvm.FunctionType(llvm.VOID, (array.address.type, int32, int32, int32))
-        prefetch = self.module.declared("llvm.prefetch.p0", kind)
-        reading, near, data = (llvm.Constant(int32, each) for each in (0, 3, 1))
-        self.builder.call(prefetch, [array.address, reading, near, data])
+        ir_type = llvm.FunctionType(llvm.VOID, (array.address.type, int32, int32, int32))
+        prefetch = self.module.declared("llvm.prefetch.p0", ir_type)
+        reading, locality, data = (llvm.Constant(int32, each) for each in (0, 3, 1))
+        self.builder.call(prefetch, [array.address, reading, locality, data])
 
     def let_others_run(self) -> None:
-        """Offer the processor to other threads."""
-        kind = llvm.FunctionType(llvm.integer(32), ())
-        self.builder.call(self.module.declared(YIELD_SYMBOL, kind), [])
+        ir_type = llvm.FunctionType(llvm.integer(32), ())
+        self.builder.call(self.module.declared(YIELD_SYMBOL, ir_type), [])
 
 
 def define(
     module: LLVMObject,
     name: str,
     arguments: tuple[int, ...],
-    write: Callable[..., None],
+    emit_body: Callable[..., None],
     *,
     is_public: bool = False,
     is_inlined: bool = False,
 ) -> None:
-    """Add a function to the module that gives a number.
+    """Define a function that returns `i64`.
 
-    `arguments` has the width of the numbers of each array that is passed, 0 for a number;
-    `write` is given the code and the arguments, and must end every way with `give`.
+    `arguments` has the element width of each array parameter, and 0 for a scalar. `emit_body`
+    receives the builder and the parameters, and must end every path with `ret`.
     """
     inlined = "alwaysinline" if is_inlined else "noinline"
-    how = () if is_public else (inlined,)
-    function = llvm.Function(module, _signature(arguments), name, *how, is_internal=not is_public)
+    attributes = () if is_public else (inlined,)
+    function = llvm.Function(
+        module, _signature(arguments), name, *attributes, is_internal=not is_public
+    )
     code = FunctionBuilder(module, function)
-    given = [
+    parameters = [
         Array(code, each, width) if width else U64(code, each)
         for each, width in zip(function.arguments, arguments, strict=True)
     ]
-    write(code, *given)
+    emit_body(code, *parameters)
     if not code.builder.block.is_terminated:
         code.builder.unreachable()
 
 
 def declare(module: LLVMObject, name: str, arguments: tuple[int, ...]) -> None:
-    """Tell a module of a function that gives a number and is defined in another one.
-
-    `arguments` are those of `define`.
-    """
+    """Declare an external function that returns `i64`; `arguments` is as in `define`."""
     module.declared(name, _signature(arguments))
 
 
 def _signature(arguments: tuple[int, ...]) -> llvm.FunctionType:
-    kinds = (llvm.integer(width).as_pointer() if width else _INT for width in arguments)
-    return llvm.FunctionType(_INT, tuple(kinds))
+    types = (llvm.integer(width).as_pointer() if width else _INT for width in arguments)
+    return llvm.FunctionType(_INT, tuple(types))
 
 
 def has_function(module: LLVMObject, name: str) -> bool:
-    """Tell whether the module has a function of this name."""
     return name in module.functions

@@ -11,34 +11,34 @@ from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject
 
 Value: TypeAlias = Any
-"""A value, as `llvm.Operand`; here and below, what writes code does not say more of its types."""
+"""An `llvm.Operand`. This alias and the next two are `Any`: IR types are checked at run time."""
 
 LLVMType: TypeAlias = Any
-"""A type of LLVM."""
+"""An LLVM type."""
 
 Block: TypeAlias = Any
-"""A basic block of LLVM."""
+"""An LLVM basic block."""
 
 I1: Final = llvm.integer(1)
 I64: Final = llvm.integer(64)
 
 
-# NOTE(widths): LLVM 22 compiles `x >> c == x & mask` on integers of n bits, where the mask has
-# the lowest n - c, to a comparison of x with itself rotated by c; that is wrong unless c divides
-# n, and so on integers of 3 bits, say.  Every width that it gets to see is a power of two; the
-# bits of a value that its type has no use for are 0.
+# NOTE(widths): for n-bit integers, LLVM 22 compiles `x >> c == x & mask`, where the mask has the
+# low n - c bits, to a comparison of x with itself rotated by c. That is wrong unless c divides n
+# (for example on 3-bit integers). So every width we emit is a power of two, and the unused bits of
+# a value are 0.
 def storage_int_type(bits: int) -> LLVMType:
-    """Give the integer type for `bits` bits: of one bit, or of as many bytes as a power of two."""
+    """Return the integer type that stores `bits` bits: `i1`, or a power of two from `i8` up."""
     return llvm.integer(1 if bits <= 1 else max(8, 1 << (bits - 1).bit_length()))
 
 
 @dataclass
 class FunctionEmitter:
-    """Writes one function.
+    """Emits one function.
 
-    `slow` is where control goes when the step, or claim, must be left to the reference
-    engine: an evaluation error, or a value that no bits stand for.  `disabled` is where it
-    goes when a guard is false.  `marks` has a variable for every 64 marks that may be come by.
+    `bailout` is the block that hands the step or claim to the Python engine, after an evaluation
+    error or a value with no bit encoding. `disabled` is the target of a false guard. `probe_hits`
+    has one accumulator per 64 coverage probes.
     """
 
     builder: LLVMObject
@@ -48,19 +48,16 @@ class FunctionEmitter:
     marks: dict[int, Value] = field(default_factory=dict[int, Any])
 
     def number(self, value: int, bits: int = 64) -> Value:
-        """Give a constant."""
         return llvm.Constant(storage_int_type(bits), value)
 
     def true(self) -> Value:
-        """Give the constant true."""
         return llvm.Constant(I1, 1)
 
     def false(self) -> Value:
-        """Give the constant false."""
         return llvm.Constant(I1, 0)
 
     def resized(self, value: Value, bits: int) -> Value:
-        """Give the value with another number of bits: cut off, or filled up with zeros."""
+        """Truncate or zero-extend `value` to `bits` bits."""
         target = storage_int_type(bits)
         if value.type.width > target.width:
             value = self.builder.trunc(value, target)
@@ -70,53 +67,53 @@ class FunctionEmitter:
             return value
         return self.builder.and_(value, llvm.Constant(target, (1 << bits) - 1))
 
-    def variable(self, kind: LLVMType, name: str = "") -> Value:
-        """Give the address of a new variable, which lives as long as the call does."""
-        return self.builder.alloca(kind, name=name)
+    def variable(self, ir_type: LLVMType, name: str = "") -> Value:
+        """Allocate a stack variable and return its address."""
+        return self.builder.alloca(ir_type, name=name)
 
-    def looked_up(self, name: str, numbers: Sequence[int], place: Value) -> Value:
-        """Give one of some constant numbers, by its place; 0 where there is none.
+    def looked_up(self, name: str, entries: Sequence[int], index: Value) -> Value:
+        """Emit a lookup in a table of 32-bit constants; an index out of range yields 0.
 
-        They become a part of the module; `name` tells them from all others of it.
+        The table becomes a global of the module, identified by `name`.
         """
-        kind = llvm.array(llvm.integer(32), len(numbers))
+        ir_type = llvm.array(llvm.integer(32), len(entries))
         module = self.builder.function.module
-        table = module.shared.get(name) or module.share(name, kind, numbers, own=True)
-        there = self.builder.icmp_unsigned("<", place, self.number(len(numbers)))
-        at = self.builder.select(there, place, self.number(0))
-        found = self.builder.load(self.builder.gep(table, [self.number(0), at]))
-        return self.builder.select(there, self.resized(found, 64), self.number(0))
+        table = module.shared.get(name) or module.share(name, ir_type, entries, own=True)
+        in_range = self.builder.icmp_unsigned("<", index, self.number(len(entries)))
+        safe_index = self.builder.select(in_range, index, self.number(0))
+        entry = self.builder.load(self.builder.gep(table, [self.number(0), safe_index]))
+        return self.builder.select(in_range, self.resized(entry, 64), self.number(0))
 
-    def mark(self, number: int) -> None:
-        """Keep in mind that control comes by here."""
-        word, bit = divmod(number, I64.width)
+    def mark(self, probe: int) -> None:
+        """Emit code that records a hit of a coverage probe."""
+        word, bit = divmod(probe, I64.width)
         if word not in self.marks:
             self.marks[word] = self.variable(I64)
             llvm.IRBuilder(self.entry).store(self.number(0), self.marks[word])
-        passed = self.builder.load(self.marks[word])
-        self.builder.store(self.builder.or_(passed, self.number(1 << bit)), self.marks[word])
+        hits = self.builder.load(self.marks[word])
+        self.builder.store(self.builder.or_(hits, self.number(1 << bit)), self.marks[word])
 
     def slow_unless(self, condition: Value) -> None:
-        """Leave the step to the reference engine where the condition is false."""
+        """Hand the step to the Python engine if the condition is false."""
         self._exit_unless(condition, self.slow)
 
     def disable_unless(self, condition: Value) -> None:
-        """End the step, which does not exist, where the condition is false."""
+        """Abandon the step as disabled if the condition is false."""
         self._exit_unless(condition, self.disabled)
 
     def _exit_unless(self, condition: Value, target: Block) -> None:
-        go_on = self.builder.function.block("go_on")
-        self.builder.cbranch(condition, go_on, target)
-        self.builder.go_to(go_on)
+        next_block = self.builder.function.block("go_on")
+        self.builder.cbranch(condition, next_block, target)
+        self.builder.go_to(next_block)
 
     def leave(self, block: Block) -> None:
-        """Jump to `block`; what is written next is never reached."""
+        """Jump to `block`. Code emitted next is unreachable."""
         self.builder.branch(block)
         self.builder.go_to(self.builder.function.block("unreached"))
 
     @contextmanager
     def where(self, condition: Value) -> Generator[None]:
-        """Write what runs only where the condition is true."""
+        """Emit an `if` statement around the body of the `with` block."""
         then = self.builder.function.block("then")
         after = self.builder.function.block("after")
         self.builder.cbranch(condition, then, after)
@@ -128,7 +125,6 @@ class FunctionEmitter:
     def branches(
         self, condition: Value, then: Callable[[], None], otherwise: Callable[[], None]
     ) -> None:
-        """Write both branches of a condition."""
         yes = self.builder.function.block("yes")
         no = self.builder.function.block("no")
         after = self.builder.function.block("after")
@@ -142,30 +138,29 @@ class FunctionEmitter:
         self.builder.go_to(after)
 
     def block(self, name: str) -> Block:
-        """Give a new block."""
         return self.builder.function.block(name)
 
     def go_on_in(self, block: Block) -> None:
-        """Jump to `block`, and write what follows there."""
+        """Jump to `block` and continue emitting there."""
         self.builder.branch(block)
         self.builder.go_to(block)
 
     def count_up(self, stop: Value, body: Callable[[Value], None]) -> None:
-        """Write a loop for 0 up to `stop`; the body is given the number."""
-        at = self.variable(I64)
-        self.builder.store(self.number(0), at)
+        """Emit a loop over `range(stop)`; `body` receives the index."""
+        counter = self.variable(I64)
+        self.builder.store(self.number(0), counter)
         head = self.builder.function.block("head")
         inside = self.builder.function.block("inside")
         step = self.builder.function.block("step")
         after = self.builder.function.block("after")
         self.builder.branch(head)
         self.builder.go_to(head)
-        now = self.builder.load(at)
-        self.builder.cbranch(self.builder.icmp_signed("<", now, stop), inside, after)
+        index = self.builder.load(counter)
+        self.builder.cbranch(self.builder.icmp_signed("<", index, stop), inside, after)
         self.builder.go_to(inside)
-        body(now)
+        body(index)
         self.builder.branch(step)
         self.builder.go_to(step)
-        self.builder.store(self.builder.add(now, self.number(1)), at)
+        self.builder.store(self.builder.add(index, self.number(1)), counter)
         self.builder.branch(head)
         self.builder.go_to(after)

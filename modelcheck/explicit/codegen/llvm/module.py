@@ -11,46 +11,47 @@ from modelcheck.explicit.codegen.llvm.values import Value, constant_array
 
 @dataclass(frozen=True, slots=True)
 class FunctionType:
-    """What a function gives, and is given."""
+    """A function signature."""
 
     result: Type
     arguments: tuple[Type, ...]
 
 
 class Module:
-    """Functions, and numbers that all of them share."""
+    """An LLVM module: functions and global arrays."""
 
     def __init__(self, name: str) -> None:
-        """Begin an empty module."""
         self.name = name
         self.functions: dict[str, Function] = {}
         self.shared: dict[str, Value] = {}
-        """The addresses of what the functions share."""
+        """The address of each global, by name."""
         self._definitions: list[str] = []
 
-    # NOTE(tables): LLVM 22 takes the lowest bit of what is read from the constant array [0, 1] for
-    # 1 where it chooses between two neighbouring numbers by it.  No array is called constant.
-    def share(self, name: str, kind: Type, numbers: Sequence[int], *, own: bool = False) -> Value:
-        """Give the address of an array that the module has; other modules do not see its `own`."""
-        how = "internal global" if own else "global"
-        address = Value(kind.as_pointer(), f"@{_quoted(name)}")
+    # NOTE(tables): LLVM 22 assumes that the lowest bit of a value loaded from the constant array
+    # [0, 1] is 1 when that bit selects between two adjacent integers. So no array is declared
+    # `constant`.
+    def share(
+        self, name: str, array_type: Type, elements: Sequence[int], *, own: bool = False
+    ) -> Value:
+        """Define a global array and return its address."""
+        linkage = "internal global" if own else "global"
+        address = Value(array_type.as_pointer(), f"@{_quoted(name)}")
         self.shared[name] = address
-        value = constant_array(kind, numbers).text
-        self._definitions.append(f"{address.text} = {how} {kind.text} {value}")
+        value = constant_array(array_type, elements).text
+        self._definitions.append(f"{address.text} = {linkage} {array_type.text} {value}")
         return address
 
     def declared(self, name: str, signature: FunctionType) -> Function:
-        """Give the function of this name, which is defined elsewhere if it is not here yet."""
+        """Return the function `name`, declaring it as external if it is absent."""
         return self.functions.get(name) or Function(self, signature, name)
 
     def __str__(self) -> str:
-        """Give the module in LLVM's language."""
         parts = [f"; {self.name}", *self._definitions, *map(str, self.functions.values())]
         return "\n".join([*parts, ""])
 
 
 class Function:
-    """A function of a module; without blocks it is defined elsewhere."""
+    """An LLVM function. One without blocks is a declaration."""
 
     def __init__(
         self,
@@ -64,8 +65,7 @@ class Function:
     ) -> None:
         """Add a function to a module.
 
-        The arguments are called `names`, if given; `apart`, nothing is reached through two of
-        those that are addresses.
+        `names` names the arguments. `noalias` promises that the pointer arguments do not overlap.
         """
         module.functions[name] = self
         self.module = module
@@ -75,19 +75,19 @@ class Function:
         self.is_internal = is_internal
         self.blocks: list[BasicBlock] = []
         self.variables: list[str] = []
-        """What makes room for them: it comes before all else."""
+        """The `alloca` instructions, which are printed first."""
         self.values = 0
-        """How many there are without a name."""
+        """The number of unnamed SSA values."""
         self._apart = apart
         self._known: dict[str, int] = {}
-        called = names or ("",) * len(signature.arguments)
+        argument_names = names or ("",) * len(signature.arguments)
         self.arguments = [
-            Value(kind, self.named(each))
-            for kind, each in zip(signature.arguments, called, strict=True)
+            Value(ir_type, self.named(each))
+            for ir_type, each in zip(signature.arguments, argument_names, strict=True)
         ]
 
     def named(self, name: str = "") -> str:
-        """Give a name that nothing else in the function has: this one, with a number if need be."""
+        """Return a unique local name: `name`, with a numeric suffix if necessary."""
         if not name:
             self.values += 1
             return f"%.{self.values}"
@@ -95,26 +95,24 @@ class Function:
         return f"%{_quoted(f'{name}.{count}' if count else name)}"
 
     def block(self, name: str) -> BasicBlock:
-        """Add a block."""
-        made = BasicBlock(self, self.named(name))
-        self.blocks.append(made)
-        return made
+        block = BasicBlock(self, self.named(name))
+        self.blocks.append(block)
+        return block
 
     @property
     def size(self) -> int:
-        """How many instructions it has."""
+        """The number of instructions."""
         return len(self.variables) + sum(len(each.instructions) for each in self.blocks)
 
     def __str__(self) -> str:
-        """Give the function in LLVM's language."""
-        shown = ", ".join(map(self._argument, self.arguments))
-        head = f"{self.signature.result.text} {self.text}({shown})"
+        parameters = ", ".join(map(self._argument, self.arguments))
+        head = f"{self.signature.result.text} {self.text}({parameters})"
         if not self.blocks:
             return f"declare {head}"
-        how = "define internal" if self.is_internal else "define"
+        keyword = "define internal" if self.is_internal else "define"
         first, *others = self.blocks
         parts = [
-            f"{how} {' '.join([head, *self.attributes])} {{",
+            f"{keyword} {' '.join([head, *self.attributes])} {{",
             _shown(first, [*self.variables, *first.instructions]),
             *(_shown(block, block.instructions) for block in others),
             "}",
@@ -122,17 +120,16 @@ class Function:
         return "\n".join(parts)
 
     def _argument(self, argument: Value) -> str:
-        how = " noalias" if self._apart and argument.type.element is not None else ""
-        return f"{argument.type.text}{how} {argument.text}"
+        attribute = " noalias" if self._apart and argument.type.element is not None else ""
+        return f"{argument.type.text}{attribute} {argument.text}"
 
 
 class BasicBlock:
-    """Instructions that run one after the other; the last one says where control goes next."""
+    """A straight-line instruction sequence that ends in a terminator."""
 
     __slots__ = ("function", "instructions", "is_terminated", "text")
 
     def __init__(self, function: Function, text: str) -> None:
-        """Begin an empty block, which `text` names."""
         self.function = function
         self.text = text
         self.instructions: list[str] = []
@@ -140,7 +137,7 @@ class BasicBlock:
 
 
 def _quoted(name: str) -> str:
-    """Give a name, which may be that of a type, or in letters of any language, as LLVM reads it."""
+    """Quote and escape a name if it is not a plain LLVM identifier."""
     if name.isascii() and name.replace(".", "_").isidentifier():
         return name
     escaped = name.replace("\\", r"\5c").replace('"', r"\22")

@@ -9,10 +9,10 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Type:
-    """A type, as LLVM's text names it.
+    """An LLVM type and its textual form.
 
-    Integers have a `width` in bits.  Arrays and vectors have elements of one type, and so does what
-    a pointer leads to: LLVM itself does not know that of pointers.
+    Integers have a `width` in bits. Arrays, vectors and pointers have an `element` type; LLVM's own
+    pointers are opaque.
     """
 
     text: str
@@ -20,14 +20,13 @@ class Type:
     element: Type | None = None
 
     def as_pointer(self) -> Type:
-        """Give the type of the addresses of such values."""
         return Type("ptr", element=self)
 
     @property
     def inner(self) -> Type:
-        """The type of the elements; `TypeError` is raised where there are none."""
+        """The element type. Raises `TypeError` if there is none."""
         if self.element is None:
-            message = f"nothing is inside of {self.text}"
+            message = f"{self.text} has no element type"
             raise TypeError(message)
         return self.element
 
@@ -37,15 +36,12 @@ VOID: Final = Type("void")
 
 @cache
 def integer(width: int) -> Type:
-    """Give the type of numbers of `width` bits."""
     return Type(f"i{width}", width)
 
 
 def array(element: Type, count: int) -> Type:
-    """Give the type of so many values, one after another in memory."""
     return Type(f"[{count} x {element.text}]", element=element)
 
 
 def vector(element: Type, count: int) -> Type:
-    """Give the type of so many values that are worked on together."""
     return Type(f"<{count} x {element.text}>", element=element)

@@ -11,11 +11,11 @@ from modelcheck.ir.expr import ArithOp
 from modelcheck.ir.types import INT, IntType, Type
 
 _NO_OVERFLOW_BOUND: Final = 1 << 61
-"""Integers below this cannot overflow when two of them are added."""
+"""The sum of two integers of smaller magnitude cannot overflow."""
 
 
 def arith(emitter: FunctionEmitter, op: ArithOp, left: TypedValue, right: TypedValue) -> Value:
-    """Give `left op right`; slow where 64 bits do not hold it, or nothing is defined."""
+    """Emit `left op right`; bail out on overflow or division by zero."""
     match op:
         case ArithOp.ADD:
             return checked_arith(emitter, "sadd", left.only, right.only, left.type, right.type)
@@ -30,18 +30,23 @@ def arith(emitter: FunctionEmitter, op: ArithOp, left: TypedValue, right: TypedV
 
 
 def negated(emitter: FunctionEmitter, value: Value) -> Value:
-    """Give `-value`; slow where 64 bits do not hold it."""
+    """Emit `-value`; bail out on overflow."""
     return checked_arith(emitter, "ssub", emitter.number(0), value, INT, INT)
 
 
 def checked_arith(
-    emitter: FunctionEmitter, name: str, left: Value, right: Value, first: Type, second: Type
+    emitter: FunctionEmitter,
+    name: str,
+    left: Value,
+    right: Value,
+    left_type: Type,
+    right_type: Type,
 ) -> Value:
-    """Give a sum, difference or product; slow where 64 bits do not hold it."""
+    """Emit `sadd`, `ssub` or `smul`; bail out on overflow."""
     builder = emitter.builder
-    plain = {"sadd": builder.add, "ssub": builder.sub, "smul": builder.mul}
-    if cannot_overflow(first) and cannot_overflow(second) and name != "smul":
-        return plain[name](left, right)
+    unchecked = {"sadd": builder.add, "ssub": builder.sub, "smul": builder.mul}
+    if cannot_overflow(left_type) and cannot_overflow(right_type) and name != "smul":
+        return unchecked[name](left, right)
     pair = builder.overflowing(name, left, right)
     emitter.slow_unless(builder.not_(builder.part(pair, 1, I1)))
     return builder.part(pair, 0, I64)
@@ -50,35 +55,35 @@ def checked_arith(
 def _floor_divmod(
     emitter: FunctionEmitter, first: TypedValue, second: TypedValue
 ) -> tuple[Value, Value]:
-    """Give the quotient and the remainder, rounded down as Python does."""
+    """Emit `divmod`, rounding towards negative infinity as Python does."""
     builder = emitter.builder
     left, right = first.only, second.only
     zero = emitter.number(0)
     emitter.slow_unless(builder.icmp_signed("!=", right, zero))
     if not (cannot_overflow(first.type) or _is_positive(second.type)):
         _bail_on_div_overflow(emitter, left, right)
-    quotient, rest = builder.sdiv(left, right), builder.srem(left, right)
-    signs = builder.icmp_signed("<", builder.xor(rest, right), zero)
-    some = builder.icmp_signed("!=", rest, zero)
-    off = builder.and_(signs, some)
+    quotient, remainder = builder.sdiv(left, right), builder.srem(left, right)
+    signs_differ = builder.icmp_signed("<", builder.xor(remainder, right), zero)
+    is_inexact = builder.icmp_signed("!=", remainder, zero)
+    needs_adjustment = builder.and_(signs_differ, is_inexact)
     lower = builder.sub(quotient, emitter.number(1))
     return (
-        builder.select(off, lower, quotient),
-        builder.select(off, builder.add(rest, right), rest),
+        builder.select(needs_adjustment, lower, quotient),
+        builder.select(needs_adjustment, builder.add(remainder, right), remainder),
     )
 
 
 def _bail_on_div_overflow(emitter: FunctionEmitter, left: Value, right: Value) -> None:
-    """Leave the step where the least number is divided by -1: that would end the process."""
+    """Bail out on `INT64_MIN // -1`, which would trap."""
     builder = emitter.builder
-    least = emitter.number(-1 << WORD_BITS - 1)
-    has_one = builder.icmp_signed("!=", left, least)
-    is_other = builder.icmp_signed("!=", right, emitter.number(-1))
-    emitter.slow_unless(builder.or_(has_one, is_other))
+    int_min = emitter.number(-1 << WORD_BITS - 1)
+    is_not_min = builder.icmp_signed("!=", left, int_min)
+    is_not_minus_one = builder.icmp_signed("!=", right, emitter.number(-1))
+    emitter.slow_unless(builder.or_(is_not_min, is_not_minus_one))
 
 
 def cannot_overflow(type_: Type) -> bool:
-    """Tell whether sums of values of the type stay far within 64 bits."""
+    """Return whether the type's bounds rule out overflow in a sum or difference."""
     match type_:
         case IntType(low=int() as low, high=int() as high):
             return low > -_NO_OVERFLOW_BOUND and high < _NO_OVERFLOW_BOUND

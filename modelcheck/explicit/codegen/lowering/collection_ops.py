@@ -36,13 +36,13 @@ from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
 
-def set_operation(writer: LoweringContext, expr: SetBinary, frame: Scope) -> TypedValue:
-    """Give the union, intersection or difference of two sets."""
-    emitter = writer.emitter
+def set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) -> TypedValue:
+    """Emit the union, intersection or (symmetric) difference of two bitsets."""
+    emitter = context.emitter
     builder = emitter.builder
-    left, right = writer.value(expr.left, frame), writer.value(expr.right, frame)
+    left, right = context.value(expr.left, scope), context.value(expr.right, scope)
     type_ = left.type if left.type == right.type else interval_join(left.type, right.type)
-    wanted = storage_type(expr, frame)
+    wanted = storage_type(expr, scope)
     if isinstance(wanted, SetType) and expr.op is SetOp.UNION:
         type_ = wanted
     first, second = (convert(emitter, left, type_).only, convert(emitter, right, type_).only)
@@ -58,40 +58,40 @@ def set_operation(writer: LoweringContext, expr: SetBinary, frame: Scope) -> Typ
     return TypedValue(type_, (bits,))
 
 
-def bag_operation(writer: LoweringContext, expr: BagBinary, frame: Scope) -> TypedValue:
-    """Give the bag of the counts that an operation makes of those in two bags."""
-    emitter = writer.emitter
+def bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) -> TypedValue:
+    """Emit an element-wise operation on the counts of two bags."""
+    emitter = context.emitter
     builder = emitter.builder
-    type_ = storage_type(expr, frame)
+    type_ = storage_type(expr, scope)
     if not isinstance(type_, BagType):
         raise Unsupported(type_)
-    left = convert(emitter, writer.value(expr.left, frame), type_)
-    right = convert(emitter, writer.value(expr.right, frame), type_)
+    left = convert(emitter, context.value(expr.left, scope), type_)
+    right = convert(emitter, context.value(expr.right, scope), type_)
     result = zeroed_variable(emitter, type_)
 
-    def one(number: Value) -> None:
-        a, b = bag_count(emitter, left, number), bag_count(emitter, right, number)
+    def combine_counts(ordinal: Value) -> None:
+        a, b = bag_count(emitter, left, ordinal), bag_count(emitter, right, ordinal)
         less = builder.icmp_unsigned("<", a, b)
         match expr.op:
             case BagOp.SUM | BagOp.UPDATE:
                 count = builder.add(a, b)
             case BagOp.DIFFERENCE:
-                none = emitter.number(0)
-                count = builder.select(less, none, builder.sub(a, b))
+                zero = emitter.number(0)
+                count = builder.select(less, zero, builder.sub(a, b))
             case BagOp.MAXIMUM:
                 count = builder.select(less, b, a)
             case BagOp.MINIMUM:
                 count = builder.select(less, a, b)
-        store(emitter, with_count(emitter, load(emitter, result), number, count), result)
+        store(emitter, with_count(emitter, load(emitter, result), ordinal, count), result)
 
-    emitter.count_up(emitter.number(checked_cardinality(type_.element)), one)
+    emitter.count_up(emitter.number(checked_cardinality(type_.element)), combine_counts)
     return load(emitter, result)
 
 
 def merge_maps(
     emitter: FunctionEmitter, left: TypedValue, right: TypedValue, type_: Type
 ) -> TypedValue:
-    """Give the items of two maps, as one of `type_`; those of the right one count."""
+    """Emit `left | right` as a map of `type_`; the right operand wins."""
     if not isinstance(type_, MapType):
         raise Unsupported(type_)
     result = alloca_value(emitter, type_)
@@ -109,71 +109,77 @@ def merge_maps(
     return load(emitter, result)
 
 
-def slice_of(writer: LoweringContext, expr: Slice, frame: Scope) -> TypedValue:
-    """Give a part of a list; as in Python, its ends may lie outside."""
-    emitter = writer.emitter
-    items = writer.value(expr.operand, frame)
+def slice_of(context: LoweringContext, expr: Slice, scope: Scope) -> TypedValue:
+    """Emit a list slice, clamping its bounds as Python does."""
+    emitter = context.emitter
+    items = context.value(expr.operand, scope)
     length = items.parts[0]
     zero = emitter.number(0)
-    start = zero if expr.start is None else _clamp_index(writer, expr.start, length, frame)
-    stop = length if expr.stop is None else _clamp_index(writer, expr.stop, length, frame)
-    none = emitter.builder.icmp_signed("<", stop, start)
-    return sliced(emitter, items, start, emitter.builder.select(none, start, stop))
+    start = zero if expr.start is None else _clamp_index(context, expr.start, length, scope)
+    stop = length if expr.stop is None else _clamp_index(context, expr.stop, length, scope)
+    is_empty = emitter.builder.icmp_signed("<", stop, start)
+    return sliced(emitter, items, start, emitter.builder.select(is_empty, start, stop))
 
 
-def _clamp_index(writer: LoweringContext, expr: Expr, length: Value, frame: Scope) -> Value:
-    emitter = writer.emitter
+def _clamp_index(context: LoweringContext, expr: Expr, length: Value, scope: Scope) -> Value:
+    emitter = context.emitter
     builder = emitter.builder
-    index = writer.value(expr, frame).only
+    index = context.value(expr, scope).only
     zero = emitter.number(0)
     negative = builder.icmp_signed("<", index, zero)
-    moved = builder.select(negative, builder.add(index, length), index)
-    low = builder.icmp_signed("<", moved, zero)
-    above = builder.select(low, zero, moved)
-    high = builder.icmp_signed(">", above, length)
-    return builder.select(high, length, above)
+    absolute = builder.select(negative, builder.add(index, length), index)
+    low = builder.icmp_signed("<", absolute, zero)
+    non_negative = builder.select(low, zero, absolute)
+    high = builder.icmp_signed(">", non_negative, length)
+    return builder.select(high, length, non_negative)
 
 
-def emit_update(writer: LoweringContext, expr: Store, frame: Scope) -> TypedValue:
-    """Give a map, list or bag with one value changed."""
-    held = writer.value(expr.operand, frame)
-    key, value = writer.value(expr.key, frame), writer.value(expr.value, frame)
-    return emit_set_item(writer.emitter, held, key, value, storage_type(expr, frame))
+def emit_update(context: LoweringContext, expr: Store, scope: Scope) -> TypedValue:
+    """Emit a functional update of one entry of a map, list or bag."""
+    collection = context.value(expr.operand, scope)
+    key, value = context.value(expr.key, scope), context.value(expr.value, scope)
+    return emit_set_item(context.emitter, collection, key, value, storage_type(expr, scope))
 
 
 def emit_set_item(
-    emitter: FunctionEmitter, held: TypedValue, key: TypedValue, value: TypedValue, type_: Type
+    emitter: FunctionEmitter,
+    collection: TypedValue,
+    key: TypedValue,
+    value: TypedValue,
+    type_: Type,
 ) -> TypedValue:
-    """Give a map, list or bag, as one of `type_`, with a value under a key."""
-    held = convert(emitter, held, type_)
+    """Emit a copy of a map, list or bag, of `type_`, with `key` set to `value`."""
+    collection = convert(emitter, collection, type_)
     match type_:
         case MapType():
             item = convert(emitter, value, type_.value)
-            return map_insert(emitter, held, convert(emitter, key, type_.key), item)
+            return map_insert(emitter, collection, convert(emitter, key, type_.key), item)
         case ListType():
-            at = normalise_index(emitter, held, key.only)
-            return with_element(emitter, held, at, convert(emitter, value, type_.element))
+            index = normalise_index(emitter, collection, key.only)
+            return with_element(emitter, collection, index, convert(emitter, value, type_.element))
         case BagType():
-            number = rank(emitter, convert(emitter, key, type_.element))
-            return with_count(emitter, held, number, value.only)
+            ordinal = rank(emitter, convert(emitter, key, type_.element))
+            return with_count(emitter, collection, ordinal, value.only)
         case _:
             raise Unsupported(type_)
 
 
-def emit_remove(emitter: FunctionEmitter, held: TypedValue, key: TypedValue) -> TypedValue:
-    """Give a collection without a member, key or position; slow where that is not there."""
-    match held.type:
+def emit_remove(emitter: FunctionEmitter, collection: TypedValue, key: TypedValue) -> TypedValue:
+    """Emit a copy without a member, key or index; bail out if that is absent."""
+    match collection.type:
         case SetType(element=element):
             fits, converted = try_convert(emitter, key, element)
-            number = rank(emitter, converted)
-            there = emitter.builder.and_(fits, has_bit(emitter, held.only, number))
-            emitter.slow_unless(there)
-            return without_bit(emitter, held, number)
+            ordinal = rank(emitter, converted)
+            is_present = emitter.builder.and_(fits, has_bit(emitter, collection.only, ordinal))
+            emitter.slow_unless(is_present)
+            return without_bit(emitter, collection, ordinal)
         case MapType():
-            there, number = find_key(emitter, held, key)
-            emitter.slow_unless(there)
-            return without_item(emitter, held, number)
+            is_present, ordinal = find_key(emitter, collection, key)
+            emitter.slow_unless(is_present)
+            return without_item(emitter, collection, ordinal)
         case ListType():
-            return without_element(emitter, held, normalise_index(emitter, held, key.only))
+            return without_element(
+                emitter, collection, normalise_index(emitter, collection, key.only)
+            )
         case _:
-            raise Unsupported(held.type)
+            raise Unsupported(collection.type)

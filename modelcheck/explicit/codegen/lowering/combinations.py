@@ -2,9 +2,8 @@
 
     subsets([a, b, c])     {}, {a}, {b}, {c}, {a, b}, {a, c}, {b, c}, {a, b, c}
 
-Smaller ones come first, and of one size those whose first member comes first; so each is found
-without those before it: `comb(n, k)` subsets of n elements have k members, and k in n of these
-the first element.
+A subset is computed directly from its index: `comb(n, k)` subsets of n elements have k members,
+and a fraction k/n of these contain the first element.
 """
 
 from __future__ import annotations
@@ -24,17 +23,17 @@ from modelcheck.explicit.codegen.values.representation import (
 from modelcheck.ir.types import SetType
 
 MAX_ELEMENTS: Final = 39
-"""Of how many elements the subsets are counted: those of more have too many to be visited."""
+"""The largest base set. A larger one has too many subsets to enumerate."""
 
 _SizeCallback: TypeAlias = Callable[[Value, Value, Value], None]
-"""Writes what is done for a size, given how many subsets have it, and whether it is asked for."""
+"""Emits a loop body, given a size, its number of subsets and whether it is within bounds."""
 
 
 class SubsetUnranker:
-    """Writes the subsets of elements that are added, one by one, in their order."""
+    """Emits code that counts and unranks the subsets of an ordered list of elements."""
 
     def __init__(self, emitter: FunctionEmitter, type_: SetType) -> None:
-        """Begin without elements; `type_` is that of the subsets."""
+        """Start with no elements; `type_` is the type of the subsets."""
         self._emitter, self._builder = emitter, emitter.builder
         self._type = type_
         zero = llvm.Constant(llvm.integer(32), 0)
@@ -49,84 +48,88 @@ class SubsetUnranker:
         self._builder.store(self._emitter.number(value), variable)
         return variable
 
-    def add(self, number: Value) -> None:
-        """Add the element with this number, which is not there yet; slow where there are `MOST`."""
+    def add(self, element_rank: Value) -> None:
+        """Append a new element, by rank; bail out beyond `MAX_ELEMENTS`."""
         count = self._builder.load(self._count)
         self._emitter.slow_unless(
             self._builder.icmp_unsigned("<", count, self._emitter.number(MAX_ELEMENTS))
         )
-        self._builder.store(number, self._builder.gep(self._numbers, [count]))
+        self._builder.store(element_rank, self._builder.gep(self._numbers, [count]))
         self._builder.store(self._builder.add(count, self._emitter.number(1)), self._count)
 
-    def bound(self, least: Value, most: Value | None) -> None:
-        """Leave only subsets with `least` to `most` members."""
-        self._least = least
-        self._most = self._most if most is None else most
+    def bound(self, min_size: Value, max_size: Value | None) -> None:
+        """Keep only the subsets with `min_size` to `max_size` members."""
+        self._least = min_size
+        self._most = self._most if max_size is None else max_size
 
     def total(self) -> Value:
-        """Give how many subsets there are."""
         total = self._variable(0)
 
-        def add(_: Value, ways: Value, is_asked: Value) -> None:
-            more = self._builder.select(is_asked, ways, self._emitter.number(0))
-            self._builder.store(self._builder.add(self._builder.load(total), more), total)
+        def add(_: Value, binomial: Value, in_bounds: Value) -> None:
+            increment = self._builder.select(in_bounds, binomial, self._emitter.number(0))
+            self._builder.store(self._builder.add(self._builder.load(total), increment), total)
 
         self._each_size(add)
         return self._builder.load(total)
 
-    def at(self, place: Value) -> TypedValue:
-        """Give the subset at a place, which is below the total."""
-        builder, number = self._builder, self._emitter.number
-        rest, left, ways = self._variable(0), self._variable(0), self._variable(1)
-        builder.store(place, rest)
+    def at(self, index: Value) -> TypedValue:
+        """Emit the subset at `index`, which must be below `subset_count()`."""
+        builder, constant = self._builder, self._emitter.number
+        rest, members_left, binomial = self._variable(0), self._variable(0), self._variable(1)
+        builder.store(index, rest)
         is_found = self._emitter.variable(I1)
         builder.store(self._emitter.false(), is_found)
 
-        def look(size: Value, of_size: Value, is_asked: Value) -> None:
-            open_ = builder.and_(is_asked, builder.not_(builder.load(is_found)))
-            now = builder.load(rest)
-            is_it = builder.and_(open_, builder.icmp_unsigned("<", now, of_size))
-            is_past = builder.and_(open_, builder.not_(is_it))
-            builder.store(builder.select(is_it, size, builder.load(left)), left)
-            builder.store(builder.select(is_it, of_size, builder.load(ways)), ways)
-            builder.store(builder.select(is_past, builder.sub(now, of_size), now), rest)
-            builder.store(builder.or_(builder.load(is_found), is_it), is_found)
+        def find_size(size: Value, of_size: Value, in_bounds: Value) -> None:
+            is_candidate = builder.and_(in_bounds, builder.not_(builder.load(is_found)))
+            offset = builder.load(rest)
+            is_match = builder.and_(is_candidate, builder.icmp_unsigned("<", offset, of_size))
+            is_past = builder.and_(is_candidate, builder.not_(is_match))
+            builder.store(builder.select(is_match, size, builder.load(members_left)), members_left)
+            builder.store(builder.select(is_match, of_size, builder.load(binomial)), binomial)
+            builder.store(builder.select(is_past, builder.sub(offset, of_size), offset), rest)
+            builder.store(builder.or_(builder.load(is_found), is_match), is_found)
 
-        self._each_size(look)
+        self._each_size(find_size)
         chosen = zeroed_variable(self._emitter, self._type)
         count = builder.load(self._count)
 
-        def ask(at: Value) -> None:
-            now, wanted, all_ways = builder.load(rest), builder.load(left), builder.load(ways)
-            with_it = builder.udiv(builder.mul(all_ways, wanted), builder.sub(count, at))
-            is_in = builder.icmp_unsigned("<", now, with_it)
-            without = builder.sub(all_ways, with_it)
-            builder.store(builder.select(is_in, now, builder.sub(now, with_it)), rest)
-            builder.store(builder.select(is_in, with_it, without), ways)
+        def decide_element(position: Value) -> None:
+            offset, wanted, candidates = (
+                builder.load(rest),
+                builder.load(members_left),
+                builder.load(binomial),
+            )
+            with_it = builder.udiv(builder.mul(candidates, wanted), builder.sub(count, position))
+            is_in = builder.icmp_unsigned("<", offset, with_it)
+            without = builder.sub(candidates, with_it)
+            builder.store(builder.select(is_in, offset, builder.sub(offset, with_it)), rest)
+            builder.store(builder.select(is_in, with_it, without), binomial)
             with self._emitter.where(is_in):
-                builder.store(builder.sub(wanted, number(1)), left)
-                member = builder.load(builder.gep(self._numbers, [at]))
+                builder.store(builder.sub(wanted, constant(1)), members_left)
+                member = builder.load(builder.gep(self._numbers, [position]))
                 store(
                     self._emitter,
                     with_bit(self._emitter, load(self._emitter, chosen), member),
                     chosen,
                 )
 
-        self._emitter.count_up(count, ask)
+        self._emitter.count_up(count, decide_element)
         return load(self._emitter, chosen)
 
     def _each_size(self, body: _SizeCallback) -> None:
-        """Write a loop over sizes, `body` given how many subsets have one, and if it is asked."""
-        builder, number = self._builder, self._emitter.number
-        ways, count = self._variable(1), builder.load(self._count)
+        builder, constant = self._builder, self._emitter.number
+        binomial, count = self._variable(1), builder.load(self._count)
 
-        def look(size: Value) -> None:
-            now, more = builder.load(ways), builder.add(size, number(1))
-            is_asked = builder.and_(
+        def visit_size(size: Value) -> None:
+            current, next_size = builder.load(binomial), builder.add(size, constant(1))
+            in_bounds = builder.and_(
                 builder.icmp_signed("<=", self._least, size),
                 builder.icmp_signed("<=", size, self._most),
             )
-            body(size, now, is_asked)
-            builder.store(builder.udiv(builder.mul(now, builder.sub(count, size)), more), ways)
+            body(size, current, in_bounds)
+            builder.store(
+                builder.udiv(builder.mul(current, builder.sub(count, size)), next_size), binomial
+            )
 
-        self._emitter.count_up(builder.add(count, number(1)), look)
+        self._emitter.count_up(builder.add(count, constant(1)), visit_size)

@@ -27,7 +27,6 @@ from modelcheck.ir.types import (
 def compare(
     emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
 ) -> Value:
-    """Give `left relation right`."""
     match relation:
         case Relation.EQ:
             return equal(emitter, left, right)
@@ -46,7 +45,7 @@ def compare(
 
 
 def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Value:
-    """Tell whether two values are equal, whatever their bounds."""
+    """Emit structural equality of two values, whose types may have different bounds."""
     builder = emitter.builder
     match left.type, right.type:
         case (EnumType(name=one), EnumType(name=other)) | (
@@ -72,8 +71,8 @@ def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Valu
         case _, UnionType():
             return _equal_union(emitter, right, left)
         case _ if type(left.type) is type(right.type):
-            both = interval_join(left.type, right.type)
-            a, b = convert(emitter, left, both), convert(emitter, right, both)
+            joined = interval_join(left.type, right.type)
+            a, b = convert(emitter, left, joined), convert(emitter, right, joined)
             return builder.icmp_unsigned("==", pack(emitter, a), pack(emitter, b))
         case _:
             return emitter.false()
@@ -81,13 +80,13 @@ def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Valu
 
 def _equal_union(emitter: FunctionEmitter, union: TypedValue, other: TypedValue) -> Value:
     builder = emitter.builder
-    tag, *options = union.parts
+    tag, *members = union.parts
     result = emitter.variable(I1)
     builder.store(emitter.false(), result)
-    for number, option in enumerate(options):
-        is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
-        with emitter.where(is_it):
-            builder.store(equal(emitter, option, other), result)
+    for index, member in enumerate(members):
+        is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
+        with emitter.where(is_active):
+            builder.store(equal(emitter, member, other), result)
     return builder.load(result)
 
 
@@ -95,8 +94,8 @@ def _inclusion(
     emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
 ) -> Value:
     builder = emitter.builder
-    both = interval_join(left.type, right.type)
-    a, b = convert(emitter, left, both).only, convert(emitter, right, both).only
+    joined = interval_join(left.type, right.type)
+    a, b = convert(emitter, left, joined).only, convert(emitter, right, joined).only
     if relation in {Relation.GT, Relation.GE}:
         a, b = b, a
     inside = builder.icmp_unsigned("==", builder.and_(a, b), a)
@@ -108,7 +107,7 @@ def _inclusion(
 def _less_and_equal(
     emitter: FunctionEmitter, left: TypedValue, right: TypedValue
 ) -> tuple[Value, Value]:
-    """Tell whether `left` is less than `right`, and whether they are the same."""
+    """Emit the pair `left < right`, `left == right`."""
     builder = emitter.builder
     match left.type, right.type:
         case BoolType(), BoolType():
@@ -127,7 +126,7 @@ def _less_and_equal(
         case ListType(), ListType():
             return _compare_lexicographic(emitter, left, right)
         case (NeverType(), _) | (_, NeverType()):
-            return emitter.false(), emitter.true()  # of an empty list: never run
+            return emitter.false(), emitter.true()  # elements of an empty list: unreachable
         case _:
             raise Unsupported((left.type, right.type))
 
@@ -144,16 +143,16 @@ def _compare_lexicographic(
 
     end = emitter.block("decided")
 
-    def look(at: Value) -> None:
+    def compare_at(index: Value) -> None:
         less_here, same_here = _less_and_equal(
-            emitter, element_at(emitter, left, at), element_at(emitter, right, at)
+            emitter, element_at(emitter, left, index), element_at(emitter, right, index)
         )
         with emitter.where(builder.not_(same_here)):
             builder.store(less_here, less)
             builder.store(emitter.true(), decided)
             emitter.leave(end)
 
-    emitter.count_up(common, look)
+    emitter.count_up(common, compare_at)
     emitter.go_on_in(end)
     same_length = builder.icmp_unsigned("==", left.parts[0], right.parts[0])
     undecided = builder.not_(builder.load(decided))

@@ -33,147 +33,150 @@ from modelcheck.ir.types import BagType, ListType, MapType, SetType
 
 
 def build_set(
-    writer: LoweringContext, expr: Expr, frame: Scope, fill: Callable[[LoopBody], None]
+    context: LoweringContext, expr: Expr, scope: Scope, fill: Callable[[LoopBody], None]
 ) -> TypedValue:
-    """Give the set of what `fill` writes rounds for."""
-    return _made(writer, expr, frame, partial(set_insert, writer.emitter), fill)
+    """Emit a set of the elements that `fill` passes to its callback."""
+    return _made(context, expr, scope, partial(set_insert, context.emitter), fill)
 
 
 def build_list(
-    writer: LoweringContext, expr: Expr, frame: Scope, fill: Callable[[LoopBody], None]
+    context: LoweringContext, expr: Expr, scope: Scope, fill: Callable[[LoopBody], None]
 ) -> TypedValue:
-    """Give the list of what `fill` writes rounds for."""
-    return _made(writer, expr, frame, partial(appended, writer.emitter), fill)
+    """Emit a list of the elements that `fill` passes to its callback."""
+    return _made(context, expr, scope, partial(appended, context.emitter), fill)
 
 
 def _made(
-    writer: LoweringContext,
+    context: LoweringContext,
     expr: Expr,
-    frame: Scope,
+    scope: Scope,
     add: Callable[[TypedValue, TypedValue], TypedValue],
     fill: Callable[[LoopBody], None],
 ) -> TypedValue:
-    emitter = writer.emitter
-    type_ = storage_type(expr, frame)
+    emitter = context.emitter
+    type_ = storage_type(expr, scope)
     result = zeroed_variable(emitter, type_)
     element = elements(type_)
 
-    def one(item: TypedValue) -> None:
+    def add_element(item: TypedValue) -> None:
         store(emitter, add(load(emitter, result), convert(emitter, item, element)), result)
 
-    fill(one)
+    fill(add_element)
     return load(emitter, result)
 
 
 def build_map(
-    writer: LoweringContext, expr: MapComprehension | MapLiteral, frame: Scope
+    context: LoweringContext, expr: MapComprehension | MapLiteral, scope: Scope
 ) -> TypedValue:
-    """Give a map from its display or comprehension."""
-    emitter = writer.emitter
-    type_ = storage_type(expr, frame)
+    """Emit a dict literal or comprehension."""
+    emitter = context.emitter
+    type_ = storage_type(expr, scope)
     if not isinstance(type_, MapType):
         raise Unsupported(type_)
     result = zeroed_variable(emitter, type_)
 
     def put(key: Expr, value: Expr, inner: Scope) -> None:
-        name = convert(emitter, writer.value(key, inner), type_.key)
-        item = convert(emitter, writer.value(value, inner), type_.value)
+        name = convert(emitter, context.value(key, inner), type_.key)
+        item = convert(emitter, context.value(value, inner), type_.value)
         store(emitter, map_insert(emitter, load(emitter, result), name, item), result)
 
     match expr:
         case MapLiteral(items=items):
             for key, value in items:
-                put(key, value, frame)
+                put(key, value, scope)
         case MapComprehension(key=key, value=value, generators=generators):
-            generate(writer, generators, frame, lambda inner: put(key, value, inner))
+            generate(context, generators, scope, lambda inner: put(key, value, inner))
     return load(emitter, result)
 
 
-def convert_collection(writer: LoweringContext, expr: Convert, frame: Scope) -> TypedValue:
-    """Give a collection as one of another kind."""
-    emitter = writer.emitter
+def convert_collection(context: LoweringContext, expr: Convert, scope: Scope) -> TypedValue:
+    """Emit a conversion to a set, list or bag."""
+    emitter = context.emitter
     operand = expr.operand
     match expr.type:
         case SetType():
-            return build_set(writer, expr, frame, lambda add: for_each(writer, operand, frame, add))
+            return build_set(
+                context, expr, scope, lambda add: for_each(context, operand, scope, add)
+            )
         case ListType() if not isinstance(operand.type, ListType):
             return build_list(
-                writer, expr, frame, lambda add: for_each(writer, operand, frame, add)
+                context, expr, scope, lambda add: for_each(context, operand, scope, add)
             )
         case BagType() if not isinstance(operand.type, BagType):
 
-            def more(bag: TypedValue, element: TypedValue) -> TypedValue:
-                number = rank(emitter, element)
-                count = emitter.builder.add(bag_count(emitter, bag, number), emitter.number(1))
-                return with_count(emitter, bag, number, count)
+            def increment(bag: TypedValue, element: TypedValue) -> TypedValue:
+                ordinal = rank(emitter, element)
+                count = emitter.builder.add(bag_count(emitter, bag, ordinal), emitter.number(1))
+                return with_count(emitter, bag, ordinal, count)
 
             return _made(
-                writer, expr, frame, more, lambda add: for_each(writer, operand, frame, add)
+                context, expr, scope, increment, lambda add: for_each(context, operand, scope, add)
             )
         case _:
-            return writer.value(operand, frame)
+            return context.value(operand, scope)
 
 
-def sorted_list(writer: LoweringContext, expr: Sorted, frame: Scope) -> TypedValue:
-    """Give the elements in order: by their numbers, which follow the order of values."""
-    emitter = writer.emitter
-    type_ = storage_type(expr, frame)
+def sorted_list(context: LoweringContext, expr: Sorted, scope: Scope) -> TypedValue:
+    """Emit `sorted`, ordering elements by rank, which agrees with the order of values.
+
+    Uses counting sort for small element types, and insertion sort otherwise.
+    """
+    emitter = context.emitter
+    type_ = storage_type(expr, scope)
     if not isinstance(type_, ListType):
         raise Unsupported(type_)
     is_large = expr.type.is_set or has_large_domain(type_.element)
     if type_.max_length is not None and is_large:
-        return _insertion_sorted(writer, expr, type_, type_.max_length, frame)
+        return _insertion_sorted(context, expr, type_, type_.max_length, scope)
     counts = BagType(type_.element, type_.max_length)
     bag = zeroed_variable(emitter, counts)
 
     def tally(item: TypedValue) -> None:
-        number = rank(emitter, convert(emitter, item, type_.element))
-        now = load(emitter, bag)
-        more = emitter.builder.add(bag_count(emitter, now, number), emitter.number(1))
-        store(emitter, with_count(emitter, now, number, more), bag)
+        ordinal = rank(emitter, convert(emitter, item, type_.element))
+        current = load(emitter, bag)
+        incremented = emitter.builder.add(bag_count(emitter, current, ordinal), emitter.number(1))
+        store(emitter, with_count(emitter, current, ordinal, incremented), bag)
 
-    for_each(writer, expr.operand, frame, tally)
+    for_each(context, expr.operand, scope, tally)
     result = zeroed_variable(emitter, type_)
     last = emitter.number(checked_cardinality(type_.element) - 1)
 
-    def take(number: Value) -> None:
-        at = emitter.builder.sub(last, number) if expr.descending else number
-        element = unrank(emitter, at, type_.element)
+    def append_copies(ordinal: Value) -> None:
+        element_rank = emitter.builder.sub(last, ordinal) if expr.descending else ordinal
+        element = unrank(emitter, element_rank, type_.element)
         emitter.count_up(
-            bag_count(emitter, load(emitter, bag), at),
+            bag_count(emitter, load(emitter, bag), element_rank),
             lambda _: store(emitter, appended(emitter, load(emitter, result), element), result),
         )
 
-    emitter.count_up(emitter.number(checked_cardinality(type_.element)), take)
+    emitter.count_up(emitter.number(checked_cardinality(type_.element)), append_copies)
     return load(emitter, result)
 
 
 def _insertion_sorted(
-    writer: LoweringContext, expr: Sorted, type_: ListType, most: int, frame: Scope
+    context: LoweringContext, expr: Sorted, type_: ListType, capacity: int, scope: Scope
 ) -> TypedValue:
-    """Give the elements in order, without a look at all that there could be."""
-    emitter = writer.emitter
-    few, is_set = SortedArray(emitter, most), expr.type.is_set
+    emitter = context.emitter
+    ranks, is_set = SortedArray(emitter, capacity), expr.type.is_set
 
     def add(item: TypedValue) -> None:
-        few.add(rank(emitter, convert(emitter, item, type_.element)), again=not is_set)
+        ranks.add(rank(emitter, convert(emitter, item, type_.element)), again=not is_set)
 
-    for_each(writer, expr.operand, frame, add)
+    for_each(context, expr.operand, scope, add)
     result = zeroed_variable(emitter, type_)
 
-    def take(number: Value) -> None:
-        element = unrank(emitter, number, type_.element)
+    def append(ordinal: Value) -> None:
+        element = unrank(emitter, ordinal, type_.element)
         store(emitter, appended(emitter, load(emitter, result), element), result)
 
-    few.each(take, descending=expr.descending)
+    ranks.each(append, descending=expr.descending)
     return load(emitter, result)
 
 
-def concat_lists(writer: LoweringContext, expr: Concat, frame: Scope) -> TypedValue:
-    """Give the elements of one list, and then those of another."""
+def concat_lists(context: LoweringContext, expr: Concat, scope: Scope) -> TypedValue:
 
     def fill(add: LoopBody) -> None:
-        for held in [writer.value(part, frame) for part in (expr.left, expr.right)]:
-            each_element(writer.emitter, held, add)
+        for operand_value in [context.value(part, scope) for part in (expr.left, expr.right)]:
+            each_element(context.emitter, operand_value, add)
 
-    return build_list(writer, expr, frame, fill)
+    return build_list(context, expr, scope, fill)

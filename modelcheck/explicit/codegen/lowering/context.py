@@ -15,12 +15,11 @@ from modelcheck.ir.types import Type
 
 @dataclass(frozen=True)
 class Scope:
-    """The names of a body.
+    """The symbol table and jump targets of a body.
 
-    `fields` and `locals` are variables; `before` are the fields of the state before the step,
-    where a claim over steps is compiled; `bound` are the values of comprehensions' variables.
-    `returned` is the variable of the result, `leave` where `return` goes to; `loop` is where
-    `continue` and `break` go to.
+    `fields` and `locals` are stack variables. `before` has the pre-state's fields in a step claim,
+    and `bound` the values of comprehension variables. `returned` is the result variable,
+    `return_block` the target of `return`, and `loop` the targets of `continue` and `break`.
     """
 
     fields: Mapping[str, TypedValue]
@@ -32,32 +31,30 @@ class Scope:
     loop: tuple[Block, Block] | None = None
 
     def types(self) -> dict[str, Type]:
-        """Give the bounds of all names."""
+        """Return the bounded type of each local and comprehension variable."""
         return {
             **{name: value.type for name, value in self.locals.items()},
             **{name: value.type for name, value in self.bound.items()},
         }
 
     def binding(self, names: Mapping[str, TypedValue]) -> Scope:
-        """Give the frame with more variables of comprehensions."""
+        """Return a scope extended with comprehension variables."""
         return replace(self, bound={**self.bound, **names})
 
 
 ExprEmitter: TypeAlias = Callable[["LoweringContext", Expr, Scope], TypedValue]
-"""Writes an expression, and gives its value."""
 
 
 @dataclass(frozen=True)
 class LoweringContext:
-    """Writes expressions with `evaluate`, which is `expressions.value`, in an emitter's function.
+    """The function emitter and the callbacks that lowering needs.
 
-    Loops and statements have expressions in them, and expressions loops and helpers' statements:
-    all of them come back to `evaluate` through this, and import nothing of each other for it.
-
-    `ask` writes what a claim asks about the steps to and from a moment, in what is a claim.
-    `choices` is where the run's choices are, if there can be any.  `is_thorough` looks at all
-    elements of what has no order, also after one has decided: whether one of them raises then
-    does not depend on names (see docs/soundness.md).
+    `evaluate` is `expressions.emit_expr`. Expressions, loops and statements are mutually recursive,
+    and this callback avoids an import cycle. `emit_action_predicate` lowers `happened` and
+    `possible`; it is set only within claims. `choices` is the address of the choice vector, if
+    choices are allowed. `is_thorough` disables short-circuiting over unordered collections, so that
+    whether an element raises does not depend on how symmetric values are named (see
+    docs/soundness.md).
     """
 
     emitter: FunctionEmitter
@@ -66,14 +63,14 @@ class LoweringContext:
     is_thorough: bool = False
     ask: Callable[[LoweringContext, Happened | Possible, Scope], Value] | None = None
 
-    def value(self, expr: Expr, frame: Scope) -> TypedValue:
-        """Give the value of an expression; `Unsupported` is raised when no bits stand for it."""
+    def value(self, expr: Expr, scope: Scope) -> TypedValue:
+        """Emit an expression. Raises `Unsupported` if it cannot be compiled."""
         try:
-            return self.evaluate(self, expr, frame)
+            return self.evaluate(self, expr, scope)
         except Unsupported as unsupported:
             unsupported.at(expr.span)
             raise
 
-    def truth(self, expr: Expr, frame: Scope) -> Value:
-        """Give the value of a condition, as one bit."""
-        return self.value(expr, frame).only
+    def truth(self, expr: Expr, scope: Scope) -> Value:
+        """Emit a condition as an `i1`."""
+        return self.value(expr, scope).only

@@ -130,149 +130,155 @@ from modelcheck.ir.type_relations.value_types import type_of_value
 from modelcheck.ir.types import BOOL, ListType, NeverType
 
 
-def emit_expr(writer: LoweringContext, expr: Expr, frame: Scope) -> TypedValue:
-    """Give the value of an expression.
+def emit_expr(context: LoweringContext, expr: Expr, scope: Scope) -> TypedValue:
+    """Emit an expression and return its value.
 
-    Raises: `Unsupported` when no bits stand for it.
+    Raises: `Unsupported` if it cannot be compiled.
     """
-    found = _dispatch(writer, expr, frame)
-    if isinstance(found.type, NeverType) and not isinstance(expr.type, NeverType):
-        # Of a collection that is known to be empty: the step was left before this is run.
+    result = _dispatch(context, expr, scope)
+    if isinstance(result.type, NeverType) and not isinstance(expr.type, NeverType):
+        # An element of a statically empty collection: unreachable at run time.
         return zero_of(with_default_capacity(expr.type))
-    return found
+    return result
 
 
-def _dispatch(writer: LoweringContext, expr: Expr, frame: Scope) -> TypedValue:  # noqa: PLR0915  # a case per node
-    emitter = writer.emitter
+def _dispatch(context: LoweringContext, expr: Expr, scope: Scope) -> TypedValue:  # noqa: PLR0915  # one case per node
+    emitter = context.emitter
     match expr:
         case Literal() | Constant():
             return _constant(emitter, expr)
         case FieldRead(name, old):
-            fields = frame.before if old else frame.fields
+            fields = scope.before if old else scope.fields
             if fields is None:
                 raise Unsupported(expr)
             return load(emitter, fields[name])
         case Local(name):
-            bound = frame.bound.get(name)
-            return bound if bound is not None else load(emitter, frame.locals[name])
-        case Let(name, held, body):
-            return writer.value(body, frame.binding({name: writer.value(held, frame)}))
+            bound = scope.bound.get(name)
+            return bound if bound is not None else load(emitter, scope.locals[name])
+        case Let(name, value, body):
+            return context.value(body, scope.binding({name: context.value(value, scope)}))
         case Call():
-            return inline_helper(writer, expr, frame)
+            return inline_helper(context, expr, scope)
         case OneOf(options):
-            return emit_oneof(writer, options, frame)
+            return emit_oneof(context, options, scope)
         # Conditions
         case Not(operand):
-            return TypedValue(BOOL, (emitter.builder.not_(writer.truth(operand, frame)),))
+            return TypedValue(BOOL, (emitter.builder.not_(context.truth(operand, scope)),))
         case And(operands):
-            return _short_circuit(writer, operands, frame, stop=False)
+            return _short_circuit(context, operands, scope, stop=False)
         case Or(operands):
-            return _short_circuit(writer, operands, frame, stop=True)
+            return _short_circuit(context, operands, scope, stop=True)
         case Conditional():
-            return _conditional(writer, expr, frame)
+            return _conditional(context, expr, scope)
         case Compare(op, left, right):
-            first, second = writer.value(left, frame), writer.value(right, frame)
+            first, second = context.value(left, scope), context.value(right, scope)
             return TypedValue(BOOL, (compare(emitter, op, first, second),))
         case Membership(element, container):
-            return TypedValue(BOOL, (is_member(writer, element, container, frame),))
+            return TypedValue(BOOL, (is_member(context, element, container, scope),))
         case IsInstance(operand, options):
-            return TypedValue(BOOL, (is_instance(emitter, writer.value(operand, frame), options),))
+            return TypedValue(BOOL, (is_instance(emitter, context.value(operand, scope), options),))
         case Quantified():
-            return emit_quantifier(writer, expr, frame)
+            return emit_quantifier(context, expr, scope)
         case CoverageProbe(operand, number):
             emitter.mark(number)
-            return writer.value(operand, frame)
-        # Numbers
+            return context.value(operand, scope)
+        # Integers
         case Arith(op, left, right):
-            first, second = writer.value(left, frame), writer.value(right, frame)
-            return TypedValue(known_type(expr, frame), (arith(emitter, op, first, second),))
+            first, second = context.value(left, scope), context.value(right, scope)
+            return TypedValue(known_type(expr, scope), (arith(emitter, op, first, second),))
         case Negate(operand):
-            number = negated(emitter, writer.value(operand, frame).only)
-            return TypedValue(known_type(expr, frame), (number,))
+            number = negated(emitter, context.value(operand, scope).only)
+            return TypedValue(known_type(expr, scope), (number,))
         case Size(operand):
-            return size(writer, operand, frame)
+            return size(context, operand, scope)
         case Sum():
-            return sum_of(writer, expr, frame)
+            return sum_of(context, expr, scope)
         case Total(operand):
-            return bag_size(emitter, writer.value(operand, frame))
+            return bag_size(emitter, context.value(operand, scope))
         case CountOf(operand, element):
-            held = writer.value(operand, frame)
-            return occurrences(emitter, held, writer.value(element, frame))
+            value = context.value(operand, scope)
+            return occurrences(emitter, value, context.value(element, scope))
         case IndexOf(operand, element):
-            held = writer.value(operand, frame)
-            return list_index(emitter, held, writer.value(element, frame))
-        # Parts
+            value = context.value(operand, scope)
+            return list_index(emitter, value, context.value(element, scope))
+        # Records and element access
         case MakeRecord():
-            return _record(writer, expr, frame)
+            return _record(context, expr, scope)
         case Attribute(operand, name):
-            return attribute(emitter, writer.value(operand, frame), name)
+            return attribute(emitter, context.value(operand, scope), name)
         case Narrow(operand, type_):
-            held = writer.value(operand, frame)
-            return convert(emitter, held, narrowed(held.type, type_))
+            value = context.value(operand, scope)
+            return convert(emitter, value, narrowed(value.type, type_))
         case Lookup(operand, key):
-            held = writer.value(operand, frame)
-            return lookup(emitter, held, writer.value(key, frame))
+            value = context.value(operand, scope)
+            return lookup(emitter, value, context.value(key, scope))
         case GetOr():
-            return _get_or(writer, expr, frame)
+            return _get_or(context, expr, scope)
         case Index(operand, index):
-            held = writer.value(operand, frame)
-            place = normalise_index(emitter, held, writer.value(index, frame).only)
-            return element_at(emitter, held, place)
+            value = context.value(operand, scope)
+            position = normalise_index(emitter, value, context.value(index, scope).only)
+            return element_at(emitter, value, position)
         case MinMax():
-            return min_or_max(writer, expr, frame)
+            return min_or_max(context, expr, scope)
         case UniqueElement():
-            return sole_element(writer, expr, frame)
+            return sole_element(context, expr, scope)
         # Collections
         case SetLiteral(items):
             return build_set(
-                writer, expr, frame, lambda add: for_each_literal_item(writer, items, frame, add)
+                context, expr, scope, lambda add: for_each_literal_item(context, items, scope, add)
             )
         case ListLiteral(items):
             return build_list(
-                writer, expr, frame, lambda add: for_each_literal_item(writer, items, frame, add)
+                context, expr, scope, lambda add: for_each_literal_item(context, items, scope, add)
             )
         case SetComprehension(element, generators):
             return build_set(
-                writer, expr, frame, lambda add: each_value(writer, generators, element, frame, add)
+                context,
+                expr,
+                scope,
+                lambda add: each_value(context, generators, element, scope, add),
             )
         case ListComprehension(element, generators, ListType()):
             return build_list(
-                writer, expr, frame, lambda add: each_value(writer, generators, element, frame, add)
+                context,
+                expr,
+                scope,
+                lambda add: each_value(context, generators, element, scope, add),
             )
         case MapLiteral() | MapComprehension():
-            return build_map(writer, expr, frame)
+            return build_map(context, expr, scope)
         case Subsets():
-            return build_list(writer, expr, frame, lambda add: for_each(writer, expr, frame, add))
+            return build_list(context, expr, scope, lambda add: for_each(context, expr, scope, add))
         case Convert():
-            return convert_collection(writer, expr, frame)
+            return convert_collection(context, expr, scope)
         case Sorted():
-            return sorted_list(writer, expr, frame)
+            return sorted_list(context, expr, scope)
         case Concat():
-            return concat_lists(writer, expr, frame)
+            return concat_lists(context, expr, scope)
         case SetBinary():
-            return set_operation(writer, expr, frame)
+            return set_operation(context, expr, scope)
         case BagBinary():
-            return bag_operation(writer, expr, frame)
+            return bag_operation(context, expr, scope)
         case Merge(left, right):
-            first, second = writer.value(left, frame), writer.value(right, frame)
-            return merge_maps(emitter, first, second, storage_type(expr, frame))
+            first, second = context.value(left, scope), context.value(right, scope)
+            return merge_maps(emitter, first, second, storage_type(expr, scope))
         case Slice():
-            return slice_of(writer, expr, frame)
+            return slice_of(context, expr, scope)
         case Store():
-            return emit_update(writer, expr, frame)
+            return emit_update(context, expr, scope)
         case Removed(operand, key):
-            held = writer.value(operand, frame)
-            return emit_remove(emitter, held, writer.value(key, frame))
+            value = context.value(operand, scope)
+            return emit_remove(emitter, value, context.value(key, scope))
         case Domain() | Keys() | MapValues() | Items() | Range() | Reversed() | ListComprehension():
-            raise Unsupported(expr)  # no value, but what `rounds.each_of` goes through
-        case MakeTuple(items):  # a round takes it apart
-            return TypedValue(expr.type, tuple(writer.value(each, frame) for each in items))
+            raise Unsupported(expr)  # not a value: only `loops.for_each` iterates over it
+        case MakeTuple(items):  # destructured by the enclosing loop
+            return TypedValue(expr.type, tuple(context.value(each, scope) for each in items))
         case Fold() | TupleItem():
-            raise Unsupported(expr)  # made by passes that are not for this engine
+            raise Unsupported(expr)  # created only by passes for other engines
         case Happened() | Possible():
-            if writer.ask is None:
+            if context.ask is None:
                 raise Unsupported(expr)
-            return TypedValue(BOOL, (writer.ask(writer, expr, frame),))
+            return TypedValue(BOOL, (context.ask(context, expr, scope),))
         case _:
             assert_never(expr)
 
@@ -283,55 +289,55 @@ def _constant(emitter: FunctionEmitter, expr: Literal | Constant) -> TypedValue:
     return unpack(emitter, bits, narrow)
 
 
-def _record(writer: LoweringContext, expr: MakeRecord, frame: Scope) -> TypedValue:
-    parts = tuple(writer.value(each, frame) for each in expr.values)
+def _record(context: LoweringContext, expr: MakeRecord, scope: Scope) -> TypedValue:
+    parts = tuple(context.value(each, scope) for each in expr.values)
     named = zip(expr.type.fields, parts, strict=True)
     concrete = tuple((name, part.type) for (name, _), part in named)
     return TypedValue(replace(expr.type, fields=concrete), parts)
 
 
 def _short_circuit(
-    writer: LoweringContext, operands: tuple[Expr, ...], frame: Scope, *, stop: bool
+    context: LoweringContext, operands: tuple[Expr, ...], scope: Scope, *, stop: bool
 ) -> TypedValue:
-    emitter = writer.emitter
+    emitter = context.emitter
     builder = emitter.builder
     result = emitter.variable(I1)
     done = emitter.block("decided")
     for operand in operands:
-        held = writer.truth(operand, frame)
-        builder.store(held, result)
-        go_on = emitter.block("next")
-        yes, no = (done, go_on) if stop else (go_on, done)
-        builder.cbranch(held, yes, no)
-        builder.go_to(go_on)
+        value = context.truth(operand, scope)
+        builder.store(value, result)
+        next_block = emitter.block("next")
+        yes, no = (done, next_block) if stop else (next_block, done)
+        builder.cbranch(value, yes, no)
+        builder.go_to(next_block)
     emitter.go_on_in(done)
     return TypedValue(BOOL, (builder.load(result),))
 
 
-def _conditional(writer: LoweringContext, expr: Conditional, frame: Scope) -> TypedValue:
-    emitter = writer.emitter
-    type_ = storage_type(expr, frame)
+def _conditional(context: LoweringContext, expr: Conditional, scope: Scope) -> TypedValue:
+    emitter = context.emitter
+    type_ = storage_type(expr, scope)
     result = alloca_value(emitter, type_)
 
     def branch(part: Expr) -> None:
-        store(emitter, convert(emitter, writer.value(part, frame), type_), result)
+        store(emitter, convert(emitter, context.value(part, scope), type_), result)
 
     emitter.branches(
-        writer.truth(expr.test, frame), lambda: branch(expr.then), lambda: branch(expr.otherwise)
+        context.truth(expr.test, scope), lambda: branch(expr.then), lambda: branch(expr.otherwise)
     )
     return load(emitter, result)
 
 
-def _get_or(writer: LoweringContext, expr: GetOr, frame: Scope) -> TypedValue:
-    emitter = writer.emitter
-    table, key = writer.value(expr.operand, frame), writer.value(expr.key, frame)
-    type_ = storage_type(expr, frame)
-    default = convert(emitter, writer.value(expr.default, frame), type_)
+def _get_or(context: LoweringContext, expr: GetOr, scope: Scope) -> TypedValue:
+    emitter = context.emitter
+    table, key = context.value(expr.operand, scope), context.value(expr.key, scope)
+    type_ = storage_type(expr, scope)
+    default = convert(emitter, context.value(expr.default, scope), type_)
     result = alloca_value(emitter, type_)
-    there, number = find_key(emitter, table, key)
+    is_present, key_rank = find_key(emitter, table, key)
     emitter.branches(
-        there,
-        lambda: store(emitter, convert(emitter, item_at(emitter, table, number), type_), result),
+        is_present,
+        lambda: store(emitter, convert(emitter, item_at(emitter, table, key_rank), type_), result),
         lambda: store(emitter, default, result),
     )
     return load(emitter, result)

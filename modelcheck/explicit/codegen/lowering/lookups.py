@@ -21,70 +21,70 @@ from modelcheck.ir.types import MapType, RecordType, Type, UnionType
 
 
 def attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> TypedValue:
-    """Give the field of a record, also where that is one of several kinds."""
+    """Emit a field read of a record or of a union of records."""
     if isinstance(operand.type, RecordType):
         names = [each for each, _ in operand.type.fields]
         part: TypedValue = operand.parts[names.index(name)]
         return part
     if not isinstance(operand.type, UnionType):
         raise Unsupported(operand.type)
-    found = [part for part in operand.parts[1:] if isinstance(part.type, RecordType)]
-    having = [part for part in found if part.type.field_type(name) is not None]
-    if not having:
+    records = [part for part in operand.parts[1:] if isinstance(part.type, RecordType)]
+    with_field = [part for part in records if part.type.field_type(name) is not None]
+    if not with_field:
         raise Unsupported(name)
-    if len(having) == 1:
-        return attribute(emitter, having[0], name)
-    parts = [attribute(emitter, part, name) for part in having]
+    if len(with_field) == 1:
+        return attribute(emitter, with_field[0], name)
+    parts = [attribute(emitter, part, name) for part in with_field]
     type_ = join_types([part.type for part in parts])
     result = zeroed_variable(emitter, type_)
-    for number, option in enumerate(operand.parts[1:]):
-        if option not in having:
+    for index, member in enumerate(operand.parts[1:]):
+        if member not in with_field:
             continue
-        is_it = emitter.builder.icmp_unsigned("==", operand.parts[0], emitter.number(number))
-        with emitter.where(is_it):
-            store(emitter, convert(emitter, attribute(emitter, option, name), type_), result)
+        is_active = emitter.builder.icmp_unsigned("==", operand.parts[0], emitter.number(index))
+        with emitter.where(is_active):
+            store(emitter, convert(emitter, attribute(emitter, member, name), type_), result)
     return load(emitter, result)
 
 
 def is_instance(emitter: FunctionEmitter, operand: TypedValue, options: tuple[Type, ...]) -> Value:
-    """Tell whether a value is of one of the types, whatever their bounds."""
+    """Emit `isinstance`, ignoring the bounds of the types."""
 
-    def wanted(type_: Type) -> bool:
+    def matches(type_: Type) -> bool:
         return any(same_erased_type(type_, option) for option in options)
 
     if not isinstance(operand.type, UnionType):
-        return emitter.true() if wanted(operand.type) else emitter.false()
-    held = emitter.false()
-    for number, option in enumerate(union_members_in_order(operand.type)):
-        if wanted(option):
-            tag = emitter.number(number)
-            is_it = emitter.builder.icmp_unsigned("==", operand.parts[0], tag)
-            held = emitter.builder.or_(held, is_it)
-    return held
+        return emitter.true() if matches(operand.type) else emitter.false()
+    result = emitter.false()
+    for index, option in enumerate(union_members_in_order(operand.type)):
+        if matches(option):
+            tag = emitter.number(index)
+            is_active = emitter.builder.icmp_unsigned("==", operand.parts[0], tag)
+            result = emitter.builder.or_(result, is_active)
+    return result
 
 
 def find_key(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> tuple[Value, Value]:
-    """Tell whether a map has a key, and give the key's number."""
+    """Emit the pair (whether the map has `key`, the key's rank)."""
     if not isinstance(table.type, MapType):
         raise Unsupported(table.type)
     fits, converted = try_convert(emitter, key, table.type.key)
-    number = rank(emitter, converted)
-    return emitter.builder.and_(fits, has_bit(emitter, table.parts[0], number)), number
+    key_rank = rank(emitter, converted)
+    return emitter.builder.and_(fits, has_bit(emitter, table.parts[0], key_rank)), key_rank
 
 
 def lookup(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> TypedValue:
-    """Give what a map has under a key; slow where it has none."""
-    there, number = find_key(emitter, table, key)
-    emitter.slow_unless(there)
-    return item_at(emitter, table, number)
+    """Emit `table[key]`; bail out if the key is missing."""
+    is_present, key_rank = find_key(emitter, table, key)
+    emitter.slow_unless(is_present)
+    return item_at(emitter, table, key_rank)
 
 
 def normalise_index(emitter: FunctionEmitter, items: TypedValue, index: Value) -> Value:
-    """Give a list's index from its start; slow where it is outside of the list."""
+    """Resolve a negative list index; bail out if it is out of range."""
     builder = emitter.builder
     length = items.parts[0]
     negative = builder.icmp_signed("<", index, emitter.number(0))
     from_end = builder.add(index, length)
-    at = builder.select(negative, from_end, index)
-    emitter.slow_unless(builder.icmp_unsigned("<", at, length))
-    return at
+    absolute = builder.select(negative, from_end, index)
+    emitter.slow_unless(builder.icmp_unsigned("<", absolute, length))
+    return absolute

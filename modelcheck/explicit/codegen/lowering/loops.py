@@ -56,32 +56,32 @@ from modelcheck.ir.types import (
 )
 
 LoopBody: TypeAlias = Callable[[TypedValue], None]
-"""Writes a round of a loop, given its element."""
+"""Emits the body of a loop, given the current element."""
 
 
-def for_each(writer: LoweringContext, iterable: Expr, frame: Scope, body: LoopBody) -> None:
-    """Write a loop over the elements of an iterable."""
-    emitter = writer.emitter
+def for_each(context: LoweringContext, iterable: Expr, scope: Scope, body: LoopBody) -> None:
+    """Emit a loop over the elements of an iterable."""
+    emitter = context.emitter
     match iterable:
         case Domain(of=of):
             size = emitter.number(checked_cardinality(of))
             emitter.count_up(size, lambda n: body(unrank(emitter, n, of)))
         case Range(start=start, stop=stop, step=step):
-            _each_of_range(writer, iterable, (start, stop, step), frame, body)
+            _each_of_range(context, iterable, (start, stop, step), scope, body)
         case Keys(operand=operand):
-            _each_key(emitter, writer.value(operand, frame), lambda key, _: body(key))
+            _each_key(emitter, context.value(operand, scope), lambda key, _: body(key))
         case MapValues(operand=operand):
-            _each_key(emitter, writer.value(operand, frame), lambda _, item: body(item))
+            _each_key(emitter, context.value(operand, scope), lambda _, item: body(item))
         case Items(operand=operand):
 
             def pair(key: TypedValue, item: TypedValue) -> None:
                 body(TypedValue(TupleType((key.type, item.type)), (key, item)))
 
-            _each_key(emitter, writer.value(operand, frame), pair)
+            _each_key(emitter, context.value(operand, scope), pair)
         case ListComprehension(element=element, generators=generators, type=IterableType()):
-            each_value(writer, generators, element, frame, body)
+            each_value(context, generators, element, scope, body)
         case Reversed(operand=operand):
-            items = writer.value(operand, frame)
+            items = context.value(operand, scope)
             if not isinstance(items.type, ListType):
                 raise Unsupported(iterable)
             if isinstance(items.type.element, NeverType):
@@ -92,20 +92,20 @@ def for_each(writer: LoweringContext, iterable: Expr, frame: Scope, body: LoopBo
                 lambda n: body(element_at(emitter, items, emitter.builder.sub(last, n))),
             )
         case Subsets():
-            _each_subset(writer, iterable, frame, body)
+            _each_subset(context, iterable, scope, body)
         case _:
-            each_element(emitter, writer.value(iterable, frame), body)
+            each_element(emitter, context.value(iterable, scope), body)
 
 
 def each_element(emitter: FunctionEmitter, value: TypedValue, body: LoopBody) -> None:
-    """Write a loop over the elements of a set, list or bag, or the keys of a map."""
+    """Emit a loop over the elements of a set, list or bag, or the keys of a map."""
     match value.type:
         case (
             SetType(element=NeverType())
             | BagType(element=NeverType())
             | ListType(element=NeverType())
         ):
-            return  # a display without elements: no round is ever run
+            return  # an empty literal: no iterations
         case SetType(element=element) | BagType(element=element):
             for_each_set_bit(
                 emitter,
@@ -127,7 +127,7 @@ def _each_key(
         raise Unsupported(table.type)
     key_type = table.type.key
     if isinstance(key_type, NeverType) or isinstance(table.type.value, NeverType):
-        return  # a display without items
+        return  # an empty literal
     for_each_set_bit(
         emitter,
         table.parts[0],
@@ -136,16 +136,16 @@ def _each_key(
 
 
 def _each_of_range(
-    writer: LoweringContext,
+    context: LoweringContext,
     expr: Expr,
     parts: tuple[Expr, Expr, Expr],
-    frame: Scope,
+    scope: Scope,
     body: LoopBody,
 ) -> None:
-    emitter = writer.emitter
+    emitter = context.emitter
     builder = emitter.builder
-    first, last, by = (writer.value(part, frame) for part in parts)
-    start, stop, step = first.only, last.only, by.only
+    first, last, increment = (context.value(part, scope) for part in parts)
+    start, stop, step = first.only, last.only, increment.only
     zero, one = emitter.number(0), emitter.number(1)
     emitter.slow_unless(builder.icmp_signed("!=", step, zero))
     up = builder.icmp_signed(">", step, zero)
@@ -154,56 +154,57 @@ def _each_of_range(
         checked_arith(emitter, "ssub", stop, start, last.type, first.type),
         checked_arith(emitter, "ssub", start, stop, first.type, last.type),
     )
-    stride = builder.select(up, step, checked_arith(emitter, "ssub", zero, step, by.type, by.type))
-    longer = builder.sub(stride, one)
-    type_ = by.type if cannot_overflow(first.type) and cannot_overflow(last.type) else INT
-    rounded = checked_arith(emitter, "sadd", distance, longer, type_, type_)
-    some = builder.icmp_signed(">", distance, zero)
-    count = builder.select(some, builder.sdiv(rounded, stride), zero)
-    type_ = elements(known_type(expr, frame))
+    stride = builder.select(
+        up, step, checked_arith(emitter, "ssub", zero, step, increment.type, increment.type)
+    )
+    rounding = builder.sub(stride, one)
+    type_ = increment.type if cannot_overflow(first.type) and cannot_overflow(last.type) else INT
+    rounded = checked_arith(emitter, "sadd", distance, rounding, type_, type_)
+    is_nonempty = builder.icmp_signed(">", distance, zero)
+    count = builder.select(is_nonempty, builder.sdiv(rounded, stride), zero)
+    type_ = elements(known_type(expr, scope))
     emitter.count_up(
         count, lambda n: body(TypedValue(type_, (builder.add(start, builder.mul(n, step)),)))
     )
 
 
-def _each_subset(writer: LoweringContext, expr: Subsets, frame: Scope, body: LoopBody) -> None:
-    """Write a loop over the subsets of a set or list."""
-    emitter = writer.emitter
-    subsets = subsets_of(writer, expr, frame, is_canonical=False)
-    emitter.count_up(subsets.total(), lambda place: body(subsets.at(place)))
+def _each_subset(context: LoweringContext, expr: Subsets, scope: Scope, body: LoopBody) -> None:
+    emitter = context.emitter
+    subsets = subsets_of(context, expr, scope, is_canonical=False)
+    emitter.count_up(subsets.total(), lambda index: body(subsets.at(index)))
 
 
 def subsets_of(
-    writer: LoweringContext, expr: Subsets, frame: Scope, *, is_canonical: bool
+    context: LoweringContext, expr: Subsets, scope: Scope, *, is_canonical: bool
 ) -> SubsetUnranker:
-    """Give the subsets in the order of the elements or, as options are, in canonical order."""
-    emitter = writer.emitter
-    element = elements(known_type(expr.operand, frame))
+    """Return an unranker over the operand's elements, in iteration or canonical order."""
+    emitter = context.emitter
+    element = elements(known_type(expr.operand, scope))
     type_ = SetType(element, frozen=True)
-    whole = zeroed_variable(emitter, type_)
+    seen = zeroed_variable(emitter, type_)
     subsets = SubsetUnranker(emitter, type_)
 
     def add(item: TypedValue) -> None:
-        number = rank(emitter, convert(emitter, item, element))
-        before = load(emitter, whole)
+        element_rank = rank(emitter, convert(emitter, item, element))
+        before = load(emitter, seen)
         if not is_canonical:
-            with emitter.where(emitter.builder.not_(has_bit(emitter, before.only, number))):
-                subsets.add(number)
-        store(emitter, with_bit(emitter, before, number), whole)
+            with emitter.where(emitter.builder.not_(has_bit(emitter, before.only, element_rank))):
+                subsets.add(element_rank)
+        store(emitter, with_bit(emitter, before, element_rank), seen)
 
-    for_each(writer, expr.operand, frame, add)
+    for_each(context, expr.operand, scope, add)
     if is_canonical:
-        for_each_set_bit(emitter, load(emitter, whole).only, subsets.add)
-    least = writer.value(expr.minimum, frame).only
-    most = None if expr.maximum is None else writer.value(expr.maximum, frame).only
-    subsets.bound(least, most)
+        for_each_set_bit(emitter, load(emitter, seen).only, subsets.add)
+    min_size = context.value(expr.minimum, scope).only
+    max_size = None if expr.maximum is None else context.value(expr.maximum, scope).only
+    subsets.bound(min_size, max_size)
     return subsets
 
 
 def destructure(
     targets: tuple[str, ...], element: TypedValue, *, unpack: bool
 ) -> dict[str, TypedValue]:
-    """Give the values of a round's variables."""
+    """Bind a loop's target variables to an element."""
     if not unpack:
         return dict.fromkeys(targets, element)
     if not isinstance(element.type, TupleType | RecordType):
@@ -212,98 +213,99 @@ def destructure(
 
 
 def generate(
-    writer: LoweringContext,
+    context: LoweringContext,
     generators: tuple[Generator, ...],
-    frame: Scope,
+    scope: Scope,
     inner: Callable[[Scope], None],
 ) -> None:
-    """Write the loops of generators, with `inner` where their conditions hold."""
+    """Emit the nested loops and filters of a comprehension around `inner`."""
     if not generators:
-        inner(frame)
+        inner(scope)
         return
     first, *rest = generators
 
-    def round_(element: TypedValue) -> None:
+    def iteration(element: TypedValue) -> None:
         names = destructure(first.targets, element, unpack=first.unpack)
-        _where_all(writer, first.conditions, frame.binding(names), tuple(rest), inner)
+        _where_all(context, first.conditions, scope.binding(names), tuple(rest), inner)
 
-    loop_without_early_exit(writer, first.iterable, frame, round_)
+    loop_without_early_exit(context, first.iterable, scope, iteration)
 
 
 def _where_all(
-    writer: LoweringContext,
+    context: LoweringContext,
     conditions: tuple[Expr, ...],
-    frame: Scope,
+    scope: Scope,
     rest: tuple[Generator, ...],
     inner: Callable[[Scope], None],
 ) -> None:
     if not conditions:
-        generate(writer, rest, frame, inner)
+        generate(context, rest, scope, inner)
         return
-    with writer.emitter.where(writer.truth(conditions[0], frame)):
-        _where_all(writer, conditions[1:], frame, rest, inner)
+    with context.emitter.where(context.truth(conditions[0], scope)):
+        _where_all(context, conditions[1:], scope, rest, inner)
 
 
 def loop_without_early_exit(
-    writer: LoweringContext, iterable: Expr, frame: Scope, body: LoopBody
+    context: LoweringContext, iterable: Expr, scope: Scope, body: LoopBody
 ) -> None:
-    """Write a loop; where its elements have no order, whatever a round does, the others run.
+    """Emit a loop in which a false guard does not skip the remaining iterations.
 
-    A round that disables the step ends, and after the last one so does the step.  Only where
-    the code `is_thorough`, and may be disabled.
+    An iteration that disables the step ends, and the step is disabled after the last one. This
+    applies only to unordered iterables in `is_thorough` actions; otherwise the loop is an ordinary
+    one.
     """
-    emitter = writer.emitter
+    emitter = context.emitter
     builder = emitter.builder
-    if not writer.is_thorough or writer.choices is None or has_defined_order(iterable):
-        for_each(writer, iterable, frame, body)
+    if not context.is_thorough or context.choices is None or has_defined_order(iterable):
+        for_each(context, iterable, scope, body)
         return
-    is_off = emitter.variable(I1)
-    builder.store(emitter.false(), is_off)
+    is_disabled = emitter.variable(I1)
+    builder.store(emitter.false(), is_disabled)
 
-    def round_(element: TypedValue) -> None:
-        outer, go_on = emitter.disabled, emitter.block("continue")
+    def iteration(element: TypedValue) -> None:
+        outer, next_iteration = emitter.disabled, emitter.block("continue")
         emitter.disabled = emitter.block("disables")
         body(element)
         disables = llvm.IRBuilder(emitter.disabled)
-        disables.store(emitter.true(), is_off)
-        disables.branch(go_on)
+        disables.store(emitter.true(), is_disabled)
+        disables.branch(next_iteration)
         emitter.disabled = outer
-        emitter.go_on_in(go_on)
+        emitter.go_on_in(next_iteration)
 
-    for_each(writer, iterable, frame, round_)
-    emitter.disable_unless(builder.not_(builder.load(is_off)))
+    for_each(context, iterable, scope, iteration)
+    emitter.disable_unless(builder.not_(builder.load(is_disabled)))
 
 
 def short_circuit_loop(
-    writer: LoweringContext, write: Callable[[], None], *, in_order: bool
+    context: LoweringContext, emit_loop: Callable[[], None], *, in_order: bool
 ) -> None:
-    """Write a loop that may stop at an element that decides.
+    """Emit a loop that may stop at a deciding element.
 
-    Whether an element that disables the step comes before that one may depend on names: such
-    a step is left to the reference engine.
+    In an unordered collection, whether an element that disables the step comes before the deciding
+    one may depend on how symmetric values are named. `is_thorough` code bails out in that case.
     """
-    emitter = writer.emitter
+    emitter = context.emitter
     outer = emitter.disabled
-    if writer.is_thorough and not in_order:
+    if context.is_thorough and not in_order:
         emitter.disabled = emitter.slow
-    write()
+    emit_loop()
     emitter.disabled = outer
 
 
 def each_value(
-    writer: LoweringContext,
+    context: LoweringContext,
     generators: tuple[Generator, ...],
     element: Expr,
-    frame: Scope,
+    scope: Scope,
     body: LoopBody,
 ) -> None:
-    """Write a round for the value of `element` wherever the generators lead."""
-    generate(writer, generators, frame, lambda inner: body(writer.value(element, inner)))
+    """Emit a loop over the values that a generator expression yields."""
+    generate(context, generators, scope, lambda inner: body(context.value(element, inner)))
 
 
 def for_each_literal_item(
-    writer: LoweringContext, items: tuple[Expr, ...], frame: Scope, body: LoopBody
+    context: LoweringContext, items: tuple[Expr, ...], scope: Scope, body: LoopBody
 ) -> None:
-    """Write a round for each item of a display."""
+    """Emit `body` once for each item of a collection literal."""
     for item in items:
-        body(writer.value(item, frame))
+        body(context.value(item, scope))

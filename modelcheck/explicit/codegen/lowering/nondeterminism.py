@@ -34,25 +34,24 @@ from modelcheck.ir.type_relations.accessors import element_type as elements
 from modelcheck.ir.types import IntType, SetType, Type
 
 _MAX_TABLE_SPAN: Final = (1 << 32) - 1
-"""How far two constants may lie apart that are written down in a table."""
+"""The largest difference between constants that a lookup table can hold."""
 
 
 _MAX_OPTIONS: Final = 1 << 10
-"""Among how many values one is chosen where no set holds all of their type: more are left to the
-class."""
+"""The most options of a type too large for a bitset. With more, the step bails out."""
 
 
-def emit_oneof(writer: LoweringContext, options: Expr, frame: Scope) -> TypedValue:
-    """Give the option that this run takes, of all that differ; in their canonical order."""
-    emitter = writer.emitter
+def emit_oneof(context: LoweringContext, options: Expr, scope: Scope) -> TypedValue:
+    """Emit the option that the choice vector selects. Options are distinct, in canonical order."""
+    emitter = context.emitter
     if isinstance(options, Subsets):
-        return _one_subset(writer, options, frame)
+        return _one_subset(context, options, scope)
     numbers = _numbers(options)
     if numbers and numbers[-1] - numbers[0] <= _MAX_TABLE_SPAN:
-        return _choose_constant(writer, numbers)
-    element = elements(known_type(options, frame))
+        return _choose_constant(context, numbers)
+    element = elements(known_type(options, scope))
     if cardinality(element) > MAX_COLLECTION_BITS:
-        return _choose_from_sorted_array(writer, options, element, frame)
+        return _choose_from_sorted_array(context, options, element, scope)
     type_ = SetType(element, frozen=True)
     distinct = zeroed_variable(emitter, type_)
 
@@ -60,28 +59,28 @@ def emit_oneof(writer: LoweringContext, options: Expr, frame: Scope) -> TypedVal
         member = convert(emitter, item, element)
         store(emitter, set_insert(emitter, load(emitter, distinct), member), distinct)
 
-    for_each(writer, options, frame, add)
+    for_each(context, options, scope, add)
     mask = load(emitter, distinct).only
-    chosen = _choose(writer, popcount(emitter, mask))
+    chosen = _choose(context, popcount(emitter, mask))
     return unrank(emitter, _select_set_bit(emitter, mask, chosen), element)
 
 
 def _choose_from_sorted_array(
-    writer: LoweringContext, options: Expr, element: Type, frame: Scope
+    context: LoweringContext, options: Expr, element: Type, scope: Scope
 ) -> TypedValue:
-    """Choose one of some values, of however many there could be."""
-    emitter, few = writer.emitter, SortedArray(writer.emitter, _MAX_OPTIONS)
+    """Choose among values whose type is too large for a bitset."""
+    emitter, ranks = context.emitter, SortedArray(context.emitter, _MAX_OPTIONS)
     for_each(
-        writer,
+        context,
         options,
-        frame,
-        lambda item: few.add(rank(emitter, convert(emitter, item, element))),
+        scope,
+        lambda item: ranks.add(rank(emitter, convert(emitter, item, element))),
     )
-    return unrank(emitter, few.at(_choose(writer, few.count())), element)
+    return unrank(emitter, ranks.at(_choose(context, ranks.count())), element)
 
 
 def _numbers(options: Expr) -> tuple[int, ...]:
-    """Give the numbers that are written out, each once, in their order; none if others may be."""
+    """Return the sorted distinct options if all are integer literals, else `()`."""
     if not isinstance(options, SetLiteral | ListLiteral):
         return ()
     values = [each.value for each in options.elements if isinstance(each, Literal | Constant)]
@@ -90,66 +89,65 @@ def _numbers(options: Expr) -> tuple[int, ...]:
     return tuple(sorted(numbers)) if are_all else ()
 
 
-def _choose_constant(writer: LoweringContext, numbers: tuple[int, ...]) -> TypedValue:
-    """Choose one of some constants, which may lie far apart."""
-    emitter, least = writer.emitter, numbers[0]
-    chosen = _choose(writer, emitter.number(len(numbers)))
-    name = f"one of {', '.join(map(str, numbers))}"
-    above = emitter.looked_up(name, [each - least for each in numbers], chosen)
-    return unrank(emitter, above, IntType(least, numbers[-1]))
+def _choose_constant(context: LoweringContext, constants: tuple[int, ...]) -> TypedValue:
+    """Choose among integer constants, which may be far apart, with a lookup table."""
+    emitter, minimum = context.emitter, constants[0]
+    chosen = _choose(context, emitter.number(len(constants)))
+    name = f"one of {', '.join(map(str, constants))}"
+    offset = emitter.looked_up(name, [each - minimum for each in constants], chosen)
+    return unrank(emitter, offset, IntType(minimum, constants[-1]))
 
 
-def _one_subset(writer: LoweringContext, expr: Subsets, frame: Scope) -> TypedValue:
-    """Choose a subset."""
-    subsets = subsets_of(writer, expr, frame, is_canonical=True)
-    return subsets.at(_choose(writer, subsets.total()))
+def _one_subset(context: LoweringContext, expr: Subsets, scope: Scope) -> TypedValue:
+    subsets = subsets_of(context, expr, scope, is_canonical=True)
+    return subsets.at(_choose(context, subsets.total()))
 
 
-def _select_set_bit(emitter: FunctionEmitter, mask: Value, place: Value) -> Value:
-    """Give the number of the bit that has `place` bits set below it."""
+def _select_set_bit(emitter: FunctionEmitter, mask: Value, position: Value) -> Value:
+    """Return the index of the set bit that has `position` set bits below it."""
     builder = emitter.builder
-    found, left = emitter.variable(I64), emitter.variable(I64)
-    builder.store(emitter.number(0), found)
-    builder.store(place, left)
+    result, remaining = emitter.variable(I64), emitter.variable(I64)
+    builder.store(emitter.number(0), result)
+    builder.store(position, remaining)
     done = emitter.block("found")
 
-    def look(number: Value) -> None:
-        now = builder.load(left)
-        with emitter.where(builder.icmp_unsigned("==", now, emitter.number(0))):
-            builder.store(number, found)
+    def visit_bit(bit: Value) -> None:
+        current = builder.load(remaining)
+        with emitter.where(builder.icmp_unsigned("==", current, emitter.number(0))):
+            builder.store(bit, result)
             emitter.leave(done)
-        builder.store(builder.sub(now, emitter.number(1)), left)
+        builder.store(builder.sub(current, emitter.number(1)), remaining)
 
-    for_each_set_bit(emitter, mask, look)
+    for_each_set_bit(emitter, mask, visit_bit)
     emitter.go_on_in(done)
-    return builder.load(found)
+    return builder.load(result)
 
 
-def _choose(writer: LoweringContext, count: Value) -> Value:
-    """Give the number of the option that this run takes, of `count` options.
+def _choose(context: LoweringContext, count: Value) -> Value:
+    """Emit the next choice among `count` options, and return the selected index.
 
-    `choices.py` says where the run's choices stand.
+    See `abi.choice_vector` for the layout.
     """
-    emitter = writer.emitter
+    emitter = context.emitter
     builder = emitter.builder
-    if writer.choices is None:
+    if context.choices is None:
         raise Unsupported(count)
-    some = builder.icmp_unsigned(">", count, emitter.number(0))
-    emitter.disable_unless(some)
-    made_at = _choice(writer, emitter.number(CHOICE_COUNT))
-    made = builder.load(made_at)
-    room = builder.icmp_unsigned("<", made, emitter.number(MAX_CHOICES))
-    emitter.slow_unless(room)
-    given = builder.icmp_unsigned(
-        "<", made, builder.load(_choice(writer, emitter.number(PREFIX_LENGTH)))
+    has_options = builder.icmp_unsigned(">", count, emitter.number(0))
+    emitter.disable_unless(has_options)
+    depth_address = _choice(context, emitter.number(CHOICE_COUNT))
+    depth = builder.load(depth_address)
+    has_capacity = builder.icmp_unsigned("<", depth, emitter.number(MAX_CHOICES))
+    emitter.slow_unless(has_capacity)
+    is_in_prefix = builder.icmp_unsigned(
+        "<", depth, builder.load(_choice(context, emitter.number(PREFIX_LENGTH)))
     )
-    slot = _choice(writer, builder.add(made, emitter.number(SELECTED_OFFSET)))
-    number = builder.select(given, builder.load(slot), emitter.number(0))
-    builder.store(number, slot)
-    builder.store(count, _choice(writer, builder.add(made, emitter.number(COUNTS))))
-    builder.store(builder.add(made, emitter.number(1)), made_at)
-    return number
+    slot = _choice(context, builder.add(depth, emitter.number(SELECTED_OFFSET)))
+    selected = builder.select(is_in_prefix, builder.load(slot), emitter.number(0))
+    builder.store(selected, slot)
+    builder.store(count, _choice(context, builder.add(depth, emitter.number(COUNTS))))
+    builder.store(builder.add(depth, emitter.number(1)), depth_address)
+    return selected
 
 
-def _choice(writer: LoweringContext, at: Value) -> Value:
-    return writer.emitter.builder.gep(writer.choices, [at])
+def _choice(context: LoweringContext, offset: Value) -> Value:
+    return context.emitter.builder.gep(context.choices, [offset])

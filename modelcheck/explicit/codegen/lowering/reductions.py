@@ -62,9 +62,9 @@ from modelcheck.ir.types import (
 )
 
 
-def emit_quantifier(writer: LoweringContext, expr: Quantified, frame: Scope) -> TypedValue:
-    """Tell whether a condition holds for all elements, or for any."""
-    emitter = writer.emitter
+def emit_quantifier(context: LoweringContext, expr: Quantified, scope: Scope) -> TypedValue:
+    """Emit `all` or `any`."""
+    emitter = context.emitter
     builder = emitter.builder
     result = emitter.variable(I1)
     is_all = expr.quantifier is Quantifier.ALL
@@ -73,128 +73,127 @@ def emit_quantifier(writer: LoweringContext, expr: Quantified, frame: Scope) -> 
     in_order = all(has_defined_order(each.iterable) for each in expr.generators)
 
     def decide(inner: Scope) -> None:
-        held = writer.truth(expr.body, inner)
-        deciding = builder.not_(held) if is_all else held
+        condition = context.truth(expr.body, inner)
+        deciding = builder.not_(condition) if is_all else condition
         with emitter.where(deciding):
             builder.store(emitter.false() if is_all else emitter.true(), result)
-            if in_order or not writer.is_thorough:
+            if in_order or not context.is_thorough:
                 emitter.leave(done)
 
     short_circuit_loop(
-        writer, lambda: generate(writer, expr.generators, frame, decide), in_order=in_order
+        context, lambda: generate(context, expr.generators, scope, decide), in_order=in_order
     )
     emitter.go_on_in(done)
     return TypedValue(BOOL, (builder.load(result),))
 
 
-def is_member(writer: LoweringContext, element: Expr, container: Expr, frame: Scope) -> Value:
-    """Tell whether a value is an element of a collection, or a key of a map."""
-    emitter = writer.emitter
-    member = writer.value(element, frame)
+def is_member(context: LoweringContext, element: Expr, container: Expr, scope: Scope) -> Value:
+    """Emit `element in container`."""
+    emitter = context.emitter
+    member = context.value(element, scope)
     if isinstance(container.type, IterableType):
         return _search(
-            writer,
+            context,
             member,
-            lambda look: short_circuit_loop(
-                writer,
-                lambda: for_each(writer, container, frame, look),
+            lambda visit: short_circuit_loop(
+                context,
+                lambda: for_each(context, container, scope, visit),
                 in_order=has_defined_order(container),
             ),
         )
     if isinstance(container, SetLiteral | ListLiteral):
-        shown = [writer.value(each, frame) for each in container.elements]
-        found = (equal(emitter, each, member) for each in shown)
-        return reduce(emitter.builder.or_, found, emitter.false())
-    held = writer.value(container, frame)
-    match held.type:
+        items = [context.value(each, scope) for each in container.elements]
+        matches = (equal(emitter, each, member) for each in items)
+        return reduce(emitter.builder.or_, matches, emitter.false())
+    collection = context.value(container, scope)
+    match collection.type:
         case SetType(element=type_) | MapType(key=type_):
             fits, converted = try_convert(emitter, member, type_)
-            there = has_bit(emitter, held.parts[0], rank(emitter, converted))
-            return emitter.builder.and_(fits, there)
+            is_present = has_bit(emitter, collection.parts[0], rank(emitter, converted))
+            return emitter.builder.and_(fits, is_present)
         case BagType():
-            count = occurrences(emitter, held, member).only
+            count = occurrences(emitter, collection, member).only
             return emitter.builder.icmp_unsigned("!=", count, emitter.number(0))
         case _:
-            return _search(writer, member, lambda look: each_element(emitter, held, look))
+            return _search(context, member, lambda visit: each_element(emitter, collection, visit))
 
 
-def _search(writer: LoweringContext, member: TypedValue, loop: Callable[[LoopBody], None]) -> Value:
-    emitter = writer.emitter
+def _search(
+    context: LoweringContext, member: TypedValue, loop: Callable[[LoopBody], None]
+) -> Value:
+    emitter = context.emitter
     builder = emitter.builder
     result = emitter.variable(I1)
     builder.store(emitter.false(), result)
     done = emitter.block("searched")
 
-    def look(candidate: TypedValue) -> None:
+    def visit(candidate: TypedValue) -> None:
         with emitter.where(equal(emitter, candidate, member)):
             builder.store(emitter.true(), result)
-            if not writer.is_thorough:
+            if not context.is_thorough:
                 emitter.leave(done)
 
-    loop(look)
+    loop(visit)
     emitter.go_on_in(done)
     return builder.load(result)
 
 
-def size(writer: LoweringContext, operand: Expr, frame: Scope) -> TypedValue:
-    """Give how many elements there are."""
-    emitter = writer.emitter
+def size(context: LoweringContext, operand: Expr, scope: Scope) -> TypedValue:
+    emitter = context.emitter
     type_ = IntType(0, None)
     if isinstance(operand, Domain):
         return TypedValue(type_, (emitter.number(checked_cardinality(operand.of)),))
     if isinstance(operand, Keys | MapValues | Items):
         return TypedValue(
-            type_, (popcount(emitter, writer.value(operand.operand, frame).parts[0]),)
+            type_, (popcount(emitter, context.value(operand.operand, scope).parts[0]),)
         )
     if isinstance(operand.type, IterableType):
-        return TypedValue(type_, (_count(writer, operand, frame),))
-    held = writer.value(operand, frame)
-    if isinstance(held.type, ListType):
-        return TypedValue(type_, (held.parts[0],))
-    return TypedValue(type_, (popcount(emitter, membership_mask(emitter, held)),))
+        return TypedValue(type_, (_count(context, operand, scope),))
+    collection = context.value(operand, scope)
+    if isinstance(collection.type, ListType):
+        return TypedValue(type_, (collection.parts[0],))
+    return TypedValue(type_, (popcount(emitter, membership_mask(emitter, collection)),))
 
 
-def _count(writer: LoweringContext, operand: Expr, frame: Scope) -> Value:
-    emitter = writer.emitter
+def _count(context: LoweringContext, operand: Expr, scope: Scope) -> Value:
+    emitter = context.emitter
     builder = emitter.builder
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
     def count(_: TypedValue) -> None:
-        now = builder.load(total)
-        builder.store(builder.add(now, emitter.number(1)), total)
+        current = builder.load(total)
+        builder.store(builder.add(current, emitter.number(1)), total)
 
-    for_each(writer, operand, frame, count)
+    for_each(context, operand, scope, count)
     return builder.load(total)
 
 
-def sum_of(writer: LoweringContext, expr: Sum, frame: Scope) -> TypedValue:
-    """Give the sum of the elements."""
-    emitter = writer.emitter
+def sum_of(context: LoweringContext, expr: Sum, scope: Scope) -> TypedValue:
+    emitter = context.emitter
     builder = emitter.builder
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
     def add(item: TypedValue) -> None:
-        now = builder.load(total)
-        builder.store(checked_arith(emitter, "sadd", now, item.only, INT, item.type), total)
+        current = builder.load(total)
+        builder.store(checked_arith(emitter, "sadd", current, item.only, INT, item.type), total)
 
-    for_each(writer, expr.operand, frame, add)
-    return TypedValue(known_type(expr, frame), (builder.load(total),))
+    for_each(context, expr.operand, scope, add)
+    return TypedValue(known_type(expr, scope), (builder.load(total),))
 
 
-def min_or_max(writer: LoweringContext, expr: MinMax, frame: Scope) -> TypedValue:
-    """Give the least or the largest element."""
-    emitter = writer.emitter
+def min_or_max(context: LoweringContext, expr: MinMax, scope: Scope) -> TypedValue:
+    emitter = context.emitter
     builder = emitter.builder
-    # Elements are compared with each other: what `default` is need have no order.
-    type_ = known_type(replace(expr, default=None), frame)
+    # Only elements are compared, so the type of `default` need not be ordered.
+    type_ = known_type(replace(expr, default=None), scope)
     best, found = alloca_value(emitter, type_), emitter.variable(I1)
     store(emitter, zero_of(type_), best)
     builder.store(emitter.false(), found)
     relation = Relation.LT if expr.extremum is Extremum.MIN else Relation.GT
 
-    def look(item: TypedValue) -> None:
+    def visit(item: TypedValue) -> None:
         candidate = convert(emitter, item, type_)
         better = compare(emitter, relation, candidate, load(emitter, best))
         first = builder.not_(builder.load(found))
@@ -202,28 +201,28 @@ def min_or_max(writer: LoweringContext, expr: MinMax, frame: Scope) -> TypedValu
             store(emitter, candidate, best)
         builder.store(emitter.true(), found)
 
-    _each_operand(writer, expr.operand, frame, look)
-    return _or_default(writer, best, found, expr.default, known_type(expr, frame), frame)
+    _each_operand(context, expr.operand, scope, visit)
+    return _or_default(context, best, found, expr.default, known_type(expr, scope), scope)
 
 
-def _each_operand(writer: LoweringContext, operand: Expr, frame: Scope, body: LoopBody) -> None:
-    """Write a loop; the elements of a display one after the other, without a list."""
+def _each_operand(context: LoweringContext, operand: Expr, scope: Scope, body: LoopBody) -> None:
+    """Emit a loop, unrolled for a list literal so that no list is built."""
     if isinstance(operand, ListLiteral):
-        for_each_literal_item(writer, operand.elements, frame, body)
+        for_each_literal_item(context, operand.elements, scope, body)
     else:
-        for_each(writer, operand, frame, body)
+        for_each(context, operand, scope, body)
 
 
-def sole_element(writer: LoweringContext, expr: UniqueElement, frame: Scope) -> TypedValue:
-    """Give the element that is the only one; slow where others differ from it."""
-    emitter = writer.emitter
+def sole_element(context: LoweringContext, expr: UniqueElement, scope: Scope) -> TypedValue:
+    """Emit the only distinct element; bail out if there are several."""
+    emitter = context.emitter
     builder = emitter.builder
-    type_ = storage_type(expr, frame)
+    type_ = storage_type(expr, scope)
     only, found = alloca_value(emitter, type_), emitter.variable(I1)
     store(emitter, zero_of(type_), only)
     builder.store(emitter.false(), found)
 
-    def look(item: TypedValue) -> None:
+    def visit(item: TypedValue) -> None:
         candidate = convert(emitter, item, type_)
         same = equal(emitter, candidate, load(emitter, only))
         first = builder.not_(builder.load(found))
@@ -231,79 +230,79 @@ def sole_element(writer: LoweringContext, expr: UniqueElement, frame: Scope) -> 
         store(emitter, candidate, only)
         builder.store(emitter.true(), found)
 
-    for_each(writer, expr.operand, frame, look)
-    return _or_default(writer, only, found, expr.default, type_, frame)
+    for_each(context, expr.operand, scope, visit)
+    return _or_default(context, only, found, expr.default, type_, scope)
 
 
 def _or_default(
-    writer: LoweringContext,
-    held: TypedValue,
+    context: LoweringContext,
+    value: TypedValue,
     found: Value,
     default: Expr | None,
     type_: Type,
-    frame: Scope,
+    scope: Scope,
 ) -> TypedValue:
-    emitter = writer.emitter
+    emitter = context.emitter
     if default is None:
         emitter.slow_unless(emitter.builder.load(found))
-        return load(emitter, held)
-    # The default is evaluated as in Python: at any rate.
+        return load(emitter, value)
+    # As in Python, the default is always evaluated.
     result = alloca_value(emitter, type_)
-    store(emitter, convert(emitter, writer.value(default, frame), type_), result)
+    store(emitter, convert(emitter, context.value(default, scope), type_), result)
     with emitter.where(emitter.builder.load(found)):
-        store(emitter, convert(emitter, load(emitter, held), type_), result)
+        store(emitter, convert(emitter, load(emitter, value), type_), result)
     return load(emitter, result)
 
 
 def bag_size(emitter: FunctionEmitter, bag: TypedValue) -> TypedValue:
-    """Give how many elements a bag has, each as often as it is in there."""
+    """Emit the total of a bag's counts."""
     builder = emitter.builder
     if not isinstance(bag.type, BagType):
         raise Unsupported(bag.type)
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
-    def add(number: Value) -> None:
-        now = builder.load(total)
-        builder.store(builder.add(now, bag_count(emitter, bag, number)), total)
+    def add(element_rank: Value) -> None:
+        current = builder.load(total)
+        builder.store(builder.add(current, bag_count(emitter, bag, element_rank)), total)
 
     emitter.count_up(emitter.number(checked_cardinality(bag.type.element)), add)
     return TypedValue(IntType(0, None), (builder.load(total),))
 
 
-def occurrences(emitter: FunctionEmitter, held: TypedValue, member: TypedValue) -> TypedValue:
-    """Give how often a value is in a bag or list."""
+def occurrences(emitter: FunctionEmitter, collection: TypedValue, member: TypedValue) -> TypedValue:
+    """Emit the number of occurrences of `member` in a bag or list."""
     builder = emitter.builder
     type_ = IntType(0, None)
-    if isinstance(held.type, BagType):
-        fits, converted = try_convert(emitter, member, held.type.element)
-        count = bag_count(emitter, held, rank(emitter, converted))
+    if isinstance(collection.type, BagType):
+        fits, converted = try_convert(emitter, member, collection.type.element)
+        count = bag_count(emitter, collection, rank(emitter, converted))
         return TypedValue(type_, (builder.select(fits, count, emitter.number(0)),))
     total = emitter.variable(I64)
     builder.store(emitter.number(0), total)
 
-    def look(item: TypedValue) -> None:
+    def visit(item: TypedValue) -> None:
         same = builder.zext(equal(emitter, item, member), I64)
         builder.store(builder.add(builder.load(total), same), total)
 
-    each_element(emitter, held, look)
+    each_element(emitter, collection, visit)
     return TypedValue(type_, (builder.load(total),))
 
 
 def list_index(emitter: FunctionEmitter, items: TypedValue, member: TypedValue) -> TypedValue:
-    """Give the first position of a value in a list; slow where it is not there."""
+    """Emit `items.index(member)`; bail out if it is absent."""
     builder = emitter.builder
-    place = emitter.variable(I64)
-    builder.store(emitter.number(-1), place)
+    result = emitter.variable(I64)
+    builder.store(emitter.number(-1), result)
     done = emitter.block("placed")
 
-    def look(at: Value) -> None:
-        with emitter.where(equal(emitter, element_at(emitter, items, at), member)):
-            builder.store(at, place)
+    def visit(index: Value) -> None:
+        with emitter.where(equal(emitter, element_at(emitter, items, index), member)):
+            builder.store(index, result)
             emitter.leave(done)
 
-    emitter.count_up(items.parts[0], look)
+    emitter.count_up(items.parts[0], visit)
     emitter.go_on_in(done)
-    found = builder.load(place)
-    emitter.slow_unless(builder.icmp_signed(">=", found, emitter.number(0)))
-    return TypedValue(IntType(0, None), (found,))
+    position = builder.load(result)
+    emitter.slow_unless(builder.icmp_signed(">=", position, emitter.number(0)))
+    return TypedValue(IntType(0, None), (position,))

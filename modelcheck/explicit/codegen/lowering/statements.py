@@ -50,142 +50,147 @@ from modelcheck.passes.range_analysis import bounds_of_locals, bounds_of_result
 _NO_TYPES: Final = MappingProxyType[str, Type]({})
 
 
-def emit_body(writer: LoweringContext, statements: tuple[Stmt, ...], frame: Scope) -> None:
-    """Write the statements."""
+def emit_body(context: LoweringContext, statements: tuple[Stmt, ...], scope: Scope) -> None:
     for statement in statements:
         try:
-            _statement(writer, statement, frame)
+            _statement(context, statement, scope)
         except Unsupported as unsupported:
             unsupported.at(statement.span)
             raise
 
 
-def _statement(writer: LoweringContext, statement: Stmt, frame: Scope) -> None:
-    emitter = writer.emitter
+def _statement(context: LoweringContext, statement: Stmt, scope: Scope) -> None:
+    emitter = context.emitter
     match statement:
         case Assign(place=place, value=value):
-            _assign(writer, place, writer.value(value, frame), frame)
+            _assign(context, place, context.value(value, scope), scope)
         case Require(test=test):
-            emitter.disable_unless(writer.truth(test, frame))
+            emitter.disable_unless(context.truth(test, scope))
         case Fail():
             emitter.leave(emitter.slow)
         case If(test=test, then=then, otherwise=otherwise):
             emitter.branches(
-                writer.truth(test, frame),
-                lambda: emit_body(writer, then, frame),
-                lambda: emit_body(writer, otherwise, frame),
+                context.truth(test, scope),
+                lambda: emit_body(context, then, scope),
+                lambda: emit_body(context, otherwise, scope),
             )
         case For():
-            _loop(writer, statement, frame)
+            _loop(context, statement, scope)
         case Break() | Continue():
-            if frame.loop is None:
+            if scope.loop is None:
                 raise Unsupported(statement)
-            emitter.leave(frame.loop[isinstance(statement, Break)])
+            emitter.leave(scope.loop[isinstance(statement, Break)])
         case Return(value=value):
-            if value is not None and frame.returned is not None:
-                held = writer.value(value, frame)
-                store(emitter, convert(emitter, held, frame.returned.type), frame.returned)
-            emitter.leave(frame.leave)
+            if value is not None and scope.returned is not None:
+                evaluated = context.value(value, scope)
+                store(emitter, convert(emitter, evaluated, scope.returned.type), scope.returned)
+            emitter.leave(scope.leave)
         case CallStmt(call=call, result=result):
-            held = inline_helper(writer, call, frame)
+            evaluated = inline_helper(context, call, scope)
             if result is not None:
-                _assign(writer, result, held, frame)
+                _assign(context, result, evaluated, scope)
         case _:
             assert_never(statement)
 
 
-def _assign(writer: LoweringContext, place: Place, value: TypedValue, frame: Scope) -> None:
-    emitter = writer.emitter
+def _assign(context: LoweringContext, place: Place, value: TypedValue, scope: Scope) -> None:
+    emitter = context.emitter
     match place:
         case FieldPlace(name=name):
-            variable = frame.fields[name]
+            variable = scope.fields[name]
             store(emitter, convert(emitter, value, variable.type), variable)
         case LocalPlace(name=name):
-            variable = frame.locals[name]
+            variable = scope.locals[name]
             store(emitter, convert(emitter, value, variable.type), variable)
         case KeyPlace(base=base, key=key):
-            held = _load_lvalue(writer, base, frame)
+            container = _load_lvalue(context, base, scope)
             # The key is evaluated after the value and after the base, as in CPython.
-            name_ = writer.value(key, frame)
-            _assign(writer, base, emit_set_item(emitter, held, name_, value, held.type), frame)
+            key_value = context.value(key, scope)
+            _assign(
+                context,
+                base,
+                emit_set_item(emitter, container, key_value, value, container.type),
+                scope,
+            )
 
 
-def _load_lvalue(writer: LoweringContext, place: Place, frame: Scope) -> TypedValue:
-    """Give what is at a place."""
-    emitter = writer.emitter
+def _load_lvalue(context: LoweringContext, place: Place, scope: Scope) -> TypedValue:
+    emitter = context.emitter
     match place:
         case FieldPlace(name=name):
-            return load(emitter, frame.fields[name])
+            return load(emitter, scope.fields[name])
         case LocalPlace(name=name):
-            return load(emitter, frame.locals[name])
+            return load(emitter, scope.locals[name])
         case KeyPlace(base=base, key=key):
-            held = _load_lvalue(writer, base, frame)
-            name_ = writer.value(key, frame)
-            match held.type:
+            container = _load_lvalue(context, base, scope)
+            key_value = context.value(key, scope)
+            match container.type:
                 case MapType():
-                    there, number = find_key(emitter, held, name_)
-                    emitter.slow_unless(there)
-                    return item_at(emitter, held, number)
+                    is_present, key_rank = find_key(emitter, container, key_value)
+                    emitter.slow_unless(is_present)
+                    return item_at(emitter, container, key_rank)
                 case ListType():
-                    return element_at(emitter, held, normalise_index(emitter, held, name_.only))
+                    return element_at(
+                        emitter, container, normalise_index(emitter, container, key_value.only)
+                    )
                 case _:
-                    raise Unsupported(held.type)
+                    raise Unsupported(container.type)
 
 
-def _loop(writer: LoweringContext, loop: For, frame: Scope) -> None:
-    if writer.is_thorough and not has_defined_order(loop.iterable):
-        _loop_without_early_exit(writer, loop, frame)
+def _loop(context: LoweringContext, loop: For, scope: Scope) -> None:
+    if context.is_thorough and not has_defined_order(loop.iterable):
+        _loop_without_early_exit(context, loop, scope)
     else:
-        _emit_iterations(writer, loop, frame)
+        _emit_iterations(context, loop, scope)
 
 
-def _loop_without_early_exit(writer: LoweringContext, loop: For, frame: Scope) -> None:
-    """Write a loop whose rounds all run, also after one of them has returned."""
-    emitter = writer.emitter
+def _loop_without_early_exit(context: LoweringContext, loop: For, scope: Scope) -> None:
+    """Emit a loop that runs all its iterations, even after one of them has returned."""
+    emitter = context.emitter
     if not any(isinstance(node, Return) for each in loop.body for node in walk(each)):
-        _emit_iterations(writer, loop, frame)
+        _emit_iterations(context, loop, scope)
         return
-    is_over = emitter.variable(I1)
-    emitter.builder.store(emitter.false(), is_over)
-    _emit_iterations(writer, loop, frame, is_over)
-    is_left = emitter.builder.load(is_over)
-    with emitter.where(is_left):
-        emitter.leave(frame.leave)
+    has_returned = emitter.variable(I1)
+    emitter.builder.store(emitter.false(), has_returned)
+    _emit_iterations(context, loop, scope, has_returned)
+    must_return = emitter.builder.load(has_returned)
+    with emitter.where(must_return):
+        emitter.leave(scope.leave)
 
 
 def _emit_iterations(
-    writer: LoweringContext, loop: For, frame: Scope, is_over: Value = None
+    context: LoweringContext, loop: For, scope: Scope, has_returned: Value = None
 ) -> None:
-    """Write the rounds; one that returns ends, and `is_over` is set, if there is that."""
-    emitter = writer.emitter
+    """Emit the loop. With `has_returned`, a `return` sets that flag and continues."""
+    emitter = context.emitter
     done = emitter.block("done")
 
-    def round_(element: TypedValue) -> None:
-        go_on = emitter.block("continue")
+    def iteration(element: TypedValue) -> None:
+        next_iteration = emitter.block("continue")
         names = destructure(loop.targets, element, unpack=loop.unpack)
         for name, part in names.items():
-            variable = frame.locals[name]
+            variable = scope.locals[name]
             store(emitter, convert(emitter, part, variable.type), variable)
-        inner = replace(frame, loop=(go_on, done))
-        if is_over is not None:
+        inner = replace(scope, loop=(next_iteration, done))
+        if has_returned is not None:
             inner = replace(inner, leave=emitter.block("returns"))
             returns = llvm.IRBuilder(inner.leave)
-            returns.store(emitter.true(), is_over)
-            returns.branch(go_on)
-        emit_body(writer, loop.body, inner)
-        emitter.go_on_in(go_on)
+            returns.store(emitter.true(), has_returned)
+            returns.branch(next_iteration)
+        emit_body(context, loop.body, inner)
+        emitter.go_on_in(next_iteration)
 
-    loop_without_early_exit(writer, loop.iterable, frame, round_)
+    loop_without_early_exit(context, loop.iterable, scope, iteration)
     emitter.go_on_in(done)
 
 
-def inline_helper(writer: LoweringContext, call: Call, frame: Scope) -> TypedValue:
-    """Write a helper's body here, and give what it returns."""
-    emitter = writer.emitter
+def inline_helper(context: LoweringContext, call: Call, scope: Scope) -> TypedValue:
+    """Inline a helper's body and return its result."""
+    emitter = context.emitter
     function = call.function
     pairs = zip(function.parameters, call.arguments, strict=True)
-    arguments = {parameter.name: writer.value(each, frame) for parameter, each in pairs}
-    fields = frame.before if call.old else frame.fields
+    arguments = {parameter.name: context.value(each, scope) for parameter, each in pairs}
+    fields = scope.before if call.old else scope.fields
     if fields is None:
         raise Unsupported(call)
     types = {name: value.type for name, value in arguments.items()}
@@ -193,14 +198,14 @@ def inline_helper(writer: LoweringContext, call: Call, frame: Scope) -> TypedVal
     done = emitter.block("returned")
     inner = Scope(
         fields=fields,
-        before=frame.before,
+        before=scope.before,
         locals=allocate_locals(emitter, function, arguments),
         returned=None if isinstance(type_, NeverType) else alloca_value(emitter, type_),
         leave=done,
     )
     if inner.returned is not None:
         store(emitter, zero_of(type_), inner.returned)
-    emit_body(writer, function.body, inner)
+    emit_body(context, function.body, inner)
     emitter.go_on_in(done)
     return TypedValue(type_, ()) if inner.returned is None else load(emitter, inner.returned)
 
@@ -211,17 +216,17 @@ def allocate_locals(
     arguments: Mapping[str, TypedValue],
     types: Mapping[str, Type] = _NO_TYPES,
 ) -> dict[str, TypedValue]:
-    """Give a variable per local of a body, those of its parameters being filled.
+    """Allocate a variable for each local of a function, and store the arguments.
 
-    Some have `types` of their own: a value that does not fit is left to the reference engine.
+    `types` overrides the inferred type of some locals; storing a value that does not fit bails out.
     """
     bounds = bounds_of_locals(function, {name: v.type for name, v in arguments.items()})
-    found: dict[str, TypedValue] = {}
+    variables: dict[str, TypedValue] = {}
     for name, bound in bounds.items():
         type_ = types[name] if name in types else with_default_capacity(bound)
         variable = alloca_value(emitter, type_, name)
         store(emitter, zero_of(type_), variable)
         if name in arguments:
             store(emitter, convert(emitter, arguments[name], type_), variable)
-        found[name] = variable
-    return found
+        variables[name] = variable
+    return variables

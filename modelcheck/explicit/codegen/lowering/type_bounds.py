@@ -31,16 +31,16 @@ _DEFAULT_MAX_COUNT: Final = 255
 
 
 _ALL: Final = 256
-"""With more values than these, going through all of a type takes long."""
+"""Enumerating a type with more values than this is slow."""
 
 
 def has_large_domain(type_: Type) -> bool:
-    """Tell whether elements of a type are better kept as a few numbers than as a set."""
+    """Return whether a sorted array suits sets of this type better than a bitset."""
     return cardinality(type_) > _ALL
 
 
 def is_bounded(type_: Type) -> bool:
-    """Tell whether a type has a fixed number of bits."""
+    """Return whether the type has a fixed-width encoding."""
     match type_:
         case IntType(low, high):
             return low is not None and high is not None
@@ -54,18 +54,18 @@ def is_bounded(type_: Type) -> bool:
             return is_bounded(element)
         case MapType(key=key, value=value):
             return is_bounded(key) and is_bounded(value)
-        case ListType(element=element, max_length=most):
-            return most is not None and is_bounded(element)
-        case BagType(element=element, max_count=most):
-            return most is not None and is_bounded(element)
+        case ListType(element=element, max_length=capacity):
+            return capacity is not None and is_bounded(element)
+        case BagType(element=element, max_count=capacity):
+            return capacity is not None and is_bounded(element)
         case _:
             return isinstance(type_, NeverType)
 
 
 def with_default_capacity(type_: Type) -> Type:
-    """Give the type with room for a list or bag whose size nothing bounds.
+    """Return the type with a default capacity for each unbounded list and bag.
 
-    One that needs more room makes the step slow, so any room will do.
+    Any capacity is sound, because exceeding it bails out.
     """
     match type_:
         case ListType(element=element, max_length=None):
@@ -86,19 +86,19 @@ def with_default_capacity(type_: Type) -> Type:
             return type_
 
 
-def known_type(expr: Expr, frame: Scope) -> Type:
-    """Give a type that is known to have every value of the expression."""
-    return with_default_capacity(bounds_of(expr, frame.types()))
+def known_type(expr: Expr, scope: Scope) -> Type:
+    """Return a type that contains every value of `expr`, according to range analysis."""
+    return with_default_capacity(bounds_of(expr, scope.types()))
 
 
-def storage_type(expr: Expr, frame: Scope) -> Type:
-    """Give the type that a new collection is made with: its own, if that has bounds."""
-    return expr.type if is_bounded(expr.type) else known_type(expr, frame)
+def storage_type(expr: Expr, scope: Scope) -> Type:
+    """Return the type of a new collection: its static type if bounded, else the inferred one."""
+    return expr.type if is_bounded(expr.type) else known_type(expr, scope)
 
 
 def join_types(types: list[Type]) -> Type:
-    """Give a type with the values of all of the types."""
-    found, *others = types
+    """Return a type that contains the values of all `types`."""
+    joined, *others = types
     for other in others:
-        found = interval_join(found, other)
-    return found
+        joined = interval_join(joined, other)
+    return joined

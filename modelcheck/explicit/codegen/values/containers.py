@@ -22,11 +22,11 @@ from modelcheck.explicit.codegen.values.representation import (
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
 LoopBody: TypeAlias = Callable[[Value], None]
-"""Writes a round of a loop, given a number."""
+"""Emits the body of a loop, given an index."""
 
 
 def for_each_set_bit(emitter: FunctionEmitter, mask: Value, body: LoopBody) -> None:
-    """Write a loop over the bits of `mask` that are set, the lowest first."""
+    """Emit a loop over the set bits of `mask`, from the lowest up."""
     builder = emitter.builder
     width = mask.type.width
     rest = emitter.variable(mask.type)
@@ -36,12 +36,12 @@ def for_each_set_bit(emitter: FunctionEmitter, mask: Value, body: LoopBody) -> N
     after = builder.function.block("no_bit")
     builder.branch(head)
     builder.go_to(head)
-    now = builder.load(rest)
-    none = builder.icmp_unsigned("==", now, emitter.number(0, width))
-    builder.cbranch(none, after, inside)
+    current = builder.load(rest)
+    is_empty = builder.icmp_unsigned("==", current, emitter.number(0, width))
+    builder.cbranch(is_empty, after, inside)
     builder.go_to(inside)
-    lowest = builder.cttz(now, emitter.true())
-    without = builder.and_(now, builder.sub(now, emitter.number(1, width)))
+    lowest = builder.cttz(current, emitter.true())
+    without = builder.and_(current, builder.sub(current, emitter.number(1, width)))
     builder.store(without, rest)
     body(emitter.resized(lowest, I64.width))
     builder.branch(head)
@@ -52,20 +52,20 @@ def for_each_set_bit(emitter: FunctionEmitter, mask: Value, body: LoopBody) -> N
 
 
 def set_insert(emitter: FunctionEmitter, value: TypedValue, member: TypedValue) -> TypedValue:
-    """Give the set with another member, of its element's type."""
+    """Return the set with `member`, which must have its element type."""
     bit = single_bit_mask(emitter, rank(emitter, member), value.only.type.width)
     return TypedValue(value.type, (emitter.builder.or_(value.only, bit),))
 
 
-def with_bit(emitter: FunctionEmitter, value: TypedValue, number: Value) -> TypedValue:
-    """Give the set with the member of this number."""
-    bit = single_bit_mask(emitter, number, value.only.type.width)
+def with_bit(emitter: FunctionEmitter, value: TypedValue, element_rank: Value) -> TypedValue:
+    """Return the set with the member of this rank."""
+    bit = single_bit_mask(emitter, element_rank, value.only.type.width)
     return TypedValue(value.type, (emitter.builder.or_(value.only, bit),))
 
 
-def without_bit(emitter: FunctionEmitter, value: TypedValue, number: Value) -> TypedValue:
-    """Give the set without the member of this number."""
-    bit = emitter.builder.not_(single_bit_mask(emitter, number, value.only.type.width))
+def without_bit(emitter: FunctionEmitter, value: TypedValue, element_rank: Value) -> TypedValue:
+    """Return the set without the member of this rank."""
+    bit = emitter.builder.not_(single_bit_mask(emitter, element_rank, value.only.type.width))
     return TypedValue(value.type, (emitter.builder.and_(value.only, bit),))
 
 
@@ -73,33 +73,33 @@ def without_bit(emitter: FunctionEmitter, value: TypedValue, number: Value) -> T
 
 
 def item_at(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
-    """Give the value under the key of this number, which must be there."""
+    """Return the value for the key of rank `key`, which must be present."""
     type_ = _map(value.type)
-    taken = extract_field(emitter, value.parts[1], key, checked_width(type_.value))
-    return unpack(emitter, taken, type_.value)
+    bits = extract_field(emitter, value.parts[1], key, checked_width(type_.value))
+    return unpack(emitter, bits, type_.value)
 
 
 def map_insert(
     emitter: FunctionEmitter, value: TypedValue, key: TypedValue, item: TypedValue
 ) -> TypedValue:
-    """Give the map with `item` under `key`, both of its types."""
+    """Return the map with `key` set to `item`. Both must have the map's types."""
     return with_item_at(emitter, value, rank(emitter, key), item)
 
 
 def with_item_at(
     emitter: FunctionEmitter, value: TypedValue, key: Value, item: TypedValue
 ) -> TypedValue:
-    """Give the map with `item` under the key of this number."""
+    """Return the map with the key of rank `key` set to `item`."""
     present, data = value.parts
     width = checked_width(_map(value.type).value)
-    there = emitter.builder.or_(present, single_bit_mask(emitter, key, present.type.width))
+    keys = emitter.builder.or_(present, single_bit_mask(emitter, key, present.type.width))
     return TypedValue(
-        value.type, (there, insert_field(emitter, data, key, pack(emitter, item), width))
+        value.type, (keys, insert_field(emitter, data, key, pack(emitter, item), width))
     )
 
 
 def without_item(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
-    """Give the map without the key of this number."""
+    """Return the map without the key of rank `key`."""
     present, data = value.parts
     width = checked_width(_map(value.type).value)
     bit = emitter.builder.not_(single_bit_mask(emitter, key, present.type.width))
@@ -113,30 +113,30 @@ def without_item(emitter: FunctionEmitter, value: TypedValue, key: Value) -> Typ
 # Lists
 
 
-def element_at(emitter: FunctionEmitter, value: TypedValue, at: Value) -> TypedValue:
-    """Give the element at a position within the list."""
+def element_at(emitter: FunctionEmitter, value: TypedValue, index: Value) -> TypedValue:
+    """Return the element at `index`, which must be in range."""
     type_ = _list(value.type)
-    taken = extract_field(emitter, value.parts[1], at, checked_width(type_.element))
-    return unpack(emitter, taken, type_.element)
+    bits = extract_field(emitter, value.parts[1], index, checked_width(type_.element))
+    return unpack(emitter, bits, type_.element)
 
 
 def with_element(
-    emitter: FunctionEmitter, value: TypedValue, at: Value, element: TypedValue
+    emitter: FunctionEmitter, value: TypedValue, index: Value, element: TypedValue
 ) -> TypedValue:
-    """Give the list with another element at a position within it."""
+    """Return the list with the element at `index`, which must be in range, replaced."""
     length, data = value.parts
     width = checked_width(_list(value.type).element)
     return TypedValue(
-        value.type, (length, insert_field(emitter, data, at, pack(emitter, element), width))
+        value.type, (length, insert_field(emitter, data, index, pack(emitter, element), width))
     )
 
 
 def appended(emitter: FunctionEmitter, value: TypedValue, element: TypedValue) -> TypedValue:
-    """Give the list with one more element; slow where it would be too long."""
+    """Return the list with `element` appended; bail out if it is full."""
     type_ = _list(value.type)
     length, data = value.parts
-    most = emitter.number(type_.max_length or 0)
-    emitter.slow_unless(emitter.builder.icmp_unsigned("<", length, most))
+    capacity = emitter.number(type_.max_length or 0)
+    emitter.slow_unless(emitter.builder.icmp_unsigned("<", length, capacity))
     width = checked_width(type_.element)
     longer = emitter.builder.add(length, emitter.number(1))
     return TypedValue(
@@ -144,64 +144,64 @@ def appended(emitter: FunctionEmitter, value: TypedValue, element: TypedValue) -
     )
 
 
-def without_element(emitter: FunctionEmitter, value: TypedValue, at: Value) -> TypedValue:
-    """Give the list without the element at a position within it."""
+def without_element(emitter: FunctionEmitter, value: TypedValue, index: Value) -> TypedValue:
+    """Return the list without the element at `index`, which must be in range."""
     builder = emitter.builder
     length, data = value.parts
     width = checked_width(_list(value.type).element)
     shorter = builder.sub(length, emitter.number(1))
     if width == 0:
         return TypedValue(value.type, (shorter, data))
-    offset = builder.mul(at, emitter.number(width))
+    offset = builder.mul(index, emitter.number(width))
     below = builder.sub(
         single_bit_mask(emitter, offset, data.type.width), emitter.number(1, data.type.width)
     )
     kept = builder.and_(data, below)
-    moved = builder.and_(shifted_right(emitter, data, emitter.number(width)), builder.not_(below))
-    return TypedValue(value.type, (shorter, builder.or_(kept, moved)))
+    shifted = builder.and_(shifted_right(emitter, data, emitter.number(width)), builder.not_(below))
+    return TypedValue(value.type, (shorter, builder.or_(kept, shifted)))
 
 
 def sliced(emitter: FunctionEmitter, value: TypedValue, start: Value, stop: Value) -> TypedValue:
-    """Give the elements from `start` up to `stop`, both within the list, in that order."""
+    """Return `value[start:stop]`. Requires: `0 <= start <= stop <= len(value)`."""
     builder = emitter.builder
     width = checked_width(_list(value.type).element)
     length = builder.sub(stop, start)
     data = value.parts[1]
     if width == 0:
         return TypedValue(value.type, (length, data))
-    moved = shifted_right(emitter, data, builder.mul(start, emitter.number(width)))
+    shifted = shifted_right(emitter, data, builder.mul(start, emitter.number(width)))
     end = builder.mul(length, emitter.number(width))
     inside = builder.icmp_unsigned("<", end, emitter.number(data.type.width))
     mask = builder.sub(
         single_bit_mask(emitter, end, data.type.width), emitter.number(1, data.type.width)
     )
-    kept = builder.and_(moved, mask)
-    return TypedValue(value.type, (length, builder.select(inside, kept, moved)))
+    kept = builder.and_(shifted, mask)
+    return TypedValue(value.type, (length, builder.select(inside, kept, shifted)))
 
 
 # Bags
 
 
-def bag_count(emitter: FunctionEmitter, value: TypedValue, number: Value) -> Value:
-    """Give how often the element of this number is in a bag."""
+def bag_count(emitter: FunctionEmitter, value: TypedValue, element_rank: Value) -> Value:
+    """Return the multiplicity of the element of this rank."""
     width = (_bag(value.type).max_count or 0).bit_length()
-    return emitter.resized(extract_field(emitter, value.only, number, width), I64.width)
+    return emitter.resized(extract_field(emitter, value.only, element_rank, width), I64.width)
 
 
 def with_count(
-    emitter: FunctionEmitter, value: TypedValue, number: Value, count: Value
+    emitter: FunctionEmitter, value: TypedValue, element_rank: Value, count: Value
 ) -> TypedValue:
-    """Give the bag with another count of an element; slow where it does not fit."""
-    most = _bag(value.type).max_count or 0
-    fits = emitter.builder.icmp_unsigned("<=", count, emitter.number(most))
+    """Return the bag with an element's count replaced; bail out if it does not fit."""
+    capacity = _bag(value.type).max_count or 0
+    fits = emitter.builder.icmp_unsigned("<=", count, emitter.number(capacity))
     emitter.slow_unless(fits)
-    width = most.bit_length()
+    width = capacity.bit_length()
     bits = emitter.resized(count, width)
-    return TypedValue(value.type, (insert_field(emitter, value.only, number, bits, width),))
+    return TypedValue(value.type, (insert_field(emitter, value.only, element_rank, bits, width),))
 
 
 def membership_mask(emitter: FunctionEmitter, value: TypedValue) -> Value:
-    """Give the bits of the elements of a set, of the keys of a map, or of those in a bag."""
+    """Return the bitset of the elements of a set or bag, or of the keys of a map."""
     builder = emitter.builder
     match value.type:
         case SetType() | MapType():
@@ -211,15 +211,15 @@ def membership_mask(emitter: FunctionEmitter, value: TypedValue) -> Value:
             mask = emitter.variable(single_bit_mask(emitter, emitter.number(0), count).type)
             builder.store(emitter.number(0, count), mask)
 
-            def look(number: Value) -> None:
-                some = builder.icmp_unsigned(
-                    "!=", bag_count(emitter, value, number), emitter.number(0)
+            def visit(element_rank: Value) -> None:
+                is_present = builder.icmp_unsigned(
+                    "!=", bag_count(emitter, value, element_rank), emitter.number(0)
                 )
-                bit = single_bit_mask(emitter, number, count)
-                now = builder.load(mask)
-                builder.store(builder.select(some, builder.or_(now, bit), now), mask)
+                bit = single_bit_mask(emitter, element_rank, count)
+                current = builder.load(mask)
+                builder.store(builder.select(is_present, builder.or_(current, bit), current), mask)
 
-            emitter.count_up(emitter.number(count), look)
+            emitter.count_up(emitter.number(count), visit)
             return builder.load(mask)
         case _:
             raise Unsupported(value.type)

@@ -47,7 +47,7 @@ from modelcheck.ir.types import (
 
 
 def convert(emitter: FunctionEmitter, value: TypedValue, type_: Type) -> TypedValue:
-    """Give the value as one of another type; where it does not fit, the step is slow."""
+    """Convert a value to another type; bail out if it does not fit."""
     fits, converted = try_convert(emitter, value, type_)
     if not _is_constant_true(fits):
         emitter.slow_unless(fits)
@@ -57,9 +57,9 @@ def convert(emitter: FunctionEmitter, value: TypedValue, type_: Type) -> TypedVa
 def try_convert(
     emitter: FunctionEmitter, value: TypedValue, type_: Type
 ) -> tuple[Value, TypedValue]:
-    """Tell whether a value is one of another type, and give it as such, if it is.
+    """Return whether a value fits another type, and the converted value, valid if it does.
 
-    A collection with something in it that does not fit makes the step slow.
+    A collection with an element that does not fit bails out.
     """
     if value.type == type_:
         return emitter.true(), value
@@ -106,18 +106,20 @@ def _convert_parts(
     return fits, TypedValue(type_, tuple(parts))
 
 
-def _in_range(emitter: FunctionEmitter, value: TypedValue, have: IntType, type_: IntType) -> Value:
+def _in_range(
+    emitter: FunctionEmitter, value: TypedValue, source_type: IntType, type_: IntType
+) -> Value:
     within = emitter.true()
-    if type_.low is not None and (have.low is None or have.low < type_.low):
+    if type_.low is not None and (source_type.low is None or source_type.low < type_.low):
         within = _compared(emitter, ">=", value, type_.low)
-    if type_.high is not None and (have.high is None or have.high > type_.high):
+    if type_.high is not None and (source_type.high is None or source_type.high > type_.high):
         below = _compared(emitter, "<=", value, type_.high)
         within = below if _is_constant_true(within) else emitter.builder.and_(within, below)
     return within
 
 
 def _compared(emitter: FunctionEmitter, relation: str, value: TypedValue, bound: int) -> Value:
-    """Compare a number with one that may be beyond those that a word holds."""
+    """Compare an integer with a constant that may not fit in 64 bits."""
     if is_word(bound):
         return emitter.builder.icmp_signed(relation, value.only, emitter.number(bound))
     holds = (bound < 0) == (relation == ">=")
@@ -128,17 +130,17 @@ def _from_union(
     emitter: FunctionEmitter, value: TypedValue, type_: Type
 ) -> tuple[Value, TypedValue]:
     builder = emitter.builder
-    tag, *options = value.parts
+    tag, *members = value.parts
     result = alloca_value(emitter, type_)
     fits = emitter.variable(I1)
     store(emitter, zero_of(type_), result)
     builder.store(emitter.false(), fits)
-    for number, option in enumerate(options):
-        if not _may_convert(option.type, type_):
+    for index, member in enumerate(members):
+        if not _may_convert(member.type, type_):
             continue
-        is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
-        with emitter.where(is_it):
-            fits_here, converted = try_convert(emitter, option, type_)
+        is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
+        with emitter.where(is_active):
+            fits_here, converted = try_convert(emitter, member, type_)
             builder.store(fits_here, fits)
             store(emitter, converted, result)
     return builder.load(fits), load(emitter, result)
@@ -147,24 +149,24 @@ def _from_union(
 def _to_union(
     emitter: FunctionEmitter, value: TypedValue, type_: UnionType
 ) -> tuple[Value, TypedValue]:
-    options = union_members_in_order(type_)
-    chosen = next((i for i, o in enumerate(options) if same_erased_type(value.type, o)), None)
+    members = union_members_in_order(type_)
+    chosen = next((i for i, o in enumerate(members) if same_erased_type(value.type, o)), None)
     if chosen is None:
         return emitter.false(), zero_of(type_)
-    parts = [zero_of(option) for option in options]
-    fits, parts[chosen] = try_convert(emitter, value, options[chosen])
+    parts = [zero_of(member) for member in members]
+    fits, parts[chosen] = try_convert(emitter, value, members[chosen])
     return fits, TypedValue(type_, (emitter.number(chosen), *parts))
 
 
 def _set_as(
-    emitter: FunctionEmitter, value: TypedValue, element: Type, type_: SetType, other: Type
+    emitter: FunctionEmitter, value: TypedValue, element: Type, type_: SetType, target_element: Type
 ) -> TypedValue:
-    if element == other:
+    if element == target_element:
         return TypedValue(type_, value.parts)
     result = zeroed_variable(emitter, type_)
 
-    def add(number: Value) -> None:
-        member = convert(emitter, unrank(emitter, number, element), other)
+    def add(element_rank: Value) -> None:
+        member = convert(emitter, unrank(emitter, element_rank, element), target_element)
         store(emitter, set_insert(emitter, load(emitter, result), member), result)
 
     for_each_set_bit(emitter, value.only, add)
@@ -172,18 +174,18 @@ def _set_as(
 
 
 def _map_as(
-    emitter: FunctionEmitter, value: TypedValue, have: MapType, type_: MapType
+    emitter: FunctionEmitter, value: TypedValue, source_type: MapType, type_: MapType
 ) -> TypedValue:
-    if have.key == type_.key and have.value == type_.value:
+    if source_type.key == type_.key and source_type.value == type_.value:
         return TypedValue(type_, value.parts)
     result = zeroed_variable(emitter, type_)
 
-    def add(number: Value) -> None:
-        key = convert(emitter, unrank(emitter, number, have.key), type_.key)
+    def add(key_rank: Value) -> None:
+        key = convert(emitter, unrank(emitter, key_rank, source_type.key), type_.key)
         inner = unpack(
             emitter,
-            extract_field(emitter, value.parts[1], number, checked_width(have.value)),
-            have.value,
+            extract_field(emitter, value.parts[1], key_rank, checked_width(source_type.value)),
+            source_type.value,
         )
         converted = convert(emitter, inner, type_.value)
         store(emitter, map_insert(emitter, load(emitter, result), key, converted), result)
@@ -193,22 +195,22 @@ def _map_as(
 
 
 def _list_as(
-    emitter: FunctionEmitter, value: TypedValue, have: ListType, type_: ListType
+    emitter: FunctionEmitter, value: TypedValue, source_type: ListType, type_: ListType
 ) -> TypedValue:
     length, data = value.parts
-    most = type_.max_length
-    if most is None or have.max_length is None:
+    capacity = type_.max_length
+    if capacity is None or source_type.max_length is None:
         raise Unsupported(type_)
-    if have.max_length > most:
-        fits = emitter.builder.icmp_unsigned("<=", length, emitter.number(most))
+    if source_type.max_length > capacity:
+        fits = emitter.builder.icmp_unsigned("<=", length, emitter.number(capacity))
         emitter.slow_unless(fits)
-    if have.element == type_.element:
-        width = most * checked_width(type_.element)
+    if source_type.element == type_.element:
+        width = capacity * checked_width(type_.element)
         return TypedValue(type_, (length, emitter.resized(data, width)))
     result = zeroed_variable(emitter, type_)
 
-    def add(at: Value) -> None:
-        element = convert(emitter, element_at(emitter, value, at), type_.element)
+    def add(index: Value) -> None:
+        element = convert(emitter, element_at(emitter, value, index), type_.element)
         store(emitter, appended(emitter, load(emitter, result), element), result)
 
     emitter.count_up(length, add)
@@ -216,34 +218,35 @@ def _list_as(
 
 
 def _bag_as(
-    emitter: FunctionEmitter, value: TypedValue, have: BagType, type_: BagType
+    emitter: FunctionEmitter, value: TypedValue, source_type: BagType, type_: BagType
 ) -> TypedValue:
-    if have == type_:
+    if source_type == type_:
         return value
-    if have.max_count is None or type_.max_count is None:
+    if source_type.max_count is None or type_.max_count is None:
         raise Unsupported(type_)
     result = zeroed_variable(emitter, type_)
 
-    def add(number: Value) -> None:
-        count = bag_count(emitter, value, number)
+    def add(element_rank: Value) -> None:
+        count = bag_count(emitter, value, element_rank)
         with emitter.where(emitter.builder.icmp_unsigned("!=", count, emitter.number(0))):
-            member = convert(emitter, unrank(emitter, number, have.element), type_.element)
+            member = convert(
+                emitter, unrank(emitter, element_rank, source_type.element), type_.element
+            )
             store(
                 emitter,
                 with_count(emitter, load(emitter, result), rank(emitter, member), count),
                 result,
             )
 
-    emitter.count_up(emitter.number(checked_cardinality(have.element)), add)
+    emitter.count_up(emitter.number(checked_cardinality(source_type.element)), add)
     return load(emitter, result)
 
 
-def _may_convert(option: Type, type_: Type) -> bool:
-    """Tell whether some value of an option can be one of the type."""
+def _may_convert(member: Type, type_: Type) -> bool:
+    """Return whether some value of a union member can have the type."""
     targets = type_.options if isinstance(type_, UnionType) else (type_,)
-    return any(same_erased_type(option, target) for target in targets)
+    return any(same_erased_type(member, target) for target in targets)
 
 
 def _is_constant_true(condition: Value) -> bool:
-    """Tell whether a condition is the constant true."""
     return isinstance(condition, llvm.Constant) and bool(condition.constant)

@@ -34,7 +34,7 @@ from modelcheck.ir.types import (
 
 
 def pack(emitter: FunctionEmitter, value: TypedValue) -> Value:
-    """Give the bits of a value; those of an empty type as one bit that is 0."""
+    """Emit the bit encoding of a value. A zero-width type yields a single 0 bit."""
     width = checked_width(value.type)
     match value.type:
         case RecordType(fields=fields):
@@ -50,8 +50,8 @@ def pack(emitter: FunctionEmitter, value: TypedValue) -> Value:
             return _pack_union(emitter, value, width)
         case MapType(key=key):
             return _concat_bits(emitter, value.parts, checked_cardinality(key), width)
-        case ListType(max_length=int() as most):
-            return _concat_bits(emitter, value.parts, most.bit_length(), width)
+        case ListType(max_length=int() as limit):
+            return _concat_bits(emitter, value.parts, limit.bit_length(), width)
         case NoneType() | NeverType():
             return emitter.number(0, 1)
         case SetType() | BagType():
@@ -66,8 +66,8 @@ def _joined(emitter: FunctionEmitter, parts: list[tuple[TypedValue, int]], width
     for part, part_width in parts:
         if part_width:
             inner = emitter.resized(pack(emitter, part), width)
-            moved = shifted_left(emitter, inner, emitter.number(offset))
-            packed = emitter.builder.or_(packed, moved)
+            shifted = shifted_left(emitter, inner, emitter.number(offset))
+            packed = emitter.builder.or_(packed, shifted)
         offset += part_width
     return packed
 
@@ -82,22 +82,22 @@ def _concat_bits(emitter: FunctionEmitter, parts: tuple[Value, ...], low: int, w
 
 def _pack_union(emitter: FunctionEmitter, value: TypedValue, width: int) -> Value:
     builder = emitter.builder
-    tag, *options = value.parts
-    tag_width = (len(options) - 1).bit_length()
+    tag, *members = value.parts
+    tag_width = (len(members) - 1).bit_length()
     packed = emitter.number(0, width)
-    for number, option in enumerate(options):
-        inner = emitter.number(number, width)
-        if bit_width(option.type):
-            wide_inner = emitter.resized(pack(emitter, option), width)
-            moved = shifted_left(emitter, wide_inner, emitter.number(tag_width))
-            inner = builder.or_(inner, moved)
-        is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
-        packed = builder.select(is_it, inner, packed)
+    for index, member in enumerate(members):
+        inner = emitter.number(index, width)
+        if bit_width(member.type):
+            wide_inner = emitter.resized(pack(emitter, member), width)
+            shifted = shifted_left(emitter, wide_inner, emitter.number(tag_width))
+            inner = builder.or_(inner, shifted)
+        is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
+        packed = builder.select(is_active, inner, packed)
     return packed
 
 
 def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
-    """Give the value that bits stand for."""
+    """Decode a value from its bit encoding."""
     match type_:
         case RecordType(fields=fields):
             parts: list[TypedValue] = []
@@ -109,12 +109,12 @@ def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
                 offset += bit_width(part)
             return TypedValue(type_, tuple(parts))
         case UnionType():
-            options = union_members_in_order(type_)
-            tag_width = (len(options) - 1).bit_length()
+            members = union_members_in_order(type_)
+            tag_width = (len(members) - 1).bit_length()
             tag = emitter.resized(_extract_bits(emitter, packed, 0, tag_width), I64.width)
             inner = (
                 unpack(emitter, _extract_bits(emitter, packed, tag_width, bit_width(o)), o)
-                for o in options
+                for o in members
             )
             return TypedValue(type_, (tag, *inner))
         case MapType(key=key):
@@ -127,8 +127,8 @@ def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
                     _extract_bits(emitter, packed, count, rest),
                 ),
             )
-        case ListType(max_length=int() as most):
-            start = most.bit_length()
+        case ListType(max_length=int() as limit):
+            start = limit.bit_length()
             length = emitter.resized(_extract_bits(emitter, packed, 0, start), I64.width)
             return TypedValue(
                 type_, (length, _extract_bits(emitter, packed, start, checked_width(type_) - start))
@@ -148,7 +148,7 @@ def _extract_bits(emitter: FunctionEmitter, packed: Value, offset: int, width: i
 
 
 def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
-    """Give the number of a value among all of its type, as 64 bits."""
+    """Emit the value's index among all values of its type, as an `i64`."""
     builder = emitter.builder
     match value.type:
         case BoolType():
@@ -164,14 +164,14 @@ def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
                 total = builder.add(total, scaled)
             return total
         case UnionType():
-            tag, *options = value.parts
-            found, before = emitter.number(0), 0
-            for number, option in enumerate(options):
-                inner = builder.add(rank(emitter, option), emitter.number(before))
-                is_it = builder.icmp_unsigned("==", tag, emitter.number(number))
-                found = builder.select(is_it, inner, found)
-                before += cardinality(option.type)
-            return found
+            tag, *members = value.parts
+            result, offset = emitter.number(0), 0
+            for index, member in enumerate(members):
+                inner = builder.add(rank(emitter, member), emitter.number(offset))
+                is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
+                result = builder.select(is_active, inner, result)
+                offset += cardinality(member.type)
+            return result
         case NoneType() | NeverType():
             return emitter.number(0)
         case _:
@@ -181,101 +181,101 @@ def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
 
 
 def rank_of_bits(emitter: FunctionEmitter, code: Value, type_: Type) -> Value:
-    """Give the number of the set or map that has these bits, as 64 bits."""
-    numbers = [0] * (1 << _narrow(type_))
-    for number, each in enumerate(encodings_by_rank(type_)):
-        numbers[each] = number
-    return emitter.looked_up(f"numbers of {show_type(type_)}", numbers, code)
+    """Look up the rank of the set or map whose encoding is `code`."""
+    ranks = [0] * (1 << _narrow(type_))
+    for value_rank, each in enumerate(encodings_by_rank(type_)):
+        ranks[each] = value_rank
+    return emitter.looked_up(f"numbers of {show_type(type_)}", ranks, code)
 
 
-def bits_of_rank(emitter: FunctionEmitter, number: Value, type_: Type) -> Value:
-    """Give the bits of the set or map with this number, as 64 bits."""
+def bits_of_rank(emitter: FunctionEmitter, value_rank: Value, type_: Type) -> Value:
+    """Look up the encoding of the set or map that has this rank."""
     _narrow(type_)
-    return emitter.looked_up(f"bits of {show_type(type_)}", encodings_by_rank(type_), number)
+    return emitter.looked_up(f"bits of {show_type(type_)}", encodings_by_rank(type_), value_rank)
 
 
 def _counted(emitter: FunctionEmitter, value: TypedValue, type_: IntType) -> Value:
     low = _least(type_)
-    number = emitter.builder.sub(value.only, emitter.number(low)) if low else value.only
+    value_rank = emitter.builder.sub(value.only, emitter.number(low)) if low else value.only
     if type_.high is None:
-        few = emitter.builder.icmp_unsigned("<", number, emitter.number(SATURATION_LIMIT))
-        emitter.slow_unless(few)
-    return number
+        in_range = emitter.builder.icmp_unsigned("<", value_rank, emitter.number(SATURATION_LIMIT))
+        emitter.slow_unless(in_range)
+    return value_rank
 
 
-def unrank(emitter: FunctionEmitter, number: Value, type_: Type) -> TypedValue:
-    """Give the value with this number."""
+def unrank(emitter: FunctionEmitter, value_rank: Value, type_: Type) -> TypedValue:
+    """Emit the value that has this rank: the inverse of `rank`."""
     builder = emitter.builder
     match type_:
         case BoolType():
-            return TypedValue(type_, (builder.icmp_unsigned("!=", number, emitter.number(0)),))
+            return TypedValue(type_, (builder.icmp_unsigned("!=", value_rank, emitter.number(0)),))
         case IntType():
             low = _least(type_)
-            value = builder.add(number, emitter.number(low)) if low else number
+            value = builder.add(value_rank, emitter.number(low)) if low else value_rank
             return TypedValue(type_, (value,))
         case EnumType() | SortType():
-            return TypedValue(type_, (number,))
+            return TypedValue(type_, (value_rank,))
         case RecordType(fields=fields):
             parts: list[TypedValue] = []
             for (_, part), stride in zip(fields, strides(fields), strict=True):
                 step = emitter.number(stride)
-                parts.append(unrank(emitter, builder.udiv(number, step), part))
-                number = builder.urem(number, step)
+                parts.append(unrank(emitter, builder.udiv(value_rank, step), part))
+                value_rank = builder.urem(value_rank, step)
             return TypedValue(type_, tuple(parts))
         case UnionType():
-            return _union_from(emitter, number, type_)
+            return _union_from(emitter, value_rank, type_)
         case NoneType() | NeverType():
             return TypedValue(type_, ())
         case _:
-            code = bits_of_rank(emitter, number, type_)
+            code = bits_of_rank(emitter, value_rank, type_)
             return unpack(emitter, emitter.resized(code, checked_width(type_)), type_)
 
 
-def _union_from(emitter: FunctionEmitter, number: Value, type_: UnionType) -> TypedValue:
+def _union_from(emitter: FunctionEmitter, value_rank: Value, type_: UnionType) -> TypedValue:
     builder = emitter.builder
     tag = emitter.number(0)
     parts: list[TypedValue] = []
-    before = 0
-    for position, option in enumerate(union_members_in_order(type_)):
-        start = emitter.number(before)
-        end = emitter.number(before + cardinality(option))
-        from_here = builder.icmp_unsigned(">=", number, start)
-        is_it = builder.and_(from_here, builder.icmp_unsigned("<", number, end))
-        inner = builder.select(is_it, builder.sub(number, start), emitter.number(0))
-        parts.append(unrank(emitter, inner, option))
-        tag = builder.select(is_it, emitter.number(position), tag)
-        before += cardinality(option)
+    offset = 0
+    for position, member in enumerate(union_members_in_order(type_)):
+        start = emitter.number(offset)
+        end = emitter.number(offset + cardinality(member))
+        from_here = builder.icmp_unsigned(">=", value_rank, start)
+        is_active = builder.and_(from_here, builder.icmp_unsigned("<", value_rank, end))
+        inner = builder.select(is_active, builder.sub(value_rank, start), emitter.number(0))
+        parts.append(unrank(emitter, inner, member))
+        tag = builder.select(is_active, emitter.number(position), tag)
+        offset += cardinality(member)
     return TypedValue(type_, (tag, *parts))
 
 
 def _narrow(type_: Type) -> int:
-    """Give how many bits a set or map that is an element takes.
+    """Return the bit width of a set or map that is itself an element.
 
-    Raises: `Unsupported` where there is no table of so many.
+    Raises: `Unsupported` if that is too wide for a lookup table.
     """
     width = checked_width(type_)
     if width >= MAX_COLLECTION_BITS.bit_length():
-        most = MAX_COLLECTION_BITS.bit_length() - 1
-        message = f"a `{show_type(type_)}` in a set takes {width} bits, and {most} are the most"
-        raise Unsupported(message, "write a list with `MaxLen` for the outer set")
+        limit = MAX_COLLECTION_BITS.bit_length() - 1
+        message = f"a `{show_type(type_)}` in a set takes {width} bits, and the limit is {limit}"
+        raise Unsupported(message, "replace the outer set by a list with `MaxLen`")
     return width
 
 
 def _least(type_: IntType) -> int:
-    """Give the number of the type that is counted as 0.
+    """Return the integer of rank 0.
 
-    Raises: `Unsupported` where it has numbers that no word holds, or more than are counted.
+    Raises: `Unsupported` if the type has no lower bound, exceeds 64 bits or has too many values.
     """
     low = type_.low
     if low is None:
-        message = f"`{show_type(type_)}` has no least number, and elements and keys need one"
-        raise Unsupported(message, "bound the number")
+        message = f"`{show_type(type_)}` has no lower bound, which elements and keys need"
+        raise Unsupported(message, "give the integer a lower bound")
     last = low if type_.high is None else type_.high
     shown = f"{low}" if low == last else show_type(type_)
     if not (is_word(low) and is_word(last)):
-        message = f"`{shown}` goes beyond the numbers of compiled code, which have 64 bits"
-        raise Unsupported(message, "keep numbers below 2**63")
+        message = f"`{shown}` does not fit in the 64-bit integers of compiled code"
+        raise Unsupported(message, "keep integers below 2**63")
     if last - low >= SATURATION_LIMIT:
-        message = f"`{shown}` has more numbers than the 2**62 that compiled code tells apart"
-        raise Unsupported(message, "bound the number more closely")
+        message = f"`{shown}` has more values than the 2**62 that compiled code supports"
+        raise Unsupported(message, "use tighter integer bounds")
     return low

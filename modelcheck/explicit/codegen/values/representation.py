@@ -37,16 +37,16 @@ from modelcheck.ir.types import (
 )
 
 MAX_COLLECTION_BITS: Final = 1 << 13
-"""The bits of the largest collection that is kept in registers and on the stack."""
+"""The width of the largest collection that is held in registers and on the stack."""
 
 
 @dataclass(frozen=True)
 class TypedValue:
-    """A value, as parts.
+    """A spec value as a tuple of LLVM values.
 
-    Of a scalar one number; of a record a part per field; of a union the number of the option
-    and a part per option; of a set its bits; of a map the bits of its keys and its values; of a
-    list its length and its elements; of a bag its counts.
+    A scalar is one integer; a record has one part per field; a union has a tag and one part per
+    member. A set is a bitset; a map is a bitset of keys and the packed values; a list is a length
+    and the packed elements; a bag is the packed counts.
     """
 
     type: Type
@@ -54,14 +54,14 @@ class TypedValue:
 
     @property
     def only(self) -> Value:
-        """The number of a scalar, or the bits of a set or bag."""
+        """The single part of a scalar, set or bag."""
         return self.parts[0]
 
 
 def checked_width(type_: Type) -> int:
-    """Give the bits of a value of the type.
+    """Return the bit width of a type.
 
-    Raises: `Unsupported` when there are too many, as where a type has no bounds.
+    Raises: `Unsupported` if it is too wide or unbounded.
     """
     return _sized(type_, 0 if isinstance(type_, NeverType) else bit_width(type_))
 
@@ -73,7 +73,7 @@ def _sized(type_: Type, width: int) -> int:
 
 
 def checked_cardinality(type_: Type) -> int:
-    """Give how many values the type has; `Unsupported` is raised as by `checked_width`."""
+    """Return the number of values of a type. Raises `Unsupported` like `checked_width`."""
     count = 0 if isinstance(type_, NeverType) else cardinality(type_)
     if count > MAX_COLLECTION_BITS:
         raise _too_large(SetType(type_), count)
@@ -81,42 +81,41 @@ def checked_cardinality(type_: Type) -> int:
 
 
 def _too_large(type_: Type, width: int) -> Unsupported:
-    bits_ = "no fixed number of" if width >= SATURATION_LIMIT else f"{width:,}"
-    why = f"a `{show_type(type_)}` takes {bits_} bits, and {MAX_COLLECTION_BITS:,} are the most"
+    bits_ = "an unbounded number of" if width >= SATURATION_LIMIT else f"{width:,}"
+    why = f"a `{show_type(type_)}` takes {bits_} bits, and the limit is {MAX_COLLECTION_BITS:,}"
     return Unsupported(why, _suggest_alternative(type_))
 
 
 def _suggest_alternative(type_: Type) -> str | None:
-    """Say what to write for a collection that is too large."""
+    """Return a hint for a collection that is too large."""
     match type_:
         case SetType(element=IntType()) | BagType(element=IntType()):
-            return "bound the numbers more closely"
+            return "use tighter integer bounds"
         case SetType(element=element) | BagType(element=element):
-            few = f"Annotated[list[{show_type(element)}], MaxLen(8)]"
-            return f"where few are there at a time, write `{few}`, and keep them in order"
+            annotation = f"Annotated[list[{show_type(element)}], MaxLen(8)]"
+            return f"if it holds few elements at a time, use a sorted `{annotation}`"
         case MapType():
-            few = "Annotated[list[Entry], MaxLen(8)]"
+            annotation = "Annotated[list[Entry], MaxLen(8)]"
             return (
-                f"where few keys are there at a time, write `{few}`, records of a key and its "
-                "value, and keep them in order"
+                f"if it holds few keys at a time, use a sorted `{annotation}` of key-value records"
             )
         case ListType():
-            return "make the list shorter, by a smaller `MaxLen`"
+            return "use a smaller `MaxLen`"
         case _:
             return None
 
 
 def is_word(number: int) -> bool:
-    """Tell whether a number is one of those with a sign that a word holds."""
+    """Return whether `number` fits in a signed 64-bit integer."""
     return -(1 << WORD_BITS - 1) <= number < 1 << WORD_BITS - 1
 
 
-def _is_nested(kind: LLVMType) -> TypeGuard[tuple[LLVMType, ...]]:
-    return isinstance(kind, tuple)
+def _is_nested(ir_type: LLVMType) -> TypeGuard[tuple[LLVMType, ...]]:
+    return isinstance(ir_type, tuple)
 
 
 def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
-    """Give the LLVM types of the parts of a value, nested as the parts are."""
+    """Return the LLVM types of a value's parts, nested like the parts."""
     match type_:
         case BoolType():
             return (I1,)
@@ -127,7 +126,7 @@ def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
         case TupleType(items=items):
             return tuple(llvm_types(item) for item in items)
         case UnionType():
-            return (I64, *(llvm_types(option) for option in union_members_in_order(type_)))
+            return (I64, *(llvm_types(member) for member in union_members_in_order(type_)))
         case SetType(element=element):
             return (storage_int_type(checked_cardinality(element)),)
         case MapType(key=key, value=value):
@@ -138,14 +137,16 @@ def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
                 storage_int_type(count),
                 storage_int_type(_sized(type_, count * checked_width(value))),
             )
-        case ListType(element=element, max_length=int() as most) if is_word(most):
-            return (I64, storage_int_type(_sized(type_, most * checked_width(element))))
-        case BagType(element=element, max_count=int() as most) if is_word(most):
+        case ListType(element=element, max_length=int() as capacity) if is_word(capacity):
+            return (I64, storage_int_type(_sized(type_, capacity * checked_width(element))))
+        case BagType(element=element, max_count=int() as capacity) if is_word(capacity):
             return (
-                storage_int_type(_sized(type_, checked_cardinality(element) * most.bit_length())),
+                storage_int_type(
+                    _sized(type_, checked_cardinality(element) * capacity.bit_length())
+                ),
             )
-        case ListType(max_length=int() as most) | BagType(max_count=int() as most):
-            message = f"{most:,} goes beyond the numbers of compiled code, which have 64 bits"
+        case ListType(max_length=int() as capacity) | BagType(max_count=int() as capacity):
+            message = f"{capacity:,} does not fit in the 64-bit integers of compiled code"
             raise Unsupported(message)
         case NoneType() | NeverType():
             return ()
@@ -154,7 +155,7 @@ def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
 
 
 def zero_of(type_: Type) -> TypedValue:
-    """Give the value whose bits are all 0: the first scalar, the empty collection."""
+    """Return the value whose encoding is all zeros: the first scalar, or an empty collection."""
     if isinstance(type_, IntType):
         low = type_.low or 0
         return TypedValue(type_, (llvm.Constant(I64, low if is_word(low) else 0),))
@@ -163,25 +164,29 @@ def zero_of(type_: Type) -> TypedValue:
     if isinstance(type_, TupleType):
         return TypedValue(type_, tuple(zero_of(item) for item in type_.items))
     if isinstance(type_, UnionType):
-        inner = (zero_of(option) for option in union_members_in_order(type_))
+        inner = (zero_of(member) for member in union_members_in_order(type_))
         return TypedValue(type_, (llvm.Constant(I64, 0), *inner))
-    return TypedValue(type_, tuple(llvm.Constant(kind, 0) for kind in llvm_types(type_)))
+    return TypedValue(type_, tuple(llvm.Constant(ir_type, 0) for ir_type in llvm_types(type_)))
 
 
 def alloca_value(emitter: FunctionEmitter, type_: Type, name: str = "") -> TypedValue:
-    """Give the addresses of a new variable, as parts; `name` is what LLVM's text says."""
+    """Allocate a stack variable whose parts are addresses; `name` labels it in the IR."""
     return TypedValue(type_, _addresses(emitter, llvm_types(type_), name))
 
 
-def _addresses(emitter: FunctionEmitter, kinds: tuple[LLVMType, ...], name: str) -> tuple[Any, ...]:
+def _addresses(
+    emitter: FunctionEmitter, ir_types: tuple[LLVMType, ...], name: str
+) -> tuple[Any, ...]:
     return tuple(
-        _addresses(emitter, kind, name) if _is_nested(kind) else emitter.variable(kind, name)
-        for kind in kinds
+        _addresses(emitter, ir_type, name)
+        if _is_nested(ir_type)
+        else emitter.variable(ir_type, name)
+        for ir_type in ir_types
     )
 
 
 def _inner(type_: Type) -> tuple[Type | None, ...]:
-    """Give the types of the parts that are values themselves; `None` for numbers."""
+    """Return the type of each part that is a spec value, and `None` for each raw integer."""
     match type_:
         case RecordType(fields=fields):
             return tuple(part for _, part in fields)
@@ -194,7 +199,6 @@ def _inner(type_: Type) -> tuple[Type | None, ...]:
 
 
 def load(emitter: FunctionEmitter, variable: TypedValue) -> TypedValue:
-    """Give what a variable holds."""
     return TypedValue(variable.type, _loaded(emitter, variable.type, variable.parts))
 
 
@@ -208,7 +212,7 @@ def _loaded(emitter: FunctionEmitter, type_: Type, parts: tuple[Any, ...]) -> tu
 
 
 def store(emitter: FunctionEmitter, value: TypedValue, variable: TypedValue) -> None:
-    """Put a value of the variable's type into it."""
+    """Store a value, which must have the variable's type."""
     _store(emitter, value.type, value.parts, variable.parts)
 
 
@@ -223,7 +227,7 @@ def _store(
 
 
 def zeroed_variable(emitter: FunctionEmitter, type_: Type) -> TypedValue:
-    """Give a new variable that holds `zero_of` its type."""
+    """Allocate a stack variable initialised to `zero_value(type_)`."""
     variable = alloca_value(emitter, type_)
     store(emitter, zero_of(type_), variable)
     return variable
