@@ -1,9 +1,9 @@
 """Memory layout of the choice vector, which records a step's nondeterministic choices.
 
-0        how many choices the run is given; those after it take their first option
-1        how many it has made
-2 ...    which option each of them takes
-64 ...   of how many options
+0        the length of the forced prefix; later choices take their first option
+1        the number of choices made so far
+2 ...    the selected option of each choice
+64 ...   the number of options of each choice
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ from typing import Final
 PREFIX_LENGTH: Final = 0
 CHOICE_COUNT: Final = 1
 SELECTED_OFFSET: Final = 2
-"""Where the options that are taken begin."""
+"""The offset of the selected options."""
 MAX_CHOICES: Final = 62
-"""How many choices one run may make: more are for the reference engine."""
+"""The most choices in one step. With more, the step bails out to the Python engine."""
 COUNTS: Final = SELECTED_OFFSET + MAX_CHOICES
-"""Where the numbers of options begin."""
+"""The offset of the option counts."""
 LENGTH: Final = COUNTS + MAX_CHOICES
-"""How many words there are."""
+"""The number of words."""
 
 PROGRESS_OFFSET: Final = LENGTH
-"""Where, behind them, a place that outlives a call says how far its runs are."""
+"""The offset of the progress word, in a vector that persists across calls."""
 EXHAUSTED: Final = 2
-"""It says 0 before the first run, 1 after one, and this after the last."""
+"""The progress word is 0 before the first run, 1 after a run, and this after the last."""

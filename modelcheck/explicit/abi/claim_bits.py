@@ -10,24 +10,24 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 
 CheckedItem: TypeAlias = Claim | Refinement
-"""What a bit stands for."""
+"""What a bit can stand for."""
 
 _VIOLATIONS = {each for each in ClaimKind if each.has_counterexamples}
 
 _P = TypeVar("_P", Claim, CheckedItem)
 
 MAX_CLAIM_BITS: Final = DEADLOCK
-"""How many claims about states, or about steps, have bits."""
+"""The number of bits for state claims, and likewise for step claims."""
 
 SHARED_BIT: Final = MAX_CLAIM_BITS - 1
-"""The bit of all those that have none of their own, where there are more: one of them is false."""
+"""The bit shared by the claims that have none of their own: one of them is violated."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClaimMasks:
-    """Which bits of `judge` say what; `steps` are those of `judge_step` that are violations.
+    """Masks over the result of `judge`; `steps` masks the violations of `judge_step`.
 
-    The bits `DEADLOCK` and `RAISED` may be among the `violations`, `RAISED` among the `steps`.
+    `violations` may include `DEADLOCK` and `RAISED`, and `steps` may include `RAISED`.
     """
 
     violations: int = 0
@@ -38,10 +38,10 @@ class ClaimMasks:
 
 @dataclass(frozen=True)
 class ClaimBits:
-    """The claim of each bit: of `judge` in `states`, of `judge_step` in `steps`.
+    """The claim of each bit: `states` for `judge`, `steps` for `judge_step`.
 
-    What is more than there are bits shares one: `more_states`, `more_steps`.  A constraint on
-    steps is among both: a state that a left out step leads to is outside of it.
+    The claims in `overflow_states` and `overflow_steps` share one bit. A step constraint is in both
+    lists, because the target of an excluded step is an excluded state.
     """
 
     states: tuple[Claim, ...]
@@ -50,7 +50,7 @@ class ClaimBits:
     more_steps: tuple[CheckedItem, ...] = ()
 
     def meaning(self, names: frozenset[str] | None) -> ClaimMasks:
-        """Say what the bits mean to a search that looks for the claims in `names`, or for all."""
+        """Return the masks for a search that checks the claims in `names` (`None`: all)."""
         raised = 1 << RAISED
         deadlock = 1 << DEADLOCK if names is None or "deadlock" in names else 0
         return ClaimMasks(
@@ -65,29 +65,27 @@ class ClaimBits:
 
 
 def assign_claim_bits(module: Module) -> ClaimBits:
-    """Give a bit to all that an engine looks at: refinements, then claims as in the source."""
-    looked_at = [claim for claim in module.claims if claim.kind is not ClaimKind.ASSUME]
-    states, more_states = _given(
-        tuple(
-            each for each in looked_at if not each.over_steps or each.kind is ClaimKind.CONSTRAINT
-        )
+    """Assign bits to the refinements, and then to the claims in source order."""
+    checked = [claim for claim in module.claims if claim.kind is not ClaimKind.ASSUME]
+    states, overflow_states = _given(
+        tuple(each for each in checked if not each.over_steps or each.kind is ClaimKind.CONSTRAINT)
     )
-    over_steps = tuple(each for each in looked_at if each.over_steps)
-    steps, more_steps = _given((*module.refinements, *over_steps))
-    return ClaimBits(states, steps, more_states, more_steps)
+    over_steps = tuple(each for each in checked if each.over_steps)
+    steps, overflow_steps = _given((*module.refinements, *over_steps))
+    return ClaimBits(states, steps, overflow_states, overflow_steps)
 
 
 def spec_to_compile(module: Typed, names: frozenset[str] | None) -> Typed:
-    """Give the spec as it is compiled where the claims in `names` are asked for, or all.
+    """Return the spec to compile in order to check the claims in `names` (`None`: all).
 
-    Without refinements that nobody asks for, steps are judged sooner.  Other claims are left out
-    where there are more than bits.
+    Unselected refinements are dropped, which speeds up step checks. Other unselected claims are
+    dropped only if the bits run out.
     """
     if names is None:
         return module
-    asked = tuple(each for each in module.refinements if each.name in names)
-    if asked != module.refinements:
-        module = Typed(replace(module, refinements=asked))
+    selected = tuple(each for each in module.refinements if each.name in names)
+    if selected != module.refinements:
+        module = Typed(replace(module, refinements=selected))
     bits = assign_claim_bits(module)
     return (
         with_claims(module, names)
@@ -97,34 +95,34 @@ def spec_to_compile(module: Typed, names: frozenset[str] | None) -> Typed:
 
 
 def with_claims(module: Typed, names: frozenset[str]) -> Typed:
-    """Give the spec without those claims that are not in `names`."""
+    """Return the spec without the selectable claims that are not in `names`."""
     claims = (each for each in module.claims if each.name in names or not each.kind.is_selectable)
     return Typed(replace(module, claims=tuple(claims)))
 
 
 def _given(claims: tuple[_P, ...]) -> tuple[tuple[_P, ...], tuple[_P, ...]]:
-    """Give the claims that have bits of their own, and those that share one.
+    """Split claims into those with their own bit and those that share one.
 
-    These can only be violated: the last of them come last.
+    Only claims that can be violated share a bit, and the last of these are chosen.
     """
     if len(claims) <= MAX_CLAIM_BITS:
         return claims, ()
-    at = [number for number, each in enumerate(claims) if each.kind in _VIOLATIONS]
-    shared = frozenset(at[-(len(claims) - SHARED_BIT) :])
-    own = tuple(each for number, each in enumerate(claims) if number not in shared)
-    return own, tuple(claims[number] for number in sorted(shared))
+    violable = [index for index, each in enumerate(claims) if each.kind in _VIOLATIONS]
+    shared = frozenset(violable[-(len(claims) - SHARED_BIT) :])
+    own = tuple(each for index, each in enumerate(claims) if index not in shared)
+    return own, tuple(claims[index] for index in sorted(shared))
 
 
 def _shared(claims: tuple[CheckedItem, ...], names: frozenset[str] | None) -> int:
-    is_asked = any(names is None or each.name in names for each in claims)
-    return 1 << SHARED_BIT if is_asked else 0
+    is_selected = any(names is None or each.name in names for each in claims)
+    return 1 << SHARED_BIT if is_selected else 0
 
 
 def _mask(
     claims: tuple[CheckedItem, ...], kinds: set[ClaimKind], names: frozenset[str] | None
 ) -> int:
     return sum(
-        1 << number
-        for number, claim in enumerate(claims)
+        1 << index
+        for index, claim in enumerate(claims)
         if claim.kind in kinds and (names is None or claim.name in names)
     )

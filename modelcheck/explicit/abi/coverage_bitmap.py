@@ -8,18 +8,18 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
 COVERAGE_SYMBOL: Final = "unasked"
-"""The name of the bits."""
+"""The LLVM symbol of the bitmap."""
 
 
-def bitmap_words(marks: int) -> int:
-    """Give how many numbers of 64 bits so many marks take: one, at least."""
-    return max(1, -(-marks // 64))
+def bitmap_words(probe_count: int) -> int:
+    """Return the number of 64-bit words for this many probes, at least one."""
+    return max(1, -(-probe_count // 64))
 
 
 def abstract_actions(module: Module) -> tuple[tuple[str, str], ...]:
-    """Give the actions of the specs that this one refines, each with the name of the mapping.
+    """Return the (refinement, action) names of all abstract actions.
 
-    They have the marks that follow those of clauses: one is cleared when a step is one of it.
+    Their probes follow those of the clauses. One is hit when a step matches its action.
     """
     return tuple(
         (each.name, action.name) for each in module.refinements for action in each.abstract.actions

@@ -1,38 +1,42 @@
-"""Exceptions that send a spec or a search back to the reference engine."""
+"""Exceptions that hand a spec or a search to the Python engine."""
 
 from __future__ import annotations
 
 from modelcheck.source.span import NO_SPAN, Span
 
 
-class Unsupported(Exception):  # a fact about the spec, no error of it
-    """The compiler cannot represent something of the spec: the reference engine runs it.
+class Unsupported(Exception):  # control flow, not an error in the spec
+    """The native compiler cannot represent part of the spec; the Python engine can run it.
 
-    `span` is the line that asks for it, `instead` what to write there.
+    `span` is the source location, and `hint` suggests a fix.
     """
 
-    def __init__(self, what: object, instead: str | None = None) -> None:
-        """Say what it is: a sentence, or what stands in the IR."""
+    def __init__(self, what: object, hint: str | None = None) -> None:
+        """Take a message, or the unsupported IR node or type."""
         super().__init__(what)
-        self.why = what if isinstance(what, str) else f"{type(what).__name__} has no bits here"
-        self.instead = instead
+        self.why = (
+            what
+            if isinstance(what, str)
+            else f"{type(what).__name__} has no native representation here"
+        )
+        self.instead = hint
         self.span = NO_SPAN
 
     def at(self, span: Span) -> None:
-        """Say where it is; who knows that best says it first."""
+        """Set the source location, unless a more precise one is already set."""
         if self.span == NO_SPAN:
             self.span = span
 
     @property
     def told(self) -> str:
-        """Say what it is, and in which line."""
+        """The reason and its line number."""
         return self.why if self.span == NO_SPAN else f"{self.why}, in line {self.span.line}"
 
     @property
     def advised(self) -> str:
-        """Say that, and what to write instead."""
+        """The message followed by the hint, if any."""
         return self.told if self.instead is None else f"{self.told}; {self.instead}"
 
 
-class NeedsReferenceEngine(Exception):  # a fact about the search, no error of it
-    """A search that makes do without the class would have to ask it."""
+class NeedsReferenceEngine(Exception):  # control flow, not an error in the search
+    """A native-only search reached a state that only the Python engine can handle."""

@@ -2,19 +2,19 @@
 
 | type | bits |
 | --- | --- |
-| `bool`, enum, sort, `low..high` | the number of the value, in as few bits as it takes |
+| `bool`, enum, sort, `low..high` | the value's rank, in as few bits as possible |
 | record | its fields, the first in the lowest bits |
-| union | the number of the option in the lowest bits, then its value |
+| union | the tag in the lowest bits, then the member's value |
 | set | a bit per value of the element's type |
-| map | a bit per key that is there, then a value per key (0 where there is none) |
-| list | the length, then the elements up to the largest length (0 beyond the length) |
+| map | a presence bit per key, then a value per key (0 if absent) |
+| list | the length, then the elements up to the maximum length (0 beyond the length) |
 | bag | a count per value of the element's type |
 
 Equal values have equal bits, so states are equal exactly if their words are.  A field of at
-most 64 bits never crosses the end of a word.
+most 64 bits never crosses a word boundary.
 
-Where a constraint is about steps, the last bit of a state is its mark: it is set in what a step
-leads to that is left out.
+If the spec has a step constraint, the last bit of a state is the excluded bit: it is set in the
+target of a step that the constraint rejects.
 """
 
 from __future__ import annotations
@@ -30,12 +30,11 @@ from modelcheck.ir.module import Field, Module
 from modelcheck.ir.types import show_type
 
 WORD_BITS: Final = 64
-"""The bits of a word."""
 
 
 @dataclass(frozen=True, slots=True)
 class FieldSlot:
-    """A field and its bits in the state: `width` bits from bit `offset`, counted from 0."""
+    """A field and its position in the state: `width` bits from bit `offset`."""
 
     field: Field
     offset: int
@@ -43,47 +42,47 @@ class FieldSlot:
 
     @property
     def word(self) -> int:
-        """The word that it begins in."""
+        """The index of its first word."""
         return self.offset // WORD_BITS
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """The slots of a state, and how many words it has: at least one."""
+    """The field slots of a state, and its size in words (at least one)."""
 
     slots: tuple[FieldSlot, ...]
     words: int
     is_marked: bool = False
-    """Whether the last bit is a mark."""
+    """Whether the last bit is the excluded bit."""
 
     @property
     def mark(self) -> int:
-        """The bit of a state that a left out step leads to, 0 where there is none."""
+        """The mask of the excluded bit, or 0 if there is none."""
         return self.is_marked << self.words * WORD_BITS - 1
 
     @property
     def used(self) -> int:
-        """The bits that some value uses; the others are always 0."""
+        """The number of bits in use. The others are always 0."""
         return sum(slot.width for slot in self.slots) + self.is_marked
 
     def slot(self, name: str) -> FieldSlot:
-        """Give the slot of the field `name`, which must exist."""
+        """Return the slot of the field `name`, which must exist."""
         return next(slot for slot in self.slots if slot.field.name == name)
 
 
 def layout_of(module: Module) -> Layout:
-    """Give the layout of the states of a spec.
+    """Return the state layout of a spec.
 
-    Requires: the types of its fields are bounded.
+    Requires: its field types are bounded.
     """
-    bounds = module.of_kind(ClaimKind.CONSTRAINT)
-    return layout_fields(module.fields, is_marked=any(each.over_steps for each in bounds))
+    constraints = module.of_kind(ClaimKind.CONSTRAINT)
+    return layout_fields(module.fields, is_marked=any(each.over_steps for each in constraints))
 
 
 def layout_fields(fields: tuple[Field, ...], *, is_marked: bool = False) -> Layout:
-    """Give the layout of a state with these fields, in their order.
+    """Lay out these fields in order.
 
-    Requires: the fields' types are bounded.
+    Requires: their types are bounded.
     """
     slots: list[FieldSlot] = []
     end = 0
@@ -98,7 +97,7 @@ def layout_fields(fields: tuple[Field, ...], *, is_marked: bool = False) -> Layo
 
 
 def format_layout(layout: Layout) -> str:
-    """Give the table, and under it the size of a state."""
+    """Format the layout as a table, followed by the size of a state."""
     rows = [
         (
             slot.field.name,

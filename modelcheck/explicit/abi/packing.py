@@ -32,15 +32,15 @@ from modelcheck.semantics.interpreter.domains import is_instance
 from modelcheck.semantics.trace import State
 
 RankFunction: TypeAlias = Callable[[Value, Type], int]
-"""Gives the number of a value among all of its type."""
+"""Returns a value's index among all values of its type."""
 
 
-class SparseSetOverflow(Exception):  # a fact about a state
-    """A set has more members than there is room for: see `sparse`."""
+class SparseSetOverflow(Exception):  # control flow, not an error
+    """A sparse set exceeds its capacity; see `codegen.sparse_set`."""
 
 
 def pack_state(state: State, layout: Layout) -> int:
-    """Give the state as an integer: bit i of it is bit i of the layout.
+    """Pack a state into an integer whose bit i is bit i of the layout.
 
     Requires: every value is within the bounds of its field.
     """
@@ -51,7 +51,7 @@ def pack_state(state: State, layout: Layout) -> int:
 
 
 def unpack_state(packed: int, layout: Layout) -> State:
-    """Give the state that an integer stands for; the inverse of `pack_state`."""
+    """Unpack a state: the inverse of `pack_state`."""
     return tuple(
         unpack((packed >> slot.offset) & ((1 << slot.width) - 1), slot.field.type)
         for slot in layout.slots
@@ -59,7 +59,7 @@ def unpack_state(packed: int, layout: Layout) -> State:
 
 
 def rank(value: Value, type_: Type) -> int:
-    """Give the number of a value among all of its type."""
+    """Return a value's index among all values of its type, in canonical order."""
     match type_, value:
         case NoneType(), None:
             return 0
@@ -73,69 +73,71 @@ def rank(value: Value, type_: Type) -> int:
             parts = zip(fields, values, strides(fields), strict=True)
             return sum(rank(inner, part) * stride for (_, part), inner, stride in parts)
         case UnionType(), _:
-            before = 0
+            offset = 0
             for option in union_members_in_order(type_):
                 if is_instance(value, option):
-                    return before + rank(value, option)
-                before += cardinality(option)
-            message = f"{value!r} is of no option of {type_!r}"
+                    return offset + rank(value, option)
+                offset += cardinality(option)
+            message = f"{value!r} matches no member of {type_!r}"
             raise ValueError(message)
         case SetType(element=element), frozenset():
             members = ((rank(member, element), 0) for member in value)
             return rank_map(members, cardinality(element), 1)
         case MapType(key=key, value=item), MapValue(items=items):
-            held = ((rank(name, key), rank(inner, item)) for name, inner in items)
-            return rank_map(held, cardinality(key), cardinality(item))
+            ranked_items = ((rank(name, key), rank(inner, item)) for name, inner in items)
+            return rank_map(ranked_items, cardinality(key), cardinality(item))
         case _:
             return pack(value, type_)
 
 
-def pack(value: Value, type_: Type, number_of: RankFunction = rank) -> int:
-    """Give the bits of a value, as `layout` describes them.
+def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
+    """Return the bit encoding of a value, as described in `layout`.
 
-    `number_of` gives what `rank` does: who packs many values may remember it.
+    `rank_function` must agree with `rank`; a caller that packs many values may memoise it.
     """
     match type_, value:
         case RecordType(fields=fields), Record(values=values):
             packed = offset = 0
             for (_, part), inner in zip(fields, values, strict=True):
-                packed |= pack(inner, part, number_of) << offset
+                packed |= pack(inner, part, rank_function) << offset
                 offset += bit_width(part)
             return packed
         case UnionType(), _:
             options = union_members_in_order(type_)
-            # `next` may not raise here: whoever maps states would take that for their end.
+            # Not `next`: its `StopIteration` would silently end a `map` over states.
             tag, *_ = [i for i, option in enumerate(options) if is_instance(value, option)]
-            return tag | pack(value, options[tag], number_of) << (len(options) - 1).bit_length()
+            return tag | pack(value, options[tag], rank_function) << (len(options) - 1).bit_length()
         case SetType(element=element), frozenset():
-            return sum(1 << number_of(member, element) for member in value)
+            return sum(1 << rank_function(member, element) for member in value)
         case MapType(key=key, value=item), MapValue(items=items):
             count, width = cardinality(key), bit_width(item)
             packed = 0
             for name, inner in items:
-                at = number_of(name, key)
-                packed |= 1 << at | pack(inner, item, number_of) << (count + at * width)
+                key_rank = rank_function(name, key)
+                packed |= 1 << key_rank | pack(inner, item, rank_function) << (
+                    count + key_rank * width
+                )
             return packed
-        case ListType(element=element, max_length=int() as most, is_set=True), frozenset():
-            if len(value) > most:
+        case ListType(element=element, max_length=int() as capacity, is_set=True), frozenset():
+            if len(value) > capacity:
                 raise SparseSetOverflow
-            members = sorted(value, key=lambda each: number_of(each, element))
-            return pack(tuple(members), type_, number_of)
-        case ListType(element=element, max_length=int() as most), tuple():
-            offset, width = most.bit_length(), bit_width(element)
+            members = sorted(value, key=lambda each: rank_function(each, element))
+            return pack(tuple(members), type_, rank_function)
+        case ListType(element=element, max_length=int() as capacity), tuple():
+            offset, width = capacity.bit_length(), bit_width(element)
             packed = len(value)
             for position, inner in enumerate(value):
-                packed |= pack(inner, element, number_of) << (offset + position * width)
+                packed |= pack(inner, element, rank_function) << (offset + position * width)
             return packed
-        case BagType(element=element, max_count=int() as most), BagValue(counts=counts):
-            width = most.bit_length()
-            return sum(count << number_of(inner, element) * width for inner, count in counts)
+        case BagType(element=element, max_count=int() as capacity), BagValue(counts=counts):
+            width = capacity.bit_length()
+            return sum(count << rank_function(inner, element) * width for inner, count in counts)
         case _:
-            return number_of(value, type_)
+            return rank_function(value, type_)
 
 
 def unpack(packed: int, type_: Type) -> Value:
-    """Give the value that bits stand for; the inverse of `pack`."""
+    """Decode a value: the inverse of `pack`."""
     match type_:
         case RecordType(name=name, fields=fields):
             values: list[Value] = []
@@ -158,13 +160,13 @@ def unpack(packed: int, type_: Type) -> Value:
                 (unrank(i, key), unpack(values_at >> i * width & mask, item))
                 for i in _ones(present)
             )
-        case ListType(element=element, max_length=int() as most):
-            width, start = bit_width(element), most.bit_length()
+        case ListType(element=element, max_length=int() as capacity):
+            width, start = bit_width(element), capacity.bit_length()
             length, mask = packed & ((1 << start) - 1), (1 << width) - 1
             items = (unpack(packed >> start + i * width & mask, element) for i in range(length))
             return frozenset(items) if type_.is_set else tuple(items)
-        case BagType(element=element, max_count=int() as most):
-            width = most.bit_length()
+        case BagType(element=element, max_count=int() as capacity):
+            width = capacity.bit_length()
             mask = (1 << width) - 1
             counts = ((i, packed >> i * width & mask) for i in range(cardinality(element)))
             return BagValue((unrank(i, element), count) for i, count in counts if count)
@@ -173,7 +175,7 @@ def unpack(packed: int, type_: Type) -> Value:
 
 
 def unrank(index: int, type_: Type) -> Value:
-    """Give the value with this number; the inverse of `rank`."""
+    """Return the value that has this rank: the inverse of `rank`."""
     match type_:
         case NoneType():
             return None
@@ -202,14 +204,16 @@ def unrank(index: int, type_: Type) -> Value:
             members = unrank_map(index, cardinality(element), 1)
             return frozenset(unrank(member, element) for member, _ in members)
         case MapType(key=key, value=item):
-            held = unrank_map(index, cardinality(key), cardinality(item))
-            return MapValue((unrank(at, key), unrank(inner, item)) for at, inner in held)
+            ranked_items = unrank_map(index, cardinality(key), cardinality(item))
+            return MapValue(
+                (unrank(key_rank, key), unrank(inner, item)) for key_rank, inner in ranked_items
+            )
         case _:
             return unpack(index, type_)
 
 
 def encodings_by_rank(type_: Type) -> list[int]:
-    """Give the bits of every value of the type, by the value's number."""
+    """Return the encoding of every value of the type, indexed by rank."""
     return [pack(unrank(number, type_), type_) for number in range(cardinality(type_))]
 
 

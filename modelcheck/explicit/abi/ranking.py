@@ -1,8 +1,8 @@
 """Rank and unrank values in canonical order, to index bit sets and maps.
 
-Numbers follow the canonical order of values, so what goes through them in their order does what
-the class does: the first field of a record counts most, the options of a union come in the order
-that `order_key` ranks them, and of sets and maps those with fewer elements come first.
+Ranks follow the canonical order of values, so iterating by rank agrees with the Python engine. A
+record's first field is the most significant, union members are ordered as by `order_key`, and
+smaller sets and maps come first.
 """
 
 from __future__ import annotations
@@ -39,64 +39,64 @@ _RANKS: dict[type, int] = {
 
 
 def union_members_in_order(union: UnionType) -> tuple[Type, ...]:
-    """Give the options of a union in the canonical order of their values."""
+    """Return the members of a union in the canonical order of their values."""
     return tuple(sorted(union.options, key=_kind_order))
 
 
-def _kind_order(option: Type) -> tuple[int, str]:
-    name = option.name if isinstance(option, SortType | EnumType | RecordType) else ""
-    return _RANKS.get(type(option), 9), name
+def _kind_order(member: Type) -> tuple[int, str]:
+    name = member.name if isinstance(member, SortType | EnumType | RecordType) else ""
+    return _RANKS.get(type(member), 9), name
 
 
 def strides(fields: tuple[tuple[str, Type], ...]) -> Iterator[int]:
-    """Give what each field of a record counts in the record's number, first field first."""
+    """Return the weight of each field in a record's mixed-radix rank, in field order."""
     total = 1
-    found: list[int] = []
+    weights: list[int] = []
     for _, type_ in reversed(fields):
-        found.append(total)
+        weights.append(total)
         total *= cardinality(type_)
-    return reversed(found)
+    return reversed(weights)
 
 
-# NOTE(number-of-a-map): a set is numbered as a map whose keys are its members, each with the one
-# value 0.  Before a map with n items come all with fewer; then those whose first key is smaller;
-# then those with that key and a smaller value; and so on with the rest of the items.  There are
-# `comb(k, n) * v**n` maps with n of k keys and v values.
+# NOTE(number-of-a-map): a set is ranked as a map from its members to the single value 0. A map with
+# n items is preceded by all maps with fewer items, then by those whose first key is smaller, then
+# by those with that key and a smaller value, and so on for the other items. There are `comb(k, n) *
+# v**n` maps with n of k keys and v values.
 
 
 def rank_map(items: Iterable[tuple[int, int]], keys: int, values: int) -> int:
-    """Give the number of a map, given the numbers of its keys, in order, and of their values.
+    """Return the rank of a map, given the ranks of its keys and values.
 
-    `keys` and `values` are how many of each its type has.  Cost: time in `keys`.
+    `keys` and `values` are the cardinalities of the key and value types. Cost: linear in `keys`.
     """
-    given = dict(items)
-    left = len(given)
-    number = sum(comb(keys, size) * values**size for size in range(left))
-    for key in range(keys if given else 0):
-        rest = comb(keys - key - 1, left - 1) * values ** (left - 1)
-        if key not in given:
-            number += rest * values
+    entries = dict(items)
+    remaining = len(entries)
+    rank = sum(comb(keys, size) * values**size for size in range(remaining))
+    for key in range(keys if entries else 0):
+        completions = comb(keys - key - 1, remaining - 1) * values ** (remaining - 1)
+        if key not in entries:
+            rank += completions * values
             continue
-        number += given[key] * rest
-        left -= 1
-        if left == 0:
+        rank += entries[key] * completions
+        remaining -= 1
+        if remaining == 0:
             break
-    return number
+    return rank
 
 
-def unrank_map(number: int, keys: int, values: int) -> Iterator[tuple[int, int]]:
-    """Give the items of the map with this number; the inverse of `rank_map`."""
-    left = 0
-    while number >= comb(keys, left) * values**left:
-        number -= comb(keys, left) * values**left
-        left += 1
-    for key in range(keys if left else 0):
-        rest = comb(keys - key - 1, left - 1) * values ** (left - 1)
-        if number >= rest * values:
-            number -= rest * values
+def unrank_map(rank: int, keys: int, values: int) -> Iterator[tuple[int, int]]:
+    """Yield the items of the map that has this rank: the inverse of `rank_map`."""
+    remaining = 0
+    while rank >= comb(keys, remaining) * values**remaining:
+        rank -= comb(keys, remaining) * values**remaining
+        remaining += 1
+    for key in range(keys if remaining else 0):
+        completions = comb(keys - key - 1, remaining - 1) * values ** (remaining - 1)
+        if rank >= completions * values:
+            rank -= completions * values
             continue
-        value, number = divmod(number, rest)
+        value, rank = divmod(rank, completions)
         yield key, value
-        left -= 1
-        if left == 0:
+        remaining -= 1
+        if remaining == 0:
             return

@@ -26,52 +26,58 @@ _PresenceConditions: TypeAlias = tuple[tuple[BitField, tuple[int, ...]], ...]
 
 
 def scalar_fields(layout: Layout) -> tuple[BitField, ...]:
-    """Give the cells of a state, field by field.
+    """Return the scalar bit fields of a state, in field order.
 
-    A record has those of its parts; a union that of its kind, and then those of every option; a
-    set one for each element that it may have; a map for each key one that says whether it is
-    there, and those of its value; a list that of its length, and those of each element.
+    A record contributes those of its fields; a union its tag and those of every member; a set one
+    bit per possible element; a map a presence bit and those of the value, per key; a list its
+    length and those of each element.
     """
     return tuple(
         cell for slot in layout.slots for cell in _flatten(slot.field.type, slot.offset, ())
     )
 
 
-def _flatten(type_: Type, offset: int, options: _PresenceConditions) -> Iterator[BitField]:
+def _flatten(type_: Type, offset: int, conditions: _PresenceConditions) -> Iterator[BitField]:
     match type_:
         case NoneType():
             return
         case RecordType(fields=fields):
-            for _, of in fields:
-                yield from _flatten(of, offset, options)
-                offset += bit_width(of)
-        case UnionType(kinds):
+            for _, field_type in fields:
+                yield from _flatten(field_type, offset, conditions)
+                offset += bit_width(field_type)
+        case UnionType(members):
             inorder = union_members_in_order(type_)
-            kind = BitField(offset, (len(kinds) - 1).bit_length())
-            numbers = tuple(map(kinds.index, inorder))
-            yield replace(kind, options=options, numbers=numbers)
-            for each in kinds:
-                taken = (kind, (inorder.index(each),))
-                yield from _flatten(each, offset + kind.width, (*options, taken))
+            tag = BitField(offset, (len(members) - 1).bit_length())
+            numbers = tuple(map(members.index, inorder))
+            yield replace(tag, options=conditions, numbers=numbers)
+            for each in members:
+                is_active = (tag, (inorder.index(each),))
+                yield from _flatten(each, offset + tag.width, (*conditions, is_active))
         case SetType(element):
-            yield from (BitField(offset + at, 1, 0, options) for at in range(cardinality(element)))
+            yield from (
+                BitField(offset + index, 1, 0, conditions) for index in range(cardinality(element))
+            )
         case MapType(key, value):
             count, width = cardinality(key), bit_width(value)
-            for at in range(count):
-                there = BitField(offset + at, 1)
-                yield replace(there, options=options)
-                yield from _flatten(value, offset + count + at * width, (*options, (there, (1,))))
-        case ListType(element, int(most)):
-            length, width = BitField(offset, most.bit_length()), bit_width(element)
-            yield replace(length, options=options)
-            for at in range(most):
-                longer = (length, tuple(range(at + 1, most + 1)))
-                yield from _flatten(element, offset + length.width + at * width, (*options, longer))
-        case BagType(element, int(most)):
-            width = most.bit_length()
-            for at in range(cardinality(element)):
-                yield BitField(offset + at * width, width, 0, options)
+            for index in range(count):
+                present = BitField(offset + index, 1)
+                yield replace(present, options=conditions)
+                yield from _flatten(
+                    value, offset + count + index * width, (*conditions, (present, (1,)))
+                )
+        case ListType(element, int(capacity)):
+            length, width = BitField(offset, capacity.bit_length()), bit_width(element)
+            yield replace(length, options=conditions)
+            for index in range(capacity):
+                longer = (length, tuple(range(index + 1, capacity + 1)))
+                yield from _flatten(
+                    element, offset + length.width + index * width, (*conditions, longer)
+                )
+        case BagType(element, int(capacity)):
+            width = capacity.bit_length()
+            for index in range(cardinality(element)):
+                yield BitField(offset + index * width, width, 0, conditions)
         case IntType(int(low)):
-            yield BitField(offset, bit_width(type_), low, options)
+            yield BitField(offset, bit_width(type_), low, conditions)
         case _:
-            yield BitField(offset, bit_width(type_), 0, options)
+            yield BitField(offset, bit_width(type_), 0, conditions)

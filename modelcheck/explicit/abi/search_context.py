@@ -1,6 +1,6 @@
 """Field offsets and status codes of the structs shared by the BFS kernel and its driver.
 
-Both are arrays of 64-bit numbers; an enum names the place of each.
+Both are arrays of 64-bit words, indexed by `SearchField` and `WorkerField`.
 """
 
 from __future__ import annotations
@@ -9,64 +9,66 @@ from enum import IntEnum, auto
 from typing import Final
 
 ACTION: Final = 16
-"""The bits of an action's number on a desk."""
+"""The width of an action id in a worker's buffers."""
 
 MOST_ACTIONS: Final = (1 << ACTION) - 1
-"""A spec has no more than these: the number after theirs is that of an initial state."""
+"""The most actions in a spec. The id after the last action denotes an initial state."""
 
 MAX_TRACKED_ACTIONS: Final = 64
-"""How many actions, the first ones, have a bit in the mask of always-enabled actions."""
+"""The number of leading actions that have a bit in the always-enabled mask."""
 
 POSITION: Final = 32
-"""The bits of a position on a desk, which has room for as many successors as these can tell."""
+"""The width of a position in a worker's buffers, which bounds their capacity."""
 
 RAISED: Final = 63
-"""The bit of `judge` by which a state is left to the fallback, and of the fallback's answer by
-which some claim raised."""
+"""In a result of `judge`: bail out to the Python engine. In that engine's answer: a claim raised.
+"""
 
 DEADLOCK: Final = 62
-"""The bit under which the first state with no step is kept that is not final."""
+"""The bit that records the first non-final state without a successor."""
 
 UNMATCHED: Final = DEADLOCK
-"""The bit of `judge_step` that says, beside `RAISED`, that the fallback is to tell only whether
-the step is one of the specs that are refined."""
+"""In a result of `judge_step`, with `RAISED`: the Python engine need only check the refinements."""
 
 YIELD_SYMBOL: Final = "modelcheck.let_others_run"
-"""The function of the system that offers the processor; whoever loads the code says where it is."""
+"""The OS function that yields the CPU. The loader supplies its address."""
 
 BITS: Final = 64
 _CACHE_LINE_WORDS: Final = 8
-"""The numbers in a line of memory: two threads that write into one line hinder each other."""
+"""Words per cache line. Fields that different threads write are kept apart, to avoid false sharing.
+"""
 
 
 class Status(IntEnum):
-    """Why the kernel came back."""
+    """Why a kernel call returned."""
 
     DONE = 0
-    """All was done."""
+    """All work is done."""
     PAUSE = auto()
-    """The work of a call is done: the state `AT` is next."""
+    """The call's budget is spent; resume at `CURRENT_STATE`."""
     FULL = auto()
-    """`WANTED` states do not fit: from the state `AT`, position `POSITION`, all is to be done."""
+    """The store needs room for `REQUIRED_CAPACITY` states; resume at `CURRENT_STATE`, `POSITION`.
+    """
     ROOM = auto()
-    """The successors of the state `AT` do not fit into a worker's buffer."""
+    """The successors of `CURRENT_STATE` do not fit in a worker's buffer."""
     LIMIT = auto()
-    """One state more than `LIMIT` was found, at `POSITION`."""
+    """The state at `POSITION` would exceed `STATE_LIMIT`."""
     SLOW = auto()
-    """The state `AT` must be expanded by the fallback."""
+    """The Python engine must expand `CURRENT_STATE`."""
     STUCK = auto()
-    """The state `AT` has no step; whether it is final, only the fallback can tell."""
+    """`CURRENT_STATE` has no successor, and the Python engine must decide whether it is final."""
     HARD = auto()
-    """The step at `POSITION`, or the state it leads to, must be judged by the fallback."""
+    """The Python engine must evaluate the claims on the step at `POSITION`, or on its target."""
 
 
 class SearchField(IntEnum):
-    """The places of a search.
+    """The fields of the search context, which all workers share.
 
-    Bits of claims seen are kept with the first state each was seen in; of claims over steps
-    with the state before (`STEP_BEFORE`) and the words of the one after (`STEP_AFTER`).
-    `ALWAYS` has a bit for each action that was possible in every state so far that is not final;
-    `RESTING` has a byte per state, 1 where there were only steps of these, or back to the state.
+    `FIRST_HITS` has, for each claim bit, the first state in which it was set; for step claims,
+    `STEP_BEFORE` has the id of the source and `STEP_AFTER` the words of the target.
+    `ALWAYS_ENABLED` has a bit for each action that was enabled in every non-final state so far.
+    `DEADLOCK_CANDIDATES` has a byte per state: 1 if it has only steps of those actions, or
+    self-loops.
     """
 
     STORE = 0
@@ -89,7 +91,7 @@ class SearchField(IntEnum):
     RESTING = auto()
     ALWAYS = auto()
     EVERY = auto()
-    """Whether every state is stored, though the spec's code knows of orbits."""
+    """Whether to skip canonicalisation, although the code supports symmetry reduction."""
     STORED = 4 * _CACHE_LINE_WORDS
     OUTSIDE = auto()
     GENERATED = auto()
@@ -109,9 +111,9 @@ SEARCH_CONTEXT_WORDS: Final = 9 * _CACHE_LINE_WORDS
 
 
 class WorkerField(IntEnum):
-    """The places of a worker: buffers of `ROOM` successors, of which `COUNT` are there.
+    """The fields of a worker's context: buffers for `CAPACITY` successors, `COUNT` of them in use.
 
-    Positions from `START` on are looked at; `KEPT` lists those that may be new.
+    Positions from `START` on are processed. `CANDIDATES` lists those that may be new.
     """
 
     NUMBER = 0
@@ -127,7 +129,7 @@ class WorkerField(IntEnum):
     COUNT = auto()
     KEPT_COUNT = auto()
     IS_JUDGED = auto()
-    """Whether the bits come from the fallback."""
+    """Whether the claim bits come from the Python engine."""
 
 
 WORKER_CONTEXT_WORDS: Final = 2 * _CACHE_LINE_WORDS

@@ -1,12 +1,13 @@
 """Content-addressed on-disk cache of object code, with atomic writes and checksums.
 
-An entry is written beside its place and then moved there, so that runs at the same time see a
-whole entry or none; it begins with the digest of its name and of the rest, so that a damaged
-one, or one that belongs elsewhere, is not taken for code.  An entry is code that will be run:
-it is taken only from a file that belongs to whoever runs this and that nobody else can write
-to, also in a folder that many share.  Against who can write such files there is no defence, nor
-need for one: they can run what they like anyway.  Where nothing can be read or written, nothing
-is kept.  What nobody uses any more is deleted: see `pruning`.
+An entry is written to a temporary file and renamed, so concurrent processes never see a partial
+one. It starts with a digest of its key and contents, which detects damaged and misplaced entries.
+
+Entries are executed, so one is loaded only from a file that the current user owns and nobody else
+can write, even in a shared directory. Anyone who can write such a file can already run code as that
+user.
+
+I/O errors are ignored: nothing is cached then. See `cache_eviction` for the removal of old entries.
 """
 
 from __future__ import annotations
@@ -29,24 +30,24 @@ from modelcheck.explicit.jit.cache_eviction import evict_stale, touch
 _DIGEST: Final = hashlib.sha256().digest_size
 _ONLY_OWN: Final = 0o700
 CACHE_DIR_ENV: Final = "MODELCHECK_CACHE"
-"""The environment variable that names another folder; empty or `off`, nothing is kept."""
+"""The environment variable that overrides the cache directory. Empty or `off` disables caching."""
 _OFF: Final = ("", "off")
 
 
 @dataclass(frozen=True)
 class Cache:
-    """A folder of compiled code; without a folder it keeps nothing."""
+    """A directory of compiled code. With `folder=None`, nothing is cached."""
 
     folder: Path | None
 
     def load(self, key: str) -> bytes | None:
-        """Give the code under `key`; `None` if there is none, or it is damaged or another's."""
+        """Return the entry for `key`, or `None` if it is missing, damaged or untrusted."""
         if self.folder is None:
             return None
         try:
             with open(self.folder / key, "rb", opener=_open_nonblocking) as file:
-                about = os.fstat(file.fileno())
-                if not _is_trusted_file(about):
+                status = os.fstat(file.fileno())
+                if not _is_trusted_file(status):
                     return None
                 entry = file.read()
         except OSError:
@@ -54,11 +55,11 @@ class Cache:
         digest, code = entry[:_DIGEST], entry[_DIGEST:]
         if _digest(key, code) != digest:
             return None
-        touch(self.folder / key, about.st_mtime)
+        touch(self.folder / key, status.st_mtime)
         return code
 
     def store(self, key: str, code: bytes) -> None:
-        """Keep `code` under `key`, if the folder can be written to."""
+        """Store `code` under `key`, ignoring I/O errors."""
         if self.folder is None:
             return
         with suppress(OSError):
@@ -80,15 +81,15 @@ class Cache:
 
 
 def _open_nonblocking(path: str, flags: int) -> int:
-    """Open a file; what is none, such as a pipe that somebody put there, is not waited for."""
+    """Open without blocking, in case the path is a FIFO."""
     return os.open(path, flags | getattr(os, "O_NONBLOCK", 0))
 
 
 def _is_trusted_file(file: os.stat_result) -> bool:
-    """Tell whether it is a file, and only who runs this can have written it."""
+    """Return whether this is a regular file that only the current user can write."""
     if not stat.S_ISREG(file.st_mode):
         return False
-    if not hasattr(os, "geteuid"):  # Windows tells nothing here; the folder is in one's own profile
+    if not hasattr(os, "geteuid"):  # Windows: the cache is in the user's profile
         return True
     return file.st_uid == os.geteuid() and not file.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
 
@@ -98,31 +99,31 @@ def _digest(key: str, code: bytes) -> bytes:
 
 
 def default_cache() -> Cache:
-    """Give the cache of the person who runs this, or that of `MODELCHECK_CACHE`."""
-    named = os.environ.get(CACHE_DIR_ENV)
-    if named is not None:
-        return Cache(None if named in _OFF else Path(named))
+    """Return the user's cache, or the one that `MODELCHECK_CACHE` names."""
+    override = os.environ.get(CACHE_DIR_ENV)
+    if override is not None:
+        return Cache(None if override in _OFF else Path(override))
     try:
         return Cache(_user_cache_dir())
-    except RuntimeError:  # nobody knows where this person's files are
+    except RuntimeError:  # no home directory
         return Cache(None)
 
 
 def _user_cache_dir() -> Path:
-    """Give the folder for what can be made again, as `platformdirs` does, which is slow to load.
+    """Return the user's cache directory, following XDG on Linux.
 
-    Raises: `RuntimeError` where nobody knows it.
+    Raises: `RuntimeError` if the home directory is unknown.
     """
-    for name, inner in (("XDG_CACHE_HOME", ""), ("HOME", ".cache")):
-        named = Path(os.environ.get(name, ""))
-        if sys.platform == "linux" and named.is_absolute():
-            return named / inner / "modelcheck"
+    for name, subdirectory in (("XDG_CACHE_HOME", ""), ("HOME", ".cache")):
+        base = Path(os.environ.get(name, ""))
+        if sys.platform == "linux" and base.is_absolute():
+            return base / subdirectory / "modelcheck"
 
     return user_cache_path("modelcheck")
 
 
 def cache_key(parts: Iterable[str]) -> str:
-    """Give the name of what depends on exactly these parts, in this order."""
+    """Return a digest of these strings, in order."""
     digest = hashlib.sha256()
     for part in parts:
         encoded = part.encode()

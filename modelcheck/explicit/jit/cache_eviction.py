@@ -1,7 +1,7 @@
 """Evict cache entries that have been unused for weeks, at most once a day.
 
-An entry's time of change is when it was last used, give or take a day.  Files that cannot be
-entries are left alone: the folder may be one that has other things as well.
+An entry's mtime is the time of its last use, to within a day. Files that cannot be entries are
+never deleted, since the directory may hold other things.
 """
 
 from __future__ import annotations
@@ -14,45 +14,45 @@ from typing import Final
 
 _DAY_S: Final = 24 * 3600
 _MAX_AGE_S: Final = 14 * _DAY_S
-"""After so long without use an entry is deleted."""
+"""An entry that is unused for this long is deleted."""
 _STAMP_FILE: Final = ".pruned"
-"""The file that was written when unused entries were last looked for."""
+"""Its mtime is the time of the last eviction."""
 _NAME: Final = 64
-"""How long the name of an entry is: a digest in hexadecimal."""
+"""The length of an entry's name, a hexadecimal digest."""
 _DIGITS: Final = frozenset("0123456789abcdef")
 
 
-def touch(entry: Path, changed: float) -> None:
-    """Say that an entry is in use, if it does not say so since today; it was `changed` then."""
-    if time.time() - changed > _DAY_S:
+def touch(entry: Path, mtime: float) -> None:
+    """Record a use of an entry, unless its `mtime` is less than a day old."""
+    if time.time() - mtime > _DAY_S:
         with suppress(OSError):
             os.utime(entry)
 
 
 def evict_stale(folder: Path) -> None:
-    """Delete what was not used for long, unless that was done today.
+    """Delete stale entries, unless that was done within the last day.
 
-    Raises: `OSError` where the folder cannot be read or written to.
+    Raises: `OSError` if the directory cannot be read or written.
     """
-    looked, now = folder / _STAMP_FILE, time.time()
+    stamp, now = folder / _STAMP_FILE, time.time()
     with suppress(FileNotFoundError):
-        if 0 <= now - looked.stat().st_mtime < _DAY_S:
+        if 0 <= now - stamp.stat().st_mtime < _DAY_S:
             return
-    looked.touch()
+    stamp.touch()
     with os.scandir(folder) as files:
         unused = [each.path for each in files if _is_stale(each, now)]
     for each in unused:
-        with suppress(OSError):  # another run may have deleted it, or have it open
+        with suppress(OSError):  # another process deleted it, or has it open
             Path(each).unlink()
 
 
 def _is_stale(file: os.DirEntry[str], now: float) -> bool:
-    """Tell whether a file is an entry that was not used for long, or was never finished."""
+    """Return whether a file is a long-unused entry or an abandoned temporary file."""
     is_entry = len(file.name) == _NAME and _DIGITS.issuperset(file.name)
-    is_part = (
+    is_temporary = (
         file.name[:1] == "." and _DIGITS.issuperset(file.name[1:17]) and file.name[17:18] == "-"
     )
-    if not (is_entry or is_part):
+    if not (is_entry or is_temporary):
         return False
     try:
         return now - file.stat(follow_symlinks=False).st_mtime > (

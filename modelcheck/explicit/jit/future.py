@@ -13,14 +13,14 @@ _T = TypeVar("_T")
 
 
 class Future(Generic[_T]):
-    """A call that is made while others are.
+    """A call that runs on a background thread.
 
-    Whoever asks for its result can be interrupted, the call cannot: it goes on to its end.  Where
-    there can be no thread, it is made when the result is asked for.
+    Waiting for the result can be interrupted; the call itself always runs to completion. If no
+    thread can be started, `result` makes the call.
     """
 
     def __init__(self, call: Callable[[], _T]) -> None:
-        """Begin."""
+        """Start the call."""
         self._call: Callable[[], _T] | None = call
         self._result: _T | None = None
         self._error: BaseException | None = None
@@ -28,7 +28,7 @@ class Future(Generic[_T]):
         self._running.acquire()
         try:
             start_daemon_thread(self._work())
-        except RuntimeError:  # there can be no more
+        except RuntimeError:  # out of threads
             self._running.release()
 
     def _work(self) -> Generator[None]:
@@ -40,12 +40,12 @@ class Future(Generic[_T]):
         if self._call is not None:
             try:
                 self._result = self._call()
-            except BaseException as error:  # noqa: BLE001  # it is raised where it is waited for
+            except BaseException as error:  # noqa: BLE001  # re-raised by `result`
                 self._error = error
             self._call = None
 
     def result(self) -> _T:
-        """Give what the call gave.  Raises: what it raised."""
+        """Wait for the call, and return its result or raise its exception."""
         while not self._running.acquire(timeout=POLL_INTERVAL_S):
             pass
         self._running.release()

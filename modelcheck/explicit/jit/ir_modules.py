@@ -11,15 +11,15 @@ from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.ir.module import Module
 
 
-def kernel_ir(shape: KernelConfig) -> str:
-    """Give the functions of the search itself."""
-    return str(kernel_module(shape))
+def kernel_ir(config: KernelConfig) -> str:
+    """Return the IR of the BFS kernel."""
+    return str(kernel_module(config))
 
 
 def actions_ir(module: Module, group: SymmetryGroup) -> str:
-    """Give the functions that make the steps of a spec, one state per orbit of `group`.
+    """Return the IR of the successor function and, for a non-trivial group, `@canonical`.
 
-    Raises: `Unsupported` when the spec cannot be compiled.
+    Raises: `Unsupported` if the spec cannot be compiled.
     """
     compiled = compile_actions(module, is_thorough=group.order > 1)
     if group.order > 1:
@@ -28,5 +28,5 @@ def actions_ir(module: Module, group: SymmetryGroup) -> str:
 
 
 def claims_ir(module: Module, group: SymmetryGroup) -> str:
-    """Give the functions that judge states and steps, as `actions_ir` does."""
+    """Return the IR that evaluates claims. Raises `Unsupported` like `actions_ir`."""
     return str(compile_claims(module, is_thorough=group.order > 1))

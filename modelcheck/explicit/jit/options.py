@@ -13,9 +13,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class NativeOptions:
-    """How compiled code explores: by how many workers, one state per orbit or all of them.
+    """Options of the native engine.
 
-    `care` is that of the spec's own code, as in `code_of`.
+    `is_symmetric` enables symmetry reduction. `opt_level=None` selects tiered compilation; see
+    `compile_spec`.
     """
 
     workers: int = 1

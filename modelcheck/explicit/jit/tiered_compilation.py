@@ -24,17 +24,16 @@ from modelcheck.ir.digest import digest_of
 from modelcheck.ir.module import Module
 
 _TIER_UP_S_PER_BYTE: Final = 3.5e-6
-"""The seconds of search per byte of code compiled quickly after which better code is worth
-compiling: two thirds of what that takes."""
+"""Search time per byte of unoptimised code after which optimising pays: two thirds of its cost."""
 
 
 @dataclass(frozen=True)
 class CompiledSpec:
-    """A spec ready to be searched.
+    """A compiled spec.
 
-    A search begins with `kernel`; where some of that was compiled quickly, a search that goes
-    on for more than `patience` seconds is worth the time that `better` takes, which gives
-    functions that do the same, faster.
+    A search starts with `kernel`. If some of it is unoptimised, a search that lasts longer than
+    `tier_up_after_s` should switch to the equivalent, faster kernel that `compile_optimised`
+    returns.
     """
 
     kernel: Kernel
@@ -44,41 +43,43 @@ class CompiledSpec:
     bits: ClaimBits
 
     def canonical(self, state: int) -> int:
-        """Give the state that is stored for a packed state: the least of its orbit."""
+        """Return the representative of a packed state's orbit."""
         if self.kernel.canonical is None:
             return state
         words = self.layout.words
         array = (ctypes.c_uint64 * words)(*_words(state, words))
         self.kernel.canonical(ctypes.addressof(array))
-        return sum(word << WORD_BITS * at for at, word in enumerate(array))
+        return sum(word << WORD_BITS * index for index, word in enumerate(array))
 
 
 def compile_spec(
     module: Module,
     group: SymmetryGroup,
     cache: Cache,
-    most_bytes: int,
-    care: OptLevel | None = None,
-    beside: Callable[[int, StateIdFormat], Iterator[None]] = lambda _, __: iter(()),
+    max_bytes: int,
+    opt_level: OptLevel | None = None,
+    background: Callable[[int, StateIdFormat], Iterator[None]] = lambda _, __: iter(()),
 ) -> CompiledSpec:
-    """Give the code of a spec that visits one state per orbit of `group`.
+    """Compile a spec for a search with symmetry reduction by `group`.
 
-    What is kept of a spec is found by all that its code is made from.  `most_bytes` is what a
-    search may take at most.  The code is compiled with `care`; without it, quickly first.
-    The kernel, which many specs share, is compiled while the code of the spec is being written,
-    and kept apart from it.  What goes on `beside` is told how many words
-    states have, and their indexes; it goes on by a step whenever a part is being compiled.
-    Raises: `Unsupported` when something of the spec has no bits.
+    `max_bytes` is the search's memory limit, which decides the width of state ids. Without
+    `opt_level`, uncached code is compiled unoptimised first. The kernel, which many specs share, is
+    cached separately and compiles while the spec's IR is generated.
+
+    `background` receives the words per state and the id format. Its iterator is advanced once per
+    IR module, while LLVM works.
+
+    Raises: `Unsupported` if the spec cannot be compiled.
     """
     layout, bits, digest = layout_of(module), assign_claim_bits(module), digest_of(module)
-    workshop = _CachingCompiler(cache, toolchain_key(cache), care)
-    indexes = state_id_format(layout.words, layout.used, most_bytes)
-    shape = KernelConfig(layout.words, indexes, group.order > 1, bool(bits.steps))
+    compiler = _CachingCompiler(cache, toolchain_key(cache), opt_level)
+    id_format = state_id_format(layout.words, layout.used, max_bytes)
+    config = KernelConfig(layout.words, id_format, group.order > 1, bool(bits.steps))
 
     @once
     def kernel_text() -> str:
 
-        return ir_modules.kernel_ir(shape)
+        return ir_modules.kernel_ir(config)
 
     @once
     def actions_text() -> str:
@@ -90,51 +91,58 @@ def compile_spec(
 
         return ir_modules.claims_ir(module, group)
 
-    # The kernel comes first: it is soon written, and compiled while the rest is being written.
-    parts = (
-        _IRModule((repr(shape),), kernel_text, OptLevel.PLAIN),
+    # The kernel comes first: its IR is quick to generate, and compiles while the rest is generated.
+    ir_units = (
+        _IRModule((repr(config),), kernel_text, OptLevel.PLAIN),
         _IRModule((digest, repr(group), "actions"), actions_text, OptLevel.FULL),
         _IRModule((digest, repr(group), "claims"), claims_text, OptLevel.FULL),
     )
-    soonest = workshop.soonest(parts, beside(layout.words, indexes))
+    first_tier = compiler.soonest(ir_units, background(layout.words, id_format))
 
-    def better() -> Kernel:
-        pairs = zip(parts, soonest, strict=True)
-        best = [code if made is part.best else workshop.best(part) for part, (code, made) in pairs]
-        return load_kernel(best, layout.words, indexes)
+    def compile_optimised() -> Kernel:
+        pairs = zip(ir_units, first_tier, strict=True)
+        best = [
+            code if level is ir_unit.best else compiler.best(ir_unit)
+            for ir_unit, (code, level) in pairs
+        ]
+        return load_kernel(best, layout.words, id_format)
 
-    # An interrupt of a thread while it takes llvmlite's lock could leave that locked for others:
-    # it is this thread that is interrupted, so it does not call LLVM.
-    objects = [code for code, _ in soonest]
-    first = Future(lambda: load_kernel(objects, layout.words, indexes)).result()
-    quick = sum(len(code) for code, made in soonest if made is OptLevel.QUICK)
-    return CompiledSpec(first, better if quick else None, quick * _TIER_UP_S_PER_BYTE, layout, bits)
+    # An interrupt while acquiring llvmlite's lock could leave it held. This thread receives the
+    # interrupts, so it does not call LLVM.
+    objects = [code for code, _ in first_tier]
+    kernel = Future(lambda: load_kernel(objects, layout.words, id_format)).result()
+    unoptimised_bytes = sum(len(code) for code, level in first_tier if level is OptLevel.QUICK)
+    return CompiledSpec(
+        kernel,
+        compile_optimised if unoptimised_bytes else None,
+        unoptimised_bytes * _TIER_UP_S_PER_BYTE,
+        layout,
+        bits,
+    )
 
 
 @dataclass(frozen=True)
 class _IRModule:
-    """A module of LLVM IR: what tells it from others, and its text.
-
-    Its fastest code is compiled with the `best` care.
-    """
+    """An LLVM module: its cache identity, its lazily generated text and its top level."""
 
     name: tuple[str, ...]
     text: Callable[[], str]
     best: OptLevel
 
-    def cares(self, asked: OptLevel | None) -> tuple[OptLevel, ...]:
-        """Give how it may be compiled, the best first."""
-        if asked is None:
+    def cares(self, requested: OptLevel | None) -> tuple[OptLevel, ...]:
+        """Return the acceptable optimisation levels, the highest first."""
+        if requested is None:
             return (self.best, OptLevel.QUICK)
-        return (OptLevel.QUICK if asked is OptLevel.QUICK else self.best,)
+        return (OptLevel.QUICK if requested is OptLevel.QUICK else self.best,)
 
 
 @dataclass(frozen=True)
 class _CachingCompiler:
-    """Gives object code: what an earlier run has kept, or what it compiles now, and keeps.
+    """Compiles IR modules through the cache.
 
-    Code is kept by its text, which several specs may share; of a part is kept which that is.
-    `surroundings` is what any code depends on; all is compiled with `care` first, if given.
+    Object code is keyed by its IR text, which several specs may share; a second entry maps a
+    module's identity to that key. `toolchain` is part of every key. `opt_level`, if given,
+    overrides tiering.
     """
 
     cache: Cache
@@ -142,67 +150,68 @@ class _CachingCompiler:
     care: OptLevel | None
 
     def soonest(
-        self, parts: tuple[_IRModule, ...], beside: Iterator[None]
+        self, ir_units: tuple[_IRModule, ...], background: Iterator[None]
     ) -> list[tuple[bytes, OptLevel]]:
-        """Give the code of each part that is there soonest, and how well it is compiled.
+        """Return the quickest-to-obtain code of each module, with its optimisation level.
 
-        LLVM's part is done while what goes on `beside` takes a step, and the next text is written.
+        While LLVM compiles one module, `background` advances and the next module's IR is generated.
         """
-        found: list[tuple[bytes | Callable[[], bytes], OptLevel]] = []
-        for part in parts:
-            found.append(self._known(part) or self._begun(part))
-            next(beside, None)
-        return [(code() if callable(code) else code, care) for code, care in found]
+        results: list[tuple[bytes | Callable[[], bytes], OptLevel]] = []
+        for ir_unit in ir_units:
+            results.append(self._known(ir_unit) or self._begun(ir_unit))
+            next(background, None)
+        return [(code() if callable(code) else code, opt_level) for code, opt_level in results]
 
-    def _known(self, part: _IRModule) -> tuple[bytes, OptLevel] | None:
-        """Give the best code that an earlier run has kept."""
-        for care in part.cares(self.care):
-            kept = self._kept(part, care)
-            if kept is not None:
-                return kept, care
+    def _known(self, ir_unit: _IRModule) -> tuple[bytes, OptLevel] | None:
+        """Return the most optimised cached code, if any."""
+        for opt_level in ir_unit.cares(self.care):
+            cached = self._kept(ir_unit, opt_level)
+            if cached is not None:
+                return cached, opt_level
         return None
 
-    def _begun(self, part: _IRModule) -> tuple[Callable[[], bytes], OptLevel]:
-        """Write the text of a part, and give what waits for its code."""
-        care = part.cares(self.care)[-1]
-        return Future(partial(self._compiled, part, part.text(), care)).result, care
+    def _begun(self, ir_unit: _IRModule) -> tuple[Callable[[], bytes], OptLevel]:
+        """Generate the module's IR and start compiling it; return a function that waits."""
+        opt_level = ir_unit.cares(self.care)[-1]
+        return Future(partial(self._compiled, ir_unit, ir_unit.text(), opt_level)).result, opt_level
 
-    def best(self, part: _IRModule) -> bytes:
-        """Give the fastest code."""
-        return self._kept(part, part.best) or self._compiled(part, part.text(), part.best)
+    def best(self, ir_unit: _IRModule) -> bytes:
+        return self._kept(ir_unit, ir_unit.best) or self._compiled(
+            ir_unit, ir_unit.text(), ir_unit.best
+        )
 
-    def _kept(self, part: _IRModule, care: OptLevel) -> bytes | None:
-        name = self.cache.load(self._key(part, care))
+    def _kept(self, ir_unit: _IRModule, opt_level: OptLevel) -> bytes | None:
+        name = self.cache.load(self._key(ir_unit, opt_level))
         return None if name is None else self.cache.load(name.decode())
 
-    def _compiled(self, part: _IRModule, text: str, care: OptLevel) -> bytes:
-        name = cache_key((care.value, text, *self.surroundings))
+    def _compiled(self, ir_unit: _IRModule, text: str, opt_level: OptLevel) -> bytes:
+        name = cache_key((opt_level.value, text, *self.surroundings))
         code = self.cache.load(name)
         if code is None:
-            code = compile_module(text, care)
+            code = compile_module(text, opt_level)
             self.cache.store(name, code)
-        self.cache.store(self._key(part, care), name.encode())
+        self.cache.store(self._key(ir_unit, opt_level), name.encode())
         return code
 
-    def _key(self, part: _IRModule, care: OptLevel) -> str:
-        return cache_key((care.value, *part.name, *self.surroundings))
+    def _key(self, ir_unit: _IRModule, opt_level: OptLevel) -> str:
+        return cache_key((opt_level.value, *ir_unit.name, *self.surroundings))
 
 
-def object_code(text: str, care: OptLevel, cache: Cache) -> bytes:
-    """Give a module of LLVM IR as object code: what an earlier run has kept, or compiled now."""
-    key = cache_key((care.value, text, *toolchain_key(cache)))
-    known = cache.load(key)
-    if known is not None:
-        return known
-    made = Future(lambda: compile_module(text, care)).result()
-    cache.store(key, made)
-    return made
+def object_code(text: str, opt_level: OptLevel, cache: Cache) -> bytes:
+    """Compile textual LLVM IR to object code, through the cache."""
+    key = cache_key((opt_level.value, text, *toolchain_key(cache)))
+    cached = cache.load(key)
+    if cached is not None:
+        return cached
+    code = Future(lambda: compile_module(text, opt_level)).result()
+    cache.store(key, code)
+    return code
 
 
 def toolchain_key(cache: Cache) -> tuple[str, ...]:
-    """Give what the code of one spec depends on besides: the compiler, LLVM, the processor.
+    """Return the cache key parts that identify this compiler, LLVM and the CPU.
 
-    It names what is kept; where nothing is, nothing is asked for.
+    They are not computed if caching is off.
     """
     if cache.folder is None:
         return ()
@@ -217,4 +226,4 @@ def toolchain_key(cache: Cache) -> tuple[str, ...]:
 
 
 def _words(state: int, count: int) -> Iterator[int]:
-    return (state >> WORD_BITS * at & ((1 << WORD_BITS) - 1) for at in range(count))
+    return (state >> WORD_BITS * index & ((1 << WORD_BITS) - 1) for index in range(count))

@@ -28,123 +28,141 @@ from modelcheck.explicit.kernel.state_vector import copy_state
 _RAISED_BIT = 1 << RAISED
 
 
-def define_commit(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `commit(places, desk)`, which gives the status: `DONE`, or why not all was added.
+def define_commit(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `commit(search, worker)`, which returns `DONE` or the reason why it stopped.
 
-    What stands before `POSITION` is then counted and added, what is there and after it is not.
-    Past the limit, the step at `POSITION` is counted, and the state that it leads to is not.
+    If it stops, the successors before `POSITION` are counted and inserted, and the others are not.
+    At the state limit, the step at `POSITION` is counted but its target is not.
     """
 
-    def write(code: FunctionBuilder, places: Array, desk: Array) -> None:
-        start, count = desk[WorkerField.START], desk[WorkerField.COUNT]
-        wanted = places[SearchField.STORED] + desk[WorkerField.KEPT_COUNT]
-        with code.when(wanted > places[SearchField.CAPACITY]):
-            places[SearchField.WANTED] = wanted
-            _stop(code, places, Status.FULL, start)
-        kept = desk.array(WorkerField.KEPT, POSITION)
-        with code.span(0, desk[WorkerField.KEPT_COUNT]) as at:
-            _insert_state(code, words, indexes, places, desk, kept[at])
-        _count_transitions(code, places, desk, count)
+    def emit_body(code: FunctionBuilder, search: Array, worker: Array) -> None:
+        start, count = worker[WorkerField.START], worker[WorkerField.COUNT]
+        required = search[SearchField.STORED] + worker[WorkerField.KEPT_COUNT]
+        with code.when(required > search[SearchField.CAPACITY]):
+            search[SearchField.WANTED] = required
+            _stop(code, search, Status.FULL, start)
+        candidates = worker.array(WorkerField.KEPT, POSITION)
+        with code.span(0, worker[WorkerField.KEPT_COUNT]) as position:
+            _insert_state(code, words, id_format, search, worker, candidates[position])
+        _count_transitions(code, search, worker, count)
         code.give(Status.DONE)
 
-    define(module, "kernel.commit", (64, 64), write)
+    define(module, "kernel.commit", (64, 64), emit_body)
 
 
-def _stop(code: FunctionBuilder, places: Array, status: Status, position: U64) -> None:
-    places[SearchField.POSITION] = position
+def _stop(code: FunctionBuilder, search: Array, status: Status, position: U64) -> None:
+    search[SearchField.POSITION] = position
     code.give(status)
 
 
-def _count_transitions(code: FunctionBuilder, places: Array, desk: Array, stop: U64) -> None:
-    """Count the steps up to a position."""
-    start, actions = desk[WorkerField.START], desk.array(WorkerField.ACTIONS, ACTION)
-    taken = places.array(SearchField.TAKEN)
-    places[SearchField.GENERATED] = places[SearchField.GENERATED] + (stop - start)
-    with code.span(start, stop) as at:
-        action = actions[at]
+def _count_transitions(code: FunctionBuilder, search: Array, worker: Array, stop: U64) -> None:
+    """Count the transitions before position `stop`."""
+    start, actions = worker[WorkerField.START], worker.array(WorkerField.ACTIONS, ACTION)
+    taken = search.array(SearchField.TAKEN)
+    search[SearchField.GENERATED] = search[SearchField.GENERATED] + (stop - start)
+    with code.span(start, stop) as position:
+        action = actions[position]
         taken[action] = taken[action] + 1
 
 
 def _insert_state(
-    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array, at: U64
+    code: FunctionBuilder,
+    words: int,
+    id_format: StateIdFormat,
+    search: Array,
+    worker: Array,
+    position: U64,
 ) -> None:
-    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
-    store, state = places.array(SearchField.STORE), desk.array(WorkerField.OUT).from_(at * words)
-    hash_, is_judged = desk.array(WorkerField.HASHES)[at], desk[WorkerField.IS_JUDGED].differs(0)
-    where = code.scratch(1)
+    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    store, state = (
+        search.array(SearchField.STORE),
+        worker.array(WorkerField.OUT).from_(position * words),
+    )
+    hash_, is_pre_evaluated = (
+        worker.array(WorkerField.HASHES)[position],
+        worker[WorkerField.IS_JUDGED].differs(0),
+    )
+    free_bucket = code.scratch(1)
     if has_function(code.module, "judge_step"):
-        _record_step_hits(code, words, indexes, places, desk, at, is_judged)
-    found = code.call("kernel.find", table, buckets, store, hash_, state, where)
-    with code.when(found.equals(NOT_FOUND)):
-        bits = desk.array(WorkerField.BITS)[at]
-        _bail_out_if(code, places, desk, at, bits, is_judged)
-        is_outside = (bits & places[SearchField.OUTSIDE_MASK]).differs(0).number()
-        index, outside = places[SearchField.STORED], places[SearchField.OUTSIDE]
-        distinct = index - outside
-        with code.when(is_outside.equals(0) & distinct.equals(places[SearchField.LIMIT])):
-            _count_transitions(code, places, desk, at + 1)
-            _stop(code, places, Status.LIMIT, at)
-        copy_state(code, words, state, store.from_(index * words))
-        parent = desk.array(WorkerField.PARENTS, indexes.bits)[at] | (is_outside * indexes.outside)
-        places.array(SearchField.PARENTS, indexes.bits)[index] = parent
-        insert_into_bucket(bucket_at(table, where[0]), indexes, hash_, index)
-        places[SearchField.STORED] = index + 1
-        places[SearchField.OUTSIDE] = outside + is_outside
-        record_first_hits(code, places, bits, index)
+        _record_step_hits(code, words, id_format, search, worker, position, is_pre_evaluated)
+    existing = code.call("kernel.find", table, buckets, store, hash_, state, free_bucket)
+    with code.when(existing.equals(NOT_FOUND)):
+        bits = worker.array(WorkerField.BITS)[position]
+        _bail_out_if(code, search, worker, position, bits, is_pre_evaluated)
+        is_excluded = (bits & search[SearchField.OUTSIDE_MASK]).differs(0).number()
+        state_id, excluded_count = search[SearchField.STORED], search[SearchField.OUTSIDE]
+        distinct = state_id - excluded_count
+        with code.when(is_excluded.equals(0) & distinct.equals(search[SearchField.LIMIT])):
+            _count_transitions(code, search, worker, position + 1)
+            _stop(code, search, Status.LIMIT, position)
+        copy_state(code, words, state, store.from_(state_id * words))
+        parent = worker.array(WorkerField.PARENTS, id_format.bits)[position] | (
+            is_excluded * id_format.outside
+        )
+        search.array(SearchField.PARENTS, id_format.bits)[state_id] = parent
+        insert_into_bucket(bucket_at(table, free_bucket[0]), id_format, hash_, state_id)
+        search[SearchField.STORED] = state_id + 1
+        search[SearchField.OUTSIDE] = excluded_count + is_excluded
+        record_first_hits(code, search, bits, state_id)
 
 
 def _bail_out_if(
-    code: FunctionBuilder, places: Array, desk: Array, at: U64, bits: U64, is_judged: Bool
+    code: FunctionBuilder,
+    search: Array,
+    worker: Array,
+    position: U64,
+    bits: U64,
+    is_pre_evaluated: Bool,
 ) -> None:
-    """Stop before the step at a position where its bits leave it to the fallback."""
-    is_hard = code.either(is_judged, 0, bits & _RAISED_BIT)
-    with code.when(is_hard.differs(0)):
-        _count_transitions(code, places, desk, at)
-        _stop(code, places, Status.HARD, at)
+    """Stop before this position if its bits ask for the Python engine."""
+    must_bail_out = code.either(is_pre_evaluated, 0, bits & _RAISED_BIT)
+    with code.when(must_bail_out.differs(0)):
+        _count_transitions(code, search, worker, position)
+        _stop(code, search, Status.HARD, position)
 
 
-def record_first_hits(code: FunctionBuilder, places: Array, bits: U64, index: U64) -> None:
-    """Write down the state for each bit that is seen for the first time."""
-    seen = places[SearchField.SEEN]
+def record_first_hits(code: FunctionBuilder, search: Array, bits: U64, state_id: U64) -> None:
+    """Record the state for each claim bit that is set for the first time."""
+    seen = search[SearchField.SEEN]
     new = bits & seen.inverted()
     with code.when(new.differs(0)):
-        places[SearchField.SEEN] = seen | new
-        first = places.array(SearchField.FIRST)
+        search[SearchField.SEEN] = seen | new
+        first = search.array(SearchField.FIRST)
 
-        def write(bit: U64) -> None:
-            first[bit] = index
+        def emit_body(bit: U64) -> None:
+            first[bit] = state_id
 
-        _each_bit(code, new, write)
+        _each_bit(code, new, emit_body)
 
 
 def _record_step_hits(
     code: FunctionBuilder,
     words: int,
-    indexes: StateIdFormat,
-    places: Array,
-    desk: Array,
-    at: U64,
-    is_judged: Bool,
+    id_format: StateIdFormat,
+    search: Array,
+    worker: Array,
+    position: U64,
+    is_pre_evaluated: Bool,
 ) -> None:
-    bits, seen = desk.array(WorkerField.STEP_BITS)[at], places[SearchField.STEPS_SEEN]
-    _bail_out_if(code, places, desk, at, bits, is_judged)
+    bits, seen = worker.array(WorkerField.STEP_BITS)[position], search[SearchField.STEPS_SEEN]
+    _bail_out_if(code, search, worker, position, bits, is_pre_evaluated)
     new = bits & seen.inverted()
     with code.when(new.differs(0)):
-        places[SearchField.STEPS_SEEN] = seen | new
-        before, after = places.array(SearchField.STEP_BEFORE), places.array(SearchField.STEP_AFTER)
-        parent = desk.array(WorkerField.PARENTS, indexes.bits)[at]
-        state = desk.array(WorkerField.OUT).from_(at * words)
+        search[SearchField.STEPS_SEEN] = seen | new
+        before, after = search.array(SearchField.STEP_BEFORE), search.array(SearchField.STEP_AFTER)
+        parent = worker.array(WorkerField.PARENTS, id_format.bits)[position]
+        state = worker.array(WorkerField.OUT).from_(position * words)
 
-        def write(bit: U64) -> None:
+        def emit_body(bit: U64) -> None:
             before[bit] = parent
             copy_state(code, words, state, after.from_(bit * words))
 
-        _each_bit(code, new, write)
+        _each_bit(code, new, emit_body)
 
 
-def _each_bit(code: FunctionBuilder, bits: U64, write: Callable[[U64], None]) -> None:
-    left = code.variable(bits)
+def _each_bit(code: FunctionBuilder, bits: U64, emit_body: Callable[[U64], None]) -> None:
+    remaining = code.variable(bits)
     with code.loop() as loop:
-        loop.leave_if(left.get().equals(0))
-        write(left.get().lowest())
-        left.set(left.get() & (left.get() - 1))
+        loop.leave_if(remaining.get().equals(0))
+        emit_body(remaining.get().lowest())
+        remaining.set(remaining.get() & (remaining.get() - 1))

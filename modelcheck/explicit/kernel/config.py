@@ -9,10 +9,10 @@ from modelcheck.explicit.abi.state_ids import StateIdFormat
 
 @dataclass(frozen=True, slots=True)
 class KernelConfig:
-    """What the kernel of a spec depends on: nothing else of the spec is written into it.
+    """Everything about a spec on which the kernel depends.
 
-    Where there is a function `canonical`, it replaces each successor by the state that is
-    stored for it; without `judge_step`, no claim speaks of steps.
+    With `has_canonical`, each successor is replaced by its orbit's representative. `has_judge_step`
+    is false if no claim is about steps.
     """
 
     words: int

@@ -1,14 +1,14 @@
 """Generate the BFS kernel: workers expand chunks in parallel and commit in ticket order.
 
-    i64 @explore(i64* places, i64* desk)      expand the states from BASE up to UNTIL
-    i64 @follow(i64* places, i64* desk)       add the successors on the desk
-    i64 @admit(i64* places, i64* desk)        the same, with bits that the fallback gave
-    i64 @refill(i64* places, i64 from, i64 until)
+    i64 @explore(i64* search, i64* worker)    expand the states from RANGE_START to RANGE_STOP
+    i64 @follow(i64* search, i64* worker)     insert the successors in the worker's buffer
+    i64 @admit(i64* search, i64* worker)      insert one, with claim bits from the Python engine
+    i64 @refill(i64* search, i64 from, i64 until)    rehash stored states
 
-The first three give a `Status`.  Workers call `explore` at the same time, a desk each.  They
-draw chunks of the states, and add what they found in the order of the chunks: whatever the
-number of workers, states are numbered as one worker alone would number them.  What is out of
-the ordinary is done in turn as well, by ending the call: the others drop what they have.
+The first three return a `Status`.  Workers call `explore` concurrently, each with its own context.
+They take chunks of states and commit the successors in chunk order, so state ids do not depend on
+the number of workers.  Exceptional cases are handled in order too: the worker whose turn it is
+returns to the driver, and the others discard their work.
 """
 
 from __future__ import annotations
@@ -46,32 +46,32 @@ _NONE: Final = 0
 _NO_ROOM: Final = (1 << 64) - 1
 _SLOW: Final = (1 << 64) - 2
 _SPIN_LIMIT: Final = 63
-"""How often a worker looks whether it is its turn before it offers its processor."""
+"""A waiting worker yields the CPU whenever its spin count has none of these bits set."""
 
 
-def kernel_module(shape: KernelConfig) -> LLVMObject:
-    """Give a module with the kernel, and without what it calls: `expand`, `judge` and so on."""
+def kernel_module(config: KernelConfig) -> LLVMObject:
+    """Return a module that defines the kernel and declares the spec's functions."""
     module = llvm.Module("kernel")
     declare(module, "expand", (64, 64, ACTION, 0))
     declare(module, "judge", (64,))
-    if shape.has_judge_step:
+    if config.has_judge_step:
         declare(module, "judge_step", (64, 64))
-    if shape.has_canonical:
+    if config.has_canonical:
         declare(module, "canonical", (64,))
-    add_kernel(module, shape.words, shape.indexes)
+    add_kernel(module, config.words, config.indexes)
     return module
 
 
-def add_kernel(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add the kernel for states of so many words, and their indexes, to a module.
+def add_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define the kernel for states of `words` words in a module.
 
-    Requires: the module has `expand` and `judge`; what else there is to call is called.
+    Requires: the module has `expand` and `judge`. `judge_step` and `canonical` are used if present.
     """
-    define_find(module, words, indexes)
-    define_rehash(module, words, indexes)
-    define_expand_batch(module, words, indexes)
-    define_filter_visited(module, words, indexes)
-    define_commit(module, words, indexes)
+    define_find(module, words, id_format)
+    define_rehash(module, words, id_format)
+    define_expand_batch(module, words, id_format)
+    define_filter_visited(module, words, id_format)
+    define_commit(module, words, id_format)
     define(module, "follow", (64, 64), _define_insert, is_public=True)
     define(
         module,
@@ -89,96 +89,98 @@ def add_kernel(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
     )
 
 
-def _define_insert(code: FunctionBuilder, places: Array, desk: Array) -> None:
-    desk[WorkerField.IS_JUDGED] = 0
-    code.call("kernel.sift", places, desk)
-    with code.when(places.acquire(SearchField.HALT).differs(0)):
+def _define_insert(code: FunctionBuilder, search: Array, worker: Array) -> None:
+    worker[WorkerField.IS_JUDGED] = 0
+    code.call("kernel.sift", search, worker)
+    with code.when(search.acquire(SearchField.HALT).differs(0)):
         code.give(Status.DONE)
-    code.give(code.call("kernel.commit", places, desk))
+    code.give(code.call("kernel.commit", search, worker))
 
 
-def _define_insert_evaluated(words: int, code: FunctionBuilder, places: Array, desk: Array) -> None:
-    hashes, kept = desk.array(WorkerField.HASHES), desk.array(WorkerField.KEPT, POSITION)
-    hashes[0] = hash_state(code, words, desk.array(WorkerField.OUT))
-    kept[0] = 0
-    desk[WorkerField.KEPT_COUNT] = 1
-    desk[WorkerField.IS_JUDGED] = 1
-    code.give(code.call("kernel.commit", places, desk))
+def _define_insert_evaluated(
+    words: int, code: FunctionBuilder, search: Array, worker: Array
+) -> None:
+    hashes, candidates = worker.array(WorkerField.HASHES), worker.array(WorkerField.KEPT, POSITION)
+    hashes[0] = hash_state(code, words, worker.array(WorkerField.OUT))
+    candidates[0] = 0
+    worker[WorkerField.KEPT_COUNT] = 1
+    worker[WorkerField.IS_JUDGED] = 1
+    code.give(code.call("kernel.commit", search, worker))
 
 
-def _explore(words: int, code: FunctionBuilder, places: Array, desk: Array) -> None:
-    base, until = places[SearchField.BASE], places[SearchField.UNTIL]
-    chunk = places[SearchField.CHUNK]
-    desk[WorkerField.IS_JUDGED] = 0
+def _explore(words: int, code: FunctionBuilder, search: Array, worker: Array) -> None:
+    base, until = search[SearchField.BASE], search[SearchField.UNTIL]
+    chunk = search[SearchField.CHUNK]
+    worker[WorkerField.IS_JUDGED] = 0
     with code.loop() as chunks:
-        ticket = places.draw(SearchField.TICKET)
+        ticket = search.draw(SearchField.TICKET)
         start = base + ticket * chunk
         chunks.leave_if(start >= until)
-        left = until - start
-        stop = start + code.either(left < chunk, left, chunk)
-        at = code.variable(start)
-        with code.loop() as parts:
-            _process_chunk(code, words, places, desk, at, stop, ticket)
-            with code.when(places[SearchField.GENERATED] >= places[SearchField.PAUSE_AT]):
-                _halt_workers(code, places, desk, Status.PAUSE, at.get())
-            parts.leave_if(at.get() >= stop)
-        places.release(SearchField.TURN, ticket + 1)
+        remaining = until - start
+        stop = start + code.either(remaining < chunk, remaining, chunk)
+        cursor = code.variable(start)
+        with code.loop() as batches:
+            _process_chunk(code, words, search, worker, cursor, stop, ticket)
+            with code.when(search[SearchField.GENERATED] >= search[SearchField.PAUSE_AT]):
+                _halt_workers(code, search, worker, Status.PAUSE, cursor.get())
+            batches.leave_if(cursor.get() >= stop)
+        search.release(SearchField.TURN, ticket + 1)
     code.give(Status.DONE)
 
 
 def _process_chunk(
     code: FunctionBuilder,
     words: int,
-    places: Array,
-    desk: Array,
-    at: Variable,
+    search: Array,
+    worker: Array,
+    cursor: Variable,
     stop: U64,
     ticket: U64,
 ) -> None:
-    """Expand the states from `at` on, as many as there is room for; wait for the turn; add."""
-    first, ends = at.get(), code.scratch(1)
-    next_ = code.call("kernel.gather", places, desk, first, stop, ends)
-    is_first = first.equals(places[SearchField.BASE])
-    desk[WorkerField.START] = code.either(is_first, places[SearchField.SKIP], 0)
-    code.call("kernel.sift", places, desk)
-    _wait_for_turn(code, places, ticket)
-    status = code.call("kernel.commit", places, desk)
+    """Expand states from `cursor` until the buffer is full, wait for the turn, and commit."""
+    first, last_result = cursor.get(), code.scratch(1)
+    next_ = code.call("kernel.gather", search, worker, first, stop, last_result)
+    is_first = first.equals(search[SearchField.BASE])
+    worker[WorkerField.START] = code.either(is_first, search[SearchField.SKIP], 0)
+    code.call("kernel.sift", search, worker)
+    _wait_for_turn(code, search, ticket)
+    status = code.call("kernel.commit", search, worker)
     with code.when(status.differs(Status.DONE)):
-        _halt_workers(code, places, desk, status, first)
-    at.set(next_)
-    said = ends[0]
-    with code.when(said.equals(_SLOW)):
-        _halt_workers(code, places, desk, Status.SLOW, next_)
-    with code.when(said.equals(_NO_ROOM) & desk[WorkerField.COUNT].equals(0)):
-        _halt_workers(code, places, desk, Status.ROOM, next_)
-    with code.when(said.equals(_NONE)):
-        state = places.array(SearchField.STORE).from_(next_ * words)
+        _halt_workers(code, search, worker, status, first)
+    cursor.set(next_)
+    result = last_result[0]
+    with code.when(result.equals(_SLOW)):
+        _halt_workers(code, search, worker, Status.SLOW, next_)
+    with code.when(result.equals(_NO_ROOM) & worker[WorkerField.COUNT].equals(0)):
+        _halt_workers(code, search, worker, Status.ROOM, next_)
+    with code.when(result.equals(_NONE)):
+        state = search.array(SearchField.STORE).from_(next_ * words)
         bits = code.call("judge", state)
         with code.when((bits & (1 << RAISED)).differs(0)):
-            _halt_workers(code, places, desk, Status.STUCK, next_)
-        with code.when((bits & places[SearchField.FINAL_MASK]).equals(0)):
-            record_first_hits(code, places, code.number(1 << DEADLOCK), next_)
-        at.set(next_ + 1)
+            _halt_workers(code, search, worker, Status.STUCK, next_)
+        with code.when((bits & search[SearchField.FINAL_MASK]).equals(0)):
+            record_first_hits(code, search, code.number(1 << DEADLOCK), next_)
+        cursor.set(next_ + 1)
 
 
-def _wait_for_turn(code: FunctionBuilder, places: Array, ticket: U64) -> None:
-    """Wait until all chunks before are done; end the call if they will not be."""
-    looks = code.variable(0)
+def _wait_for_turn(code: FunctionBuilder, search: Array, ticket: U64) -> None:
+    """Spin until all earlier chunks are committed; return from the call on a halt."""
+    spins = code.variable(0)
     with code.loop() as loop:
-        with code.when(places.acquire(SearchField.HALT).differs(0)):
+        with code.when(search.acquire(SearchField.HALT).differs(0)):
             code.give(Status.DONE)
-        loop.leave_if(places.acquire(SearchField.TURN).equals(ticket))
-        looks.set(looks.get() + 1)
-        with code.when((looks.get() & _SPIN_LIMIT).equals(0)):
+        loop.leave_if(search.acquire(SearchField.TURN).equals(ticket))
+        spins.set(spins.get() + 1)
+        with code.when((spins.get() & _SPIN_LIMIT).equals(0)):
             code.let_others_run()
 
 
 def _halt_workers(
-    code: FunctionBuilder, places: Array, desk: Array, status: Status | U64, state: U64
+    code: FunctionBuilder, search: Array, worker: Array, status: Status | U64, state: U64
 ) -> None:
-    """Leave it to the driver, and have the other workers end."""
-    places[SearchField.STATUS] = status
-    places[SearchField.AT] = state
-    places[SearchField.WORKER] = desk[WorkerField.NUMBER]
-    places.release(SearchField.HALT, 1)
+    """Return `status` to the driver, and stop the other workers."""
+    search[SearchField.STATUS] = status
+    search[SearchField.AT] = state
+    search[SearchField.WORKER] = worker[WorkerField.NUMBER]
+    search.release(SearchField.HALT, 1)
     code.give(status)

@@ -1,7 +1,7 @@
 """A worker's parallel phase: generate, hash and check successors, and drop visited ones.
 
-It writes only into the worker's own buffers, so workers do it side by side, while one of them
-adds what it found.  What is thought new here is looked for again when it is added.
+A worker writes only to its own buffers, so this runs in parallel, and concurrently with one commit.
+A state that seems new here is looked up again when it is committed.
 """
 
 from __future__ import annotations
@@ -33,143 +33,164 @@ from modelcheck.explicit.kernel.state_vector import hash_state
 _LARGEST = (1 << 63) - 1
 
 
-def define_expand_batch(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `gather(places, desk, from, until, ends)`: write the successors of these states.
+def define_expand_batch(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `gather(search, worker, from, until, last_result)`, which expands these states.
 
-    It gives the state at which it ended, and writes to `ends` what `expand` said of it: 1 if
-    all was done, 0 for no successor, or what is below 0.
+    It returns the state at which it stopped, and stores why in `last_result`: 1 if all are done, 0
+    if that state has no successor, or the negative result of `expand`.
     """
 
-    def write(
-        code: FunctionBuilder, places: Array, desk: Array, start: U64, until: U64, ends: Array
+    def emit_body(
+        code: FunctionBuilder,
+        search: Array,
+        worker: Array,
+        start: U64,
+        until: U64,
+        last_result: Array,
     ) -> None:
-        store, parents_of = (
-            places.array(SearchField.STORE),
-            places.array(SearchField.PARENTS, indexes.bits),
+        store, stored_parents = (
+            search.array(SearchField.STORE),
+            search.array(SearchField.PARENTS, id_format.bits),
         )
-        out, actions = desk.array(WorkerField.OUT), desk.array(WorkerField.ACTIONS, ACTION)
-        parents, room = desk.array(WorkerField.PARENTS, indexes.bits), desk[WorkerField.ROOM]
-        at, count, said = code.variable(start), code.variable(0), code.variable(1)
+        out, actions = worker.array(WorkerField.OUT), worker.array(WorkerField.ACTIONS, ACTION)
+        parents, capacity = (
+            worker.array(WorkerField.PARENTS, id_format.bits),
+            worker[WorkerField.ROOM],
+        )
+        cursor, count, result = code.variable(start), code.variable(0), code.variable(1)
         with code.loop() as loop:
-            state = at.get()
+            state = cursor.get()
             loop.leave_if(state >= until)
-            with code.when(parents_of[state] < indexes.outside):
+            with code.when(stored_parents[state] < id_format.outside):
                 before = count.get()
-                found = code.call(
+                successor_count = code.call(
                     "expand",
                     store.from_(state * words),
                     out.from_(before * words),
                     actions.from_(before),
-                    room - before,
+                    capacity - before,
                 )
-                said.set(found)
-                loop.leave_if((found - 1) >= _LARGEST)
-                after = before + found
+                result.set(successor_count)
+                loop.leave_if((successor_count - 1) >= _LARGEST)
+                after = before + successor_count
                 with code.span(before, after) as position:
                     parents[position] = state
                 with code.when(
-                    (places[SearchField.FINAL_MASK] | places[SearchField.ALWAYS]).differs(0)
+                    (search[SearchField.FINAL_MASK] | search[SearchField.ALWAYS]).differs(0)
                 ):
-                    here = store.from_(state * words)
-                    flag_deadlock_candidate(code, words, places, desk, here, state, before, after)
+                    state_words = store.from_(state * words)
+                    flag_deadlock_candidate(
+                        code, words, search, worker, state_words, state, before, after
+                    )
                 count.set(after)
-            said.set(1)
-            at.set(state + 1)
-        desk[WorkerField.COUNT] = count.get()
-        ends[0] = said.get()
-        code.give(at.get())
+            result.set(1)
+            cursor.set(state + 1)
+        worker[WorkerField.COUNT] = count.get()
+        last_result[0] = result.get()
+        code.give(cursor.get())
 
-    define(module, "kernel.gather", (64, 64, 0, 0, 64), write)
+    define(module, "kernel.gather", (64, 64, 0, 0, 64), emit_body)
 
 
-def define_filter_visited(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `sift(places, desk)`: hash and judge the successors, and keep those that may be new.
+def define_filter_visited(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `sift(search, worker)`: hash and check successors, keeping possibly new ones.
 
-    Those whose step says something of a claim for the first time are kept as well.
+    A successor whose step sets a claim bit for the first time is kept too.
     """
 
-    def write(code: FunctionBuilder, places: Array, desk: Array) -> None:
-        _hash_all(code, words, indexes, places, desk)
-        _prefetch_states(code, words, indexes, places, desk)
-        _keep_new(code, words, places, desk)
+    def emit_body(code: FunctionBuilder, search: Array, worker: Array) -> None:
+        _hash_all(code, words, id_format, search, worker)
+        _prefetch_states(code, words, id_format, search, worker)
+        _keep_new(code, words, search, worker)
         code.give(0)
 
-    define(module, "kernel.sift", (64, 64), write)
+    define(module, "kernel.sift", (64, 64), emit_body)
 
 
 def _hash_all(
-    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array
+    code: FunctionBuilder, words: int, id_format: StateIdFormat, search: Array, worker: Array
 ) -> None:
-    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
-    out, hashes = desk.array(WorkerField.OUT), desk.array(WorkerField.HASHES)
-    with _loop_until_halted(code, places, desk) as at:
-        state = out.from_(at * words)
+    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    out, hashes = worker.array(WorkerField.OUT), worker.array(WorkerField.HASHES)
+    with _loop_until_halted(code, search, worker) as position:
+        state = out.from_(position * words)
         if has_function(code.module, "judge_step"):
-            _eval_step_claims(code, words, indexes, places, desk, at)
+            _eval_step_claims(code, words, id_format, search, worker, position)
         if has_function(code.module, "canonical"):
-            with code.when(places[SearchField.EVERY].equals(0)):
+            with code.when(search[SearchField.EVERY].equals(0)):
                 code.call("canonical", state)
         hash_ = hash_state(code, words, state)
-        hashes[at] = hash_
+        hashes[position] = hash_
         bucket_at(table, bucket_of(hash_, buckets)).fetch()
 
 
 @contextmanager
-def _loop_until_halted(code: FunctionBuilder, places: Array, desk: Array) -> Generator[U64]:
-    """Write a loop over the positions to look at, which is left early if nobody wants the rest."""
-    at, end = code.variable(desk[WorkerField.START]), desk[WorkerField.COUNT]
+def _loop_until_halted(code: FunctionBuilder, search: Array, worker: Array) -> Generator[U64]:
+    """Emit a loop over the pending positions that exits early if the search halts."""
+    cursor, end = code.variable(worker[WorkerField.START]), worker[WorkerField.COUNT]
     with code.loop() as loop:
-        now = at.get()
-        loop.leave_if((now >= end) | places.acquire(SearchField.HALT).differs(0))
-        yield now
-        at.set(now + 1)
+        position = cursor.get()
+        loop.leave_if((position >= end) | search.acquire(SearchField.HALT).differs(0))
+        yield position
+        cursor.set(position + 1)
 
 
 def _eval_step_claims(
-    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array, at: U64
+    code: FunctionBuilder,
+    words: int,
+    id_format: StateIdFormat,
+    search: Array,
+    worker: Array,
+    position: U64,
 ) -> None:
-    store, out = places.array(SearchField.STORE), desk.array(WorkerField.OUT)
+    store, out = search.array(SearchField.STORE), worker.array(WorkerField.OUT)
     parent, bits = (
-        desk.array(WorkerField.PARENTS, indexes.bits)[at],
-        desk.array(WorkerField.STEP_BITS),
+        worker.array(WorkerField.PARENTS, id_format.bits)[position],
+        worker.array(WorkerField.STEP_BITS),
     )
-    bits[at] = 0
-    with code.when(parent.differs(indexes.no_parent)):
-        bits[at] = code.call("judge_step", store.from_(parent * words), out.from_(at * words))
+    bits[position] = 0
+    with code.when(parent.differs(id_format.no_parent)):
+        bits[position] = code.call(
+            "judge_step", store.from_(parent * words), out.from_(position * words)
+        )
 
 
 def _prefetch_states(
-    code: FunctionBuilder, words: int, indexes: StateIdFormat, places: Array, desk: Array
+    code: FunctionBuilder, words: int, id_format: StateIdFormat, search: Array, worker: Array
 ) -> None:
-    """Have the stored states fetched that will be compared with."""
-    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
-    store, hashes = places.array(SearchField.STORE), desk.array(WorkerField.HASHES)
-    with code.span(desk[WorkerField.START], desk[WorkerField.COUNT]) as at:
-        hash_ = hashes[at]
+    """Prefetch the stored states with which the successors will be compared."""
+    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    store, hashes = search.array(SearchField.STORE), worker.array(WorkerField.HASHES)
+    with code.span(worker[WorkerField.START], worker[WorkerField.COUNT]) as position:
+        hash_ = hashes[position]
         bucket = bucket_at(table, bucket_of(hash_, buckets))
-        found = match_tags(bucket, hash_, count_in(bucket))
-        # Where nothing fits, any index does: fetching one line too many is cheap.
-        slot = (found | (1 << indexes.slots - 1)).lowest()
-        index = index_in(bucket, indexes, slot)
-        store.from_(index * words).fetch()
+        matches = match_tags(bucket, hash_, count_in(bucket))
+        # If no tag matches, any slot will do: a useless prefetch is cheap.
+        slot = (matches | (1 << id_format.slots - 1)).lowest()
+        state_id = index_in(bucket, id_format, slot)
+        store.from_(state_id * words).fetch()
 
 
-def _keep_new(code: FunctionBuilder, words: int, places: Array, desk: Array) -> None:
-    table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
-    store, out = places.array(SearchField.STORE), desk.array(WorkerField.OUT)
-    hashes, bits = desk.array(WorkerField.HASHES), desk.array(WorkerField.BITS)
-    kept, count = desk.array(WorkerField.KEPT, POSITION), code.variable(0)
-    where = code.scratch(1)
-    # Behind what raises there may be more: it is open however often something has raised.
-    open_ = places[SearchField.STEPS_SEEN].inverted() | 1 << RAISED
-    with _loop_until_halted(code, places, desk) as at:
-        state = out.from_(at * words)
-        found = code.call("kernel.find", table, buckets, store, hashes[at], state, where)
-        is_kept = found.equals(NOT_FOUND)
+def _keep_new(code: FunctionBuilder, words: int, search: Array, worker: Array) -> None:
+    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    store, out = search.array(SearchField.STORE), worker.array(WorkerField.OUT)
+    hashes, bits = worker.array(WorkerField.HASHES), worker.array(WorkerField.BITS)
+    candidates, count = worker.array(WorkerField.KEPT, POSITION), code.variable(0)
+    free_bucket = code.scratch(1)
+    # A bailout may hide other bits, so it counts as new however often it has occurred.
+    unseen_bits = search[SearchField.STEPS_SEEN].inverted() | 1 << RAISED
+    with _loop_until_halted(code, search, worker) as position:
+        state = out.from_(position * words)
+        existing = code.call(
+            "kernel.find", table, buckets, store, hashes[position], state, free_bucket
+        )
+        is_candidate = existing.equals(NOT_FOUND)
         if has_function(code.module, "judge_step"):
-            is_kept = is_kept | (desk.array(WorkerField.STEP_BITS)[at] & open_).differs(0)
-        with code.when(is_kept):
-            bits[at] = code.call("judge", state)
-            kept[count.get()] = at
+            is_candidate = is_candidate | (
+                worker.array(WorkerField.STEP_BITS)[position] & unseen_bits
+            ).differs(0)
+        with code.when(is_candidate):
+            bits[position] = code.call("judge", state)
+            candidates[count.get()] = position
             count.set(count.get() + 1)
-    desk[WorkerField.KEPT_COUNT] = count.get()
+    worker[WorkerField.KEPT_COUNT] = count.get()

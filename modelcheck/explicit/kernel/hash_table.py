@@ -1,13 +1,11 @@
 """Visited set: single-writer open-addressing hash table with tagged cache-line buckets.
 
-It is an array of buckets of one line of memory, 64 bytes: a tag of 8 bits for each index, the
-number of indexes that are there, and up to 12 indexes of 32 bits or 6 of 64.  A state stands in
-the bucket that its hash points to or, where that is full, in the next that is not.  A tag that
-fits only says where to look: whether a state is there is decided by comparing it with the stored
-one, whole.
+A 64-byte bucket holds an 8-bit tag per entry, the entry count, and up to 12 state ids of 32 bits or
+6 of 64. Probing is linear over buckets. A matching tag is only a hint: membership is decided by
+comparing the full state.
 
-Entries are only ever added, and the number in a bucket is raised last: so a thread may look
-for a state while one other adds some, and will find all that were added before it began.
+Entries are never removed, and a bucket's count is incremented last. So readers may run concurrently
+with one writer, and find every state that was inserted before their lookup began.
 """
 
 from __future__ import annotations
@@ -22,126 +20,124 @@ from modelcheck.explicit.kernel.state_vector import hash_state, states_differ
 
 NOT_FOUND: Final = (1 << 64) - 1
 _COUNT: Final = 12
-"""Where a bucket has the number of its indexes: beyond the tags."""
+"""The byte offset of a bucket's entry count, after the tags."""
 
 _TAG: Final = 255
 _BATCH: Final = 64
 
 
 def bucket_of(hash_: U64, buckets: U64) -> U64:
-    """Give the number of the bucket that a hash points to."""
+    """Map a hash to a bucket index, by multiply-shift."""
     return hash_.high_product(buckets)
 
 
-def bucket_at(table: Array, number: U64) -> Array:
-    """Give the bucket with this number, as bytes."""
-    return table.from_(number * BUCKET_BYTES)
+def bucket_at(table: Array, bucket_index: U64) -> Array:
+    """Return a bucket as a byte array."""
+    return table.from_(bucket_index * BUCKET_BYTES)
 
 
 def match_tags(bucket: Array, hash_: U64, count: U64) -> U64:
-    """Give a bit per index in the bucket whose tag fits the hash."""
+    """Return a mask of the bucket's entries whose tag matches the hash."""
     code = hash_.code
-    there = (code.number(1) << count) - 1
-    return bucket.which_equal(hash_ & _TAG) & there
+    occupied = (code.number(1) << count) - 1
+    return bucket.which_equal(hash_ & _TAG) & occupied
 
 
-def index_in(bucket: Array, indexes: StateIdFormat, slot: U64) -> U64:
-    """Give an index that the bucket holds."""
-    return bucket.as_(indexes.bits)[slot + indexes.first_slot]
+def index_in(bucket: Array, id_format: StateIdFormat, slot: U64) -> U64:
+    return bucket.as_(id_format.bits)[slot + id_format.first_slot]
 
 
 def count_in(bucket: Array) -> U64:
-    """Give how many indexes the bucket holds."""
     return bucket.acquire(_COUNT)
 
 
-def insert_into_bucket(bucket: Array, indexes: StateIdFormat, hash_: U64, index: U64) -> None:
-    """Add an index to a bucket that is not full; what it names must be written already."""
+def insert_into_bucket(bucket: Array, id_format: StateIdFormat, hash_: U64, state_id: U64) -> None:
+    """Add a state id to a bucket that is not full. The state must be stored already."""
     count = bucket[_COUNT]
     bucket[count] = hash_ & _TAG
-    bucket.as_(indexes.bits)[count + indexes.first_slot] = index
+    bucket.as_(id_format.bits)[count + id_format.first_slot] = state_id
     bucket.release(_COUNT, count + 1)
 
 
-def define_find(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `find(places, table, buckets, store, hash, state, where)`.
+def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `find(table, buckets, store, hash, state, free_bucket)`.
 
-    It gives the index of the state, or `NOT_FOUND`; then `where` is the number of the bucket
-    that it belongs to.
+    It returns the state's id. Otherwise it returns `NOT_FOUND`, and stores in `free_bucket` the
+    index of the bucket in which to insert the state.
     """
 
-    def write(
+    def emit_body(
         code: FunctionBuilder,
         table: Array,
         buckets: U64,
         store: Array,
         hash_: U64,
         state: Array,
-        where: Array,
+        free_bucket: Array,
     ) -> None:
-        number = code.variable(bucket_of(hash_, buckets))
+        bucket_index = code.variable(bucket_of(hash_, buckets))
         with code.loop():
-            bucket = bucket_at(table, number.get())
+            bucket = bucket_at(table, bucket_index.get())
             count = count_in(bucket)
-            left = code.variable(match_tags(bucket, hash_, count))
+            matches = code.variable(match_tags(bucket, hash_, count))
             with code.loop() as loop:
-                loop.leave_if(left.get().equals(0))
-                index = index_in(bucket, indexes, left.get().lowest())
-                other = store.from_(index * words)
+                loop.leave_if(matches.get().equals(0))
+                state_id = index_in(bucket, id_format, matches.get().lowest())
+                other = store.from_(state_id * words)
                 with code.when(states_differ(code, words, other, state).equals(0)):
-                    code.give(index)
-                left.set(left.get() & (left.get() - 1))
-            with code.when(count.differs(indexes.slots)):
-                where[0] = number.get()
+                    code.give(state_id)
+                matches.set(matches.get() & (matches.get() - 1))
+            with code.when(count.differs(id_format.slots)):
+                free_bucket[0] = bucket_index.get()
                 code.give(NOT_FOUND)
-            number.set(_next_bucket(code, number.get(), buckets))
+            bucket_index.set(_next_bucket(code, bucket_index.get(), buckets))
 
-    define(module, "kernel.find", (8, 0, 64, 0, 64, 64), write, is_inlined=True)
+    define(module, "kernel.find", (8, 0, 64, 0, 64, 64), emit_body, is_inlined=True)
 
 
-def _next_bucket(code: FunctionBuilder, number: U64, buckets: U64) -> U64:
-    after = number + 1
+def _next_bucket(code: FunctionBuilder, bucket_index: U64, buckets: U64) -> U64:
+    after = bucket_index + 1
     return code.either(after.equals(buckets), 0, after)
 
 
-def define_rehash(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `refill(places, from, until)`: put these stored states into the table.
+def define_rehash(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `refill(search, from, until)`, which inserts stored states into the table.
 
-    Requires: they are not in it, and fit.
+    Requires: they are not in the table, and it has room for them.
     """
 
-    def write(code: FunctionBuilder, places: Array, start: U64, until: U64) -> None:
-        table = places.array(SearchField.TABLE, 8)
-        store, buckets = places.array(SearchField.STORE), places[SearchField.BUCKETS]
+    def emit_body(code: FunctionBuilder, search: Array, start: U64, until: U64) -> None:
+        table = search.array(SearchField.TABLE, 8)
+        store, buckets = search.array(SearchField.STORE), search[SearchField.BUCKETS]
         hashes = code.scratch(_BATCH)
         begin = code.variable(start)
         with code.loop() as loop:
             first = begin.get()
             loop.leave_if(first >= until)
-            left = until - first
-            count = code.either(left < _BATCH, left, _BATCH)
-            with code.span(0, count) as at:
-                hash_ = hash_state(code, words, store.from_((first + at) * words))
-                hashes[at] = hash_
+            remaining = until - first
+            count = code.either(remaining < _BATCH, remaining, _BATCH)
+            with code.span(0, count) as offset:
+                hash_ = hash_state(code, words, store.from_((first + offset) * words))
+                hashes[offset] = hash_
                 bucket_at(table, bucket_of(hash_, buckets)).fetch()
-            with code.span(0, count) as at:
-                _probe_and_insert(code, indexes, table, buckets, hashes[at], first + at)
+            with code.span(0, count) as offset:
+                _probe_and_insert(code, id_format, table, buckets, hashes[offset], first + offset)
             begin.set(first + count)
         code.give(0)
 
-    define(module, "refill", (64, 0, 0), write, is_public=True)
+    define(module, "refill", (64, 0, 0), emit_body, is_public=True)
 
 
 def _probe_and_insert(
     code: FunctionBuilder,
-    indexes: StateIdFormat,
+    id_format: StateIdFormat,
     table: Array,
     buckets: U64,
     hash_: U64,
-    index: U64,
+    state_id: U64,
 ) -> None:
-    number = code.variable(bucket_of(hash_, buckets))
+    bucket_index = code.variable(bucket_of(hash_, buckets))
     with code.loop() as loop:
-        loop.leave_if(bucket_at(table, number.get())[_COUNT] < indexes.slots)
-        number.set(_next_bucket(code, number.get(), buckets))
-    insert_into_bucket(bucket_at(table, number.get()), indexes, hash_, index)
+        loop.leave_if(bucket_at(table, bucket_index.get())[_COUNT] < id_format.slots)
+        bucket_index.set(_next_bucket(code, bucket_index.get(), buckets))
+    insert_into_bucket(bucket_at(table, bucket_index.get()), id_format, hash_, state_id)

@@ -1,7 +1,8 @@
 """Flag hidden-deadlock candidates: states with only self-loops or always-enabled actions.
 
-A clock that ticks whatever happens leaves no state without a step, and so hides deadlocks.  The
-few states that offer nothing else are noted during the search, and looked at after it.
+An always-enabled action, such as a clock tick, gives every state a successor and so masks
+deadlocks. The few states that have no other step are flagged during the search and examined after
+it.
 """
 
 from __future__ import annotations
@@ -20,50 +21,51 @@ from modelcheck.explicit.kernel.state_vector import states_differ
 def flag_deadlock_candidate(
     code: FunctionBuilder,
     words: int,
-    places: Array,
-    desk: Array,
-    here: Array,
-    state: U64,
+    search: Array,
+    worker: Array,
+    state_words: Array,
+    state_id: U64,
     start: U64,
     stop: U64,
 ) -> None:
-    """Note a state whose steps, those on the desk from `start` up to `stop`, are all at rest.
+    """Flag a state if its successors, at `start` to `stop`, are all of that kind.
 
-    `here` are its words.  What was always possible is corrected before.
+    The always-enabled mask is updated first.
     """
-    actions = desk.array(WorkerField.ACTIONS, ACTION)
-    always = places[SearchField.ALWAYS]
+    actions = worker.array(WorkerField.ACTIONS, ACTION)
+    always = search[SearchField.ALWAYS]
     with code.when(always.differs(0)):
-        _update_always_enabled(code, places, actions, here, start, stop)
-    has_finals = places[SearchField.FINAL_MASK].differs(0)
-    now, out = places[SearchField.ALWAYS], desk.array(WorkerField.OUT)
-    at = code.variable(start)
+        _update_always_enabled(code, search, actions, state_words, start, stop)
+    has_finals = search[SearchField.FINAL_MASK].differs(0)
+    always_enabled, out = search[SearchField.ALWAYS], worker.array(WorkerField.OUT)
+    cursor = code.variable(start)
     with code.loop() as loop:
-        position = at.get()
+        position = cursor.get()
         with code.when(position >= stop):
-            places.array(SearchField.RESTING, 8)[state] = 1
+            search.array(SearchField.RESTING, 8)[state_id] = 1
         loop.leave_if(position >= stop)
-        is_always = (now & _bit(code, actions[position])).differs(0)
-        is_back = (
-            states_differ(code, words, out.from_(position * words), here).equals(0) & has_finals
+        is_always = (always_enabled & _bit(code, actions[position])).differs(0)
+        is_self_loop = (
+            states_differ(code, words, out.from_(position * words), state_words).equals(0)
+            & has_finals
         )
-        loop.leave_if((is_always | is_back).number().equals(0))
-        at.set(position + 1)
+        loop.leave_if((is_always | is_self_loop).number().equals(0))
+        cursor.set(position + 1)
 
 
 def _update_always_enabled(
-    code: FunctionBuilder, places: Array, actions: Array, here: Array, start: U64, stop: U64
+    code: FunctionBuilder, search: Array, actions: Array, state_words: Array, start: U64, stop: U64
 ) -> None:
-    """Let only those actions be always possible that are so here, unless the state is final."""
-    possible = code.variable(0)
+    """Intersect the always-enabled mask with this state's enabled actions, unless it is final."""
+    enabled = code.variable(0)
     with code.span(start, stop) as position:
-        possible.set(possible.get() | _bit(code, actions[position]))
-    with code.when((places[SearchField.ALWAYS] & possible.get().inverted()).differs(0)):
-        said = code.call("judge", here)
-        is_final = (said & places[SearchField.FINAL_MASK]).differs(0)
-        is_clear = (said & 1 << RAISED).equals(0)
+        enabled.set(enabled.get() | _bit(code, actions[position]))
+    with code.when((search[SearchField.ALWAYS] & enabled.get().inverted()).differs(0)):
+        bits = code.call("judge", state_words)
+        is_final = (bits & search[SearchField.FINAL_MASK]).differs(0)
+        is_clear = (bits & 1 << RAISED).equals(0)
         with code.when((is_final & is_clear).number().equals(0)):
-            places.keep(SearchField.ALWAYS, possible.get())
+            search.keep(SearchField.ALWAYS, enabled.get())
 
 
 def _bit(code: FunctionBuilder, action: U64) -> U64:

@@ -13,42 +13,41 @@ _FINAL_MULTIPLIER: Final = 0xA0761D6478BD642F
 
 
 def copy_state(code: FunctionBuilder, words: int, source: Array, target: Array) -> None:
-    """Write the words of `source` to `target`."""
     if words <= _UNROLL_LIMIT:
         for word in range(words):
             target[word] = source[word]
         return
-    with code.span(0, words) as at:
-        target[at] = source[at]
+    with code.span(0, words) as index:
+        target[index] = source[index]
 
 
 def states_differ(code: FunctionBuilder, words: int, one: Array, other: Array) -> U64:
-    """Give a number that is 0 exactly if all words are the same."""
+    """Emit a word that is 0 exactly if the two states are equal."""
     if words <= _UNROLL_LIMIT:
         difference = one[0] ^ other[0]
         for word in range(1, words):
             difference = difference | (one[word] ^ other[word])
         return difference
-    found, at = code.variable(0), code.variable(0)
+    word_difference, index = code.variable(0), code.variable(0)
     with code.loop() as loop:
-        found.set(one[at.get()] ^ other[at.get()])
-        loop.leave_if(found.get().differs(0))
-        at.set(at.get() + 1)
-        loop.leave_if(at.get() >= words)
-    return found.get()
+        word_difference.set(one[index.get()] ^ other[index.get()])
+        loop.leave_if(word_difference.get().differs(0))
+        index.set(index.get() + 1)
+        loop.leave_if(index.get() >= words)
+    return word_difference.get()
 
 
 def hash_state(code: FunctionBuilder, words: int, state: Array) -> U64:
-    """Give 64 bits that depend on all of the state; different states may have the same.
+    """Emit a 64-bit hash of a state.
 
-    Each word is multiplied into what came before, and the product of 128 bits folded, as
-    wyhash does (Wang Yi, https://github.com/wangyi-fudan/wyhash).
+    Each word is mixed in by a folded 128-bit multiplication, as in wyhash (Wang Yi,
+    https://github.com/wangyi-fudan/wyhash).
     """
     total = code.variable(_SEED)
     if words <= _UNROLL_LIMIT:
         for word in range(words):
             total.set((total.get() ^ state[word]).product_folded(_FACTOR))
     else:
-        with code.span(0, words) as at:
-            total.set((total.get() ^ state[at]).product_folded(_FACTOR))
+        with code.span(0, words) as index:
+            total.set((total.get() ^ state[index]).product_folded(_FACTOR))
     return total.get().product_folded(_FINAL_MULTIPLIER)

@@ -161,7 +161,7 @@ class ColourRefinementEmitter(PackedAccess):
     # Signatures
 
     def mark(self, type_: Type, address: BitAddress, context: Value) -> None:
-        """Write what a value says of every element; `context` is what is around it."""
+        """Add a value's occurrences of elements to their signatures; `context` hashes its path."""
         if self._is_free(type_):
             return
         match type_:
