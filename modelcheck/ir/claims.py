@@ -26,13 +26,13 @@ class ClaimKind(Enum):
         made._value_, made.title, made.exit = word, title, exit_
         return made
 
-    ASSUME = "assume", "Assumptions on the parameters"
-    INVARIANT = "invariant", "Claims on every state", ExitCode.SAFETY
-    STEP_INVARIANT = "step_invariant", "Claims on every step", ExitCode.SAFETY
+    ASSUME = "assume", "Assumptions"
+    INVARIANT = "invariant", "Invariants", ExitCode.SAFETY
+    STEP_INVARIANT = "step_invariant", "Step invariants", ExitCode.SAFETY
     TEMPORAL = "temporal", None, ExitCode.LIVENESS
-    FINAL = "final", "Where it may end"
-    CONSTRAINT = "constraint", "Where it is explored"
-    COVER = "cover", "What must be reached"
+    FINAL = "final", "Final states"
+    CONSTRAINT = "constraint", "Constraints"
+    COVER = "cover", "Covers"
     REFINEMENT = "refinement", None, ExitCode.SAFETY
     DEADLOCK = "deadlock", None, ExitCode.DEADLOCK
     EVALUATION = "evaluation", None, ExitCode.EVALUATION

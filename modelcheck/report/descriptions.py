@@ -40,11 +40,11 @@ def claim_description(outcome: Outcome, found: PropertyResult) -> str:
     says = docstring_summary(outcome.module.evaluated_claims().get(found.name))
     match found.kind:
         case ClaimKind.DEADLOCK:
-            return "A step is always possible, but where the run may end."
+            return "Deadlock: no action is enabled."
         case ClaimKind.EVALUATION:
-            return "No step and no claim raises an error."
+            return "Evaluation error: an action or a claim fails to evaluate."
         case ClaimKind.REFINEMENT:
             abstract = outcome.module.refinement(found.name).abstract
-            return f"Every step is one of {abstract.name}, or changes nothing there."
+            return f"Every step maps to a step of {abstract.name} or to a stuttering step."
         case _:
             return says or found.name

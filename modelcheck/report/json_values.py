@@ -177,7 +177,7 @@ def _record(json: object, type_: RecordType, place: str) -> Value:
     expected = [name for name, _ in type_.fields]
     for name in json:
         if name not in (*expected, "is"):
-            message = f"{place} has a field {name!r}, which {type_.name} has not"
+            message = f"{place} has a field {name!r}, which {type_.name} does not have"
             raise DecodeError(message)
     for name in expected:
         if name not in json:
@@ -199,7 +199,7 @@ def _decode_union(json: object, options: Iterable[Type], type_: Type, place: str
         return found[0]
     if found:
         said = describe_json(json)
-        message = f"{place} is {said}, which may be any of several in {show_type(type_)}"
+        message = f"{place} is {said}, which matches several members of {show_type(type_)}"
         raise DecodeError(message)
     raise _decode_error(json, type_, place)
 
@@ -254,7 +254,7 @@ def _named_key(name: str, key: Type, place: str) -> Value:
 def _count(json: object, place: str) -> int:
     if isinstance(json, int) and not isinstance(json, bool):
         return json
-    message = f"{place} is {describe_json(json)}, which is not a number of copies"
+    message = f"{place} is {describe_json(json)}, which is not a count"
     raise DecodeError(message)
 
 

@@ -70,38 +70,38 @@ def length_text(outcome: Outcome, trace: Trace) -> str:
         return "an initial state"
     steps = steps_text(trace.depth)
     random = outcome.result.method is Method.SIMULATION
-    return f"{steps}, at random" if random else f"{steps}, the shortest"
+    return f"{steps} (random trace)" if random else f"{steps} (shortest trace)"
 
 
 def inconclusive_reason_text(reason: Reason) -> str:
     """Say why nothing is known."""
     match reason:
         case Reason.TIME:
-            return "the time limit came first"
+            return "time limit reached"
         case Reason.STATES:
-            return "the limit on states came first"
+            return "state limit reached"
         case Reason.DEPTH:
-            return "the limit on depth came first"
+            return "depth limit reached"
         case Reason.MEMORY:
-            return "the limit on memory came first"
+            return "memory limit reached"
         case Reason.INTERRUPTED:
             return "interrupted"
         case Reason.CONSTRAINT:
             return "states outside the constraint were not explored"
         case Reason.SIMULATION:
-            return "random runs prove nothing"
+            return "simulation is not exhaustive"
         case Reason.ASSUMPTION:
             return "an assumption is false"
         case Reason.STOPPED:
             return "stopped at the first violation"
         case Reason.EVALUATION:
-            return "raises in some state, see `evaluation`"
+            return "raises an exception in some state (see `evaluation`)"
         case Reason.UNKNOWN:
-            return "z3 cannot tell"
+            return "z3 returned unknown"
         case Reason.INDUCTION:
-            return "it is not inductive"
+            return "not inductive"
         case Reason.BEYOND:
-            return "no formula is made of it"
+            return "cannot be encoded in SMT"
         case _:
             assert_never(reason)
 
@@ -115,7 +115,7 @@ def debug_command_lines(outcome: Outcome, name: str, step: int) -> list[str]:
     """Give the call that opens this very run, as a shell takes it, and what comes before it."""
     place = f"--property {name} --step {step}"
     if not _is_reproducible(outcome):
-        saved = "once the run is saved, with `--report json -o run.json`:"
+        saved = "save the trace with `--report json -o run.json`, then run:"
         return [saved, f"mc debug {shell_quote(outcome.spec)} --trace run.json {place}"]
     return [f"mc debug {_call(outcome)} {place}"]
 
@@ -124,9 +124,9 @@ def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
     """Say how to see the runs to the covers `names`, of which there is one at least."""
     first, *others = names
     if not _is_reproducible(outcome):
-        return [f"`--property {first}` makes this call show the run to that cover"]
+        return [f"add `--property {first}` to see that cover's trace"]
     call = f"mc check {_call(outcome)} --property {first}"
-    return [call, "or with the name of another cover"] if others else [call]
+    return [call, "(pass another cover's name to see its trace)"] if others else [call]
 
 
 def _is_reproducible(outcome: Outcome) -> bool:

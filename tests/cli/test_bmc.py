@@ -66,7 +66,7 @@ def test_the_time_is_kept_while_formulas_are_made(
     capsys.readouterr()
     assert run(["bmc", *WIDE, "--time", "2"]) == 20
     printed = capsys.readouterr()
-    assert "none was looked at to its end; the time limit came first" in printed.out
+    assert "no depth was fully checked; time limit reached" in printed.out
     assert not printed.err
 
 
@@ -80,7 +80,7 @@ def test_the_memory_is_kept(most: str) -> None:
         text=True,
     )
     assert found.returncode == 20
-    assert "the limit on memory came first" in found.stdout
+    assert "memory limit reached" in found.stdout
     assert not found.stderr
 
 
@@ -115,7 +115,7 @@ def test_where_an_initial_state_breaks_a_claim_no_length_was_looked_at_to_its_en
     path.write_text(FULL_AT_ONCE, encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.SAFETY
     printed = capsys.readouterr().out
-    assert "none was looked at to its end; stopped at the first violation" in printed
+    assert "no depth was fully checked; stopped at the first violation" in printed
 
 
 def test_ctrl_c_ends_with_what_was_found_so_far() -> None:
@@ -129,7 +129,7 @@ def test_ctrl_c_ends_with_what_was_found_so_far() -> None:
     )
     child.expect(r"runs of \d+ steps, \d+ s")
     child.kill(signal.SIGINT)
-    child.expect(r"all of up to \d+ steps; interrupted")
+    child.expect(r"all traces of up to \d+ steps; interrupted")
     child.expect(pexpect.EOF)
     child.close()
     assert child.exitstatus == 20
@@ -169,7 +169,7 @@ def test_runs_are_looked_for_that_end_too_soon(
     path = tmp_path / "lamp.py"
     path.write_text(ENDLESS, encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.LIVENESS
-    assert "fair       the run stops here; no action is fair\n" in capsys.readouterr().out
+    assert "fair       stuttering: no action has a fairness condition\n" in capsys.readouterr().out
     path.write_text(ENDLESS.replace("@action", '@action(fair="weak")'), encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.HOLDS  # no run is longer than one step
     path.write_text(

@@ -257,7 +257,7 @@ def test_the_step_that_closes_a_lasso_is_checked(form: str, capsys) -> None:
     assert replay("Looping", LASSOS[form]) == 0
     printed = capsys.readouterr().out
     assert "3 steps of Looping" in printed
-    assert "all is as after step 1" in printed
+    assert "loops back to the state after step 1" in printed
 
 
 @pytest.mark.parametrize(

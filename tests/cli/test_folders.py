@@ -29,15 +29,15 @@ def table(capsys: pytest.CaptureFixture[str]) -> str:
 def test_specs_stand_under_their_files(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["check", "house", "--variant", "all"]) == 0
     assert table(capsys) == (
-        "  spec    declared to break  found    states\n"
+        "  spec    should violate  found    states\n"
         "house/room.py\n"
-        "  Room    nothing            nothing       2  as declared\n"
-        "  Bright  one_lamp           after 2       3  as declared\n"
+        "  Room    nothing         nothing       2  as declared\n"
+        "  Bright  one_lamp        after 2       3  as declared\n"
         "house/shed.py\n"
-        "  Room    nothing            nothing       2  as declared\n"
-        "  Dim     one_lamp           after 2       3  as declared\n"
+        "  Room    nothing         nothing       2  as declared\n"
+        "  Dim     one_lamp        after 2       3  as declared\n"
         "\n"
-        "2 specs and 2 twins: all as declared\n"
+        "2 specs and 2 variants: all as declared\n"
     )
 
 
@@ -48,17 +48,17 @@ def test_what_is_not_as_declared_is_said_below(capsys: pytest.CaptureFixture[str
     Path("house/attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
     assert run(["check", "house", "--variant", "all"]) == 150
     assert table(capsys) == (
-        "  spec    declared to break  found       states\n"
+        "  spec    should violate  found         states\n"
         "house/room.py\n"
-        "  Room    nothing            nothing          2  as declared\n"
-        "  Bright  one_lamp           after 2          3  as declared\n"
+        "  Room    nothing         nothing            2  as declared\n"
+        "  Bright  one_lamp        after 2            3  as declared\n"
         "house/shed.py\n"
-        "  Room    nothing            nothing          2  as declared\n"
-        "  Bright  one_lamp           not broken       2  not as declared\n"
+        "  Room    nothing         nothing            2  as declared\n"
+        "  Bright  one_lamp        not violated       2  not as declared\n"
         "Bright does not break one_lamp\n"
         "house/attic.py was rejected, see above\n"
         "\n"
-        "3 specs and 2 twins: 2 not as declared\n"
+        "3 specs and 2 variants: 2 not as declared\n"
     )
 
 
@@ -69,16 +69,16 @@ def test_a_twin_that_is_rejected_spoils_no_other_one(capsys: pytest.CaptureFixtu
     Path("house/shed.py").write_text(before + wrong + mark + after, encoding="utf-8")
     assert run(["check", "house", "--variant", "all"]) == 2
     assert table(capsys) == (
-        "  spec    declared to break  found    states\n"
+        "  spec    should violate  found    states\n"
         "house/room.py\n"
-        "  Room    nothing            nothing       2  as declared\n"
-        "  Bright  one_lamp           after 2       3  as declared\n"
+        "  Room    nothing         nothing       2  as declared\n"
+        "  Bright  one_lamp        after 2       3  as declared\n"
         "house/shed.py\n"
-        "  Room    nothing            nothing       2  as declared\n"
-        "  Bright  one_lamp           after 2       3  as declared\n"
+        "  Room    nothing         nothing       2  as declared\n"
+        "  Bright  one_lamp        after 2       3  as declared\n"
         "house/shed.py::Chairs was rejected, see above\n"
         "\n"
-        "2 specs and 3 twins: 1 not as declared\n"
+        "2 specs and 3 variants: 1 not as declared\n"
     )
 
 
@@ -89,8 +89,8 @@ def test_a_claim_that_is_broken_undeclared_has_a_row(capsys: pytest.CaptureFixtu
     assert run(["check", "house/shed.py", "--variant", "all"]) == 14
     out = capsys.readouterr().out
     assert (
-        "Bright  one_lamp           after 2            3  not as declared\n"
-        "                           dark after 2\n"
+        "Bright  one_lamp        after 2            3  not as declared\n"
+        "                        dark after 2\n"
         "Bright breaks dark, undeclared\n"
     ) in out
 

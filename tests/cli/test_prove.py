@@ -36,7 +36,7 @@ def test_what_is_proved_is_told_with_its_lemmas(capsys: pytest.CaptureFixture[st
     assert code == ExitCode.HOLDS
     first, second, *rest = out.splitlines()
     assert first.split()[:2] == ["proved", "tc_consistent"]
-    assert second == "proved     evaluation: no step raises or leaves a bound"
+    assert second == "proved     evaluation: no exceptions or out-of-bounds values"
     assert rest[0].split()[:2] == ["lemmas", "told_what_is_decided,"]
     assert all(len(line) <= 80 for line in out.splitlines())
 
@@ -47,7 +47,7 @@ def test_what_a_proof_for_every_size_needs_is_told(capsys: pytest.CaptureFixture
     assert code == ExitCode.HOLDS
     assert "  needs    2 * F < N: with 2 * F <= N, N = " in out
     assert "  unused   N >= 1, F >= 0\n" in out
-    assert "model      every N of which the assumptions are true\n" in out
+    assert "model      every N, subject to the assumptions\n" in out
 
 
 def test_the_json_says_how_each_claim_was_proved(capsys: pytest.CaptureFixture[str]) -> None:
@@ -76,7 +76,7 @@ def test_a_claim_that_is_not_inductive_is_inconclusive_with_the_step_in_the_way(
     code, out, _ = printed(capsys, *words)
     assert code == ExitCode.INCONCLUSIVE
     assert "not inductive  " in out
-    assert "no run reaches the state before" in " ".join(out.split())
+    assert "the pre-state is unreachable" in " ".join(out.split())
     assert "start" not in out
     code, out, _ = printed(capsys, *words, "--json")
     obstacles = [
@@ -168,7 +168,7 @@ def test_without_z3_the_call_is_refused(tmp_path: Path) -> None:
 def test_when_the_time_is_up_the_rest_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, "specs/isis.py", "--time", "0.3")
     assert code == ExitCode.INCONCLUSIVE
-    assert "the time limit came first" in out
+    assert "time limit reached" in out
     assert not re.search("^proved", out, re.MULTILINE)
 
 
@@ -206,7 +206,7 @@ def test_a_claim_about_whole_runs_is_told_to_be_unproved(
     path = tmp_path / "lamp.py"
     path.write_text(ENDLESS, encoding="utf-8")
     _, out, _ = printed(capsys, str(path))
-    assert "unproved   lit: induction proves nothing about whole runs; `mc check` looks\n" in out
+    assert "unproved   lit: `mc prove` does not support liveness claims; use `mc check`\n" in out
     assert "no claims" not in out
 
 
@@ -214,9 +214,9 @@ def test_what_a_proof_leaves_to_mc_check_is_told_in_every_report(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py")
-    said = "counted: `mc check` compares the steps with those of SrikanthTouegCounters"
+    said = "counted: use `mc check` to check the refinement of SrikanthTouegCounters"
     assert said in " ".join(out.split())
     _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py", "--json")
     assert json.loads(out)["not_proved"] == ["correctness", "relay", "counted"]
     _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py", "--report", "markdown")
-    assert out.endswith("; `mc check` looks at `correctness`, `relay`, `counted`\n")
+    assert out.endswith("; use `mc check` for `correctness`, `relay`, `counted`\n")

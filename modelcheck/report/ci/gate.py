@@ -68,7 +68,7 @@ def _suite(root: ET.Element, file: str, rows: list[GateRow], not_run: list[Skipp
         case = ET.SubElement(
             suite, "testcase", classname=escape_controls(file), name=name, time="0.000"
         )
-        ET.SubElement(case, "skipped", message="a slow model: `mc gate --all` runs it")
+        ET.SubElement(case, "skipped", message="slow model: use `mc gate --all` to run it")
 
 
 def _is_failure(row: GateRow) -> bool:

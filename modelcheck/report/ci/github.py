@@ -53,7 +53,7 @@ def join_annotations(lines: Iterable[str]) -> str:
             others.append(each)
     for kind, each in found.items():
         if len(each) > _MAX_ANNOTATIONS:
-            rest = f"{len(each) - _MAX_ANNOTATIONS} more {kind}s are in the summary of the job"
+            rest = f"{len(each) - _MAX_ANNOTATIONS} more {kind}s are in the job summary"
             others.append(notice(rest))
     return "\n".join(
         [

@@ -46,13 +46,13 @@ def markdown_section(outcome: Outcome, text: str) -> str:
     name, verdict = code_span(outcome.spec), outcome.verdict.value
     if outcome.declared is not None and not outcome.exit_code:
         broken = ", ".join(map(code_span, outcome.declared.breaks))
-        return f"{_PASSED_PREFIX}{name}: breaks {broken}, as declared"
+        return f"{_PASSED_PREFIX}{name}: violates {broken}, as declared"
     if not outcome.exit_code:
         result = outcome.result
         counted = f"{result.figures.distinct:,} states"
         how = counted if result.method.counts_states else result.method.value
         if outcome.not_proved:
-            how += f"; `mc check` looks at {', '.join(map(code_span, outcome.not_proved))}"
+            how += f"; use `mc check` for {', '.join(map(code_span, outcome.not_proved))}"
         untested = "".join(f"\n  - {_message(each)}" for each in collect_problems(outcome))
         return f"{_PASSED_PREFIX}{name}: {verdict}, {how}{untested}"
     lines = [f"### {name}: {'not as declared' if outcome.declared else verdict}", ""]
@@ -62,7 +62,7 @@ def markdown_section(outcome: Outcome, text: str) -> str:
         drawn = mermaid(run)
         if len(drawn) <= _MAX_DIAGRAM_LENGTH:
             lines += ["", "```mermaid", drawn, "```"]
-    return "\n".join([*lines, "", *_details_block("The whole report", text)])
+    return "\n".join([*lines, "", *_details_block("Full report", text)])
 
 
 def markdown_error_section(spec: str, text: str) -> str:

@@ -80,7 +80,7 @@ def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
     if not outcome.exit_code:
         return () if outcome.declared is not None else tuple(_untested(outcome))
     if outcome.declared is not None:
-        message = f"the twin is not as declared: {outcome.reason}"
+        message = f"the variant is not as declared: {outcome.reason}"
         others = (each for each in _claims(outcome) if each.name in outcome.declared.undeclared)
         run = next((each.run for each in others), ())
         return (Problem(outcome.spec, "variant", module.name, message, module.span, run),)
@@ -88,7 +88,7 @@ def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
     if not found:
         why = next((each for each in Reason if each.value == outcome.reason), None)
         said = outcome.reason or "" if why is None else inconclusive_reason_text(why)
-        message = f"nothing is known for sure of {module.name}: {said}"
+        message = f"{module.name} is not verified: {said}"
         code = "inconclusive" if outcome.result.stopped else "refinement"
         found = [Problem(outcome.spec, code, module.name, message, module.span, is_open=True)]
     return tuple(found)
@@ -106,9 +106,11 @@ def _claims(outcome: Outcome) -> Iterator[Problem]:
         match each.verdict:
             case Violated(trace, binding, message, loop=loop):
                 start = None if loop is None else loop.start
-                length = steps_text(trace.depth) if start is None else "a run without end"
+                length = (
+                    f"after {steps_text(trace.depth)}" if start is None else "by an infinite trace"
+                )
                 given = ", ".join(f"{name} = {format_value(value)}" for name, value in binding)
-                said = [f"`{violation_title(each)}` is violated after {length}"]
+                said = [f"`{violation_title(each)}` is violated {length}"]
                 said += [f"with {given}"] if given else []
                 claimed = message or claim_description(outcome, each)
                 yield Problem(
@@ -158,8 +160,8 @@ def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
         text = f"{number}. {format_step(module, step)}: {'; '.join(said) or 'nothing changes'}"
         stops.append(FlowStep(_action(module, step.action), text))
     if loop is not None:
-        last = f"steps {loop + 1} to {trace.depth} are taken for ever"
-        ended = "the run ends here"
+        last = f"steps {loop + 1} to {trace.depth} repeat forever"
+        ended = "the last state stutters forever"
         stops.append(FlowStep(stops[-1].span, last if loop < trace.depth else ended))
     return tuple(stops)
 

@@ -37,16 +37,16 @@ _MAX_GZIP_BYTES: Final = 9_500_000
 _EMBEDDED_LINK: Final = re.compile(r"\[([^\[\]]*)\](?=\()")
 
 _RULES: Final[Mapping[str, str]] = {
-    "invariant": "A claim on every state is violated.",
-    "step_invariant": "A claim on every step is violated.",
-    "temporal": "A claim about whole runs is violated.",
-    "refinement": "A step is none of the refined spec, or an action of that is never taken.",
-    "deadlock": "No step is possible where one must be.",
-    "evaluation": "A step or a claim raises an error.",
-    "cover": "What must be reached is not reached.",
-    "variant": "A broken twin does not break what it declares.",
-    "untested": "A claim says nothing here: no state puts it to the test.",
-    "inconclusive": "The check did not come to its end.",
+    "invariant": "An invariant is violated.",
+    "step_invariant": "A step invariant is violated.",
+    "temporal": "A temporal property is violated.",
+    "refinement": "A step matches no abstract action, or an abstract action is never taken.",
+    "deadlock": "Deadlock: no action is enabled in a non-final state.",
+    "evaluation": "An action or a claim raises an error.",
+    "cover": "A cover is unreachable.",
+    "variant": "A variant does not violate exactly the claims it declares.",
+    "untested": "A claim holds vacuously: no reachable state exercises it.",
+    "inconclusive": "The check did not finish.",
 }
 """What each kind of problem is; those with a code have their own pages."""
 

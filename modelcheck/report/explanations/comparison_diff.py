@@ -120,9 +120,9 @@ def _differences(left: Value, right: Value) -> Iterator[str]:
 
 def _only_in(left: Sequence[Value], right: Sequence[Value]) -> Iterator[str]:
     if left:
-        yield f"only the first has {_listed(left)}"
+        yield f"only on the left: {_listed(left)}"
     if right:
-        yield f"only the second has {_listed(right)}"
+        yield f"only on the right: {_listed(right)}"
 
 
 def _listed(values: Sequence[Value]) -> str:

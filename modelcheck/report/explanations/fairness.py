@@ -22,10 +22,14 @@ def lasso_length_text(trace: Trace, start: int) -> str:
     """Say how long a run is, and which of its steps are taken again and again."""
     steps = "1 step" if trace.depth == 1 else f"{trace.depth} steps"
     if start == trace.depth:
-        return f"{steps}, and then no more" if trace.depth else "an initial state, and no step"
+        return (
+            f"{steps}, then stutters forever"
+            if trace.depth
+            else "an initial state that stutters forever"
+        )
     if start + 1 == trace.depth:
-        return f"{steps}, of which the last is taken for ever"
-    return f"{steps}, of which {start + 1} to {trace.depth} are taken for ever"
+        return f"{steps}; the last step repeats forever"
+    return f"{steps}; steps {start + 1} to {trace.depth} repeat forever"
 
 
 def fairness_lines(module: Module, loop: LassoLoop, trace: Trace) -> Iterator[str]:
@@ -35,9 +39,9 @@ def fairness_lines(module: Module, loop: LassoLoop, trace: Trace) -> Iterator[st
     if loop.start == trace.depth:
         is_any = bool(module.fair) or any(each.fair for each in module.actions)
         yield (
-            "the run stops here; no fair step is possible"
+            "stuttering: no fair action is enabled in the last state"
             if is_any
-            else ("the run stops here; no action is fair")
+            else ("stuttering: no action has a fairness condition")
         )
 
 
@@ -45,15 +49,15 @@ def required_fairness_lines(name: str, holds: Holds | Inconclusive) -> Iterator[
     """Say which fairness a claim needs, each with what would be taken for ever without it."""
     for each in holds.needs:
         yield (
-            f"{name} needs {each.name} to be {each.kind}ly "
-            f"fair: else {_loop_actions_text(each.broken)}"
+            f"{name} needs {each.kind} fairness of {each.name}; "
+            f"otherwise {_loop_actions_text(each.broken)}"
         )
 
 
 def missing_fairness_text(loop: LassoLoop) -> str:
     """Say by which fairness a broken claim would hold."""
     if loop.is_lost:
-        return "no fairness of actions would help"
+        return "no fairness condition on actions would make the claim hold"
     wanted = " and ".join(f"{name} were {kind}ly fair" for name, kind in loop.missing)
     if loop.is_missing_vacuous:
         return f"if {wanted}, no fair behaviour within the constraints would test it"
@@ -65,11 +69,11 @@ def _loop_actions_text(broken: Violated) -> str:
     steps = broken.trace.steps[(broken.loop or LassoLoop(0)).start + 1 :]
     names = [*dict.fromkeys(each.action for each in steps if each.action is not None)]
     if not names:
-        return "a run may stop"
+        return "the system may stutter forever"
     shown = ", ".join(names[:_MAX_ACTIONS_SHOWN]) + (
         ", ..." if len(names) > _MAX_ACTIONS_SHOWN else ""
     )
-    return f"{shown} for ever"
+    return f"{shown} may repeat forever"
 
 
 def _steps(steps: FairnessWitness) -> str:
@@ -81,7 +85,7 @@ def _why(steps: FairnessWitness) -> str:
     if steps.taken is not None:
         return f"taken in step {steps.taken}"
     return (
-        f"not possible after step {steps.impossible}"
+        f"disabled after step {steps.impossible}"
         if steps.impossible
-        else ("not possible at the start")
+        else ("disabled in the initial state")
     )

@@ -58,7 +58,7 @@ def explain_false_guard(
         execute(function.body, start)
     except ActionDisabled as disabled:
         if disabled.moment is None:
-            return ["there is nothing to choose from in `oneof`"]
+            return ["`oneof` has no options to choose from"]
         guard, env = disabled.moment
     except EvaluationError:
         return []

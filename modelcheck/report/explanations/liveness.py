@@ -74,7 +74,7 @@ class _LassoExplainer:
             case Always(of=of):
                 yield from self.why_false(of, self._first_false(of, at))
             case Eventually(of=Always(of=Proposition() as of)):
-                yield "this is false again and again:"
+                yield "this is false infinitely often:"
                 yield from self._text(of)
             case Eventually(of=of):
                 yield f"{self._since(at)}this is never true:"
@@ -90,7 +90,7 @@ class _LassoExplainer:
                 yield from self.why_false(part, at)
             case Disjunction(of=parts):
                 if not parts:
-                    yield "there is nothing that could be true"
+                    yield "the disjunction is empty"
                 for number, each in enumerate(parts):
                     inner = self.why_false(each, at)
                     yield f"{'and ' if number else ''}{next(inner)}"
@@ -107,7 +107,7 @@ class _LassoExplainer:
         return next(each for each in later if self._is_false(formula, each))
 
     def _when(self, at: int) -> str:
-        return f"after step {self._step(at)} " if at else "at the start "
+        return f"after step {self._step(at)} " if at else "initially "
 
     def _since(self, at: int) -> str:
         return f"from step {self._step(at)} on, " if at else ""
@@ -128,7 +128,7 @@ class _LassoExplainer:
                 given = ", ".join(f"{name} = {format_value(each)}" for name, each in others)
                 yield f"  {text}{f', with {given}' if given else ''}"
             case Always(of=of) | Eventually(of=of):
-                word = "always:" if isinstance(formula, Always) else "at some moment:"
+                word = "always:" if isinstance(formula, Always) else "eventually:"
                 yield f"  {word}"
                 yield from (f"  {line}" for line in self._text(of))
             case Implies(first=first, then=then):

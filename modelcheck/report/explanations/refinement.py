@@ -4,7 +4,7 @@ seen as Counters, the step leads
   from  echoed = {ZERO: 0, ONE: 2}
         ready = {ZERO: 0, ONE: 0}
   by    ready[ONE]: 0 -> 1
-and no action of Counters does that:
+and no action of Counters matches it:
   echo       echoed[ONE]: 2 -> 3
   get_ready  disabled
 """
@@ -33,18 +33,18 @@ def explain_refinement_failure(
     names = [each.name for each in abstract.fields]
     after, before = unmatched.after, unmatched.before
     if before is None:
-        lead = [f"seen as {abstract.name}, the run begins with"]
+        lead = [f"mapped to {abstract.name}, the initial state is"]
         lead += _row("", 0, _format_state(names, after), width)
-        instead = f"and {abstract.name} begins otherwise:"
+        instead = f"which is not an initial state of {abstract.name}:"
         ways = [
             (name, [", ".join(_format_state(names, each)) for each in states])
             for name, states in unmatched.ways
         ]
     else:
-        lead = [f"seen as {abstract.name}, the step leads"]
+        lead = [f"mapped to {abstract.name}, the step goes"]
         lead += _row("from", 4, _format_state(names, before), width)
         lead += _row("by", 4, _changes(names, before, after), width)
-        instead = f"and no action of {abstract.name} does that:"
+        instead = f"and no action of {abstract.name} matches it:"
         ways = [
             (name, [", ".join(_changes(names, before, each)) for each in states])
             for name, states in unmatched.ways

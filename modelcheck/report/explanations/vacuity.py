@@ -55,8 +55,8 @@ def vacuity_trace(found: Untested) -> Trace | None:
 def cut_text(trace: Trace) -> str:
     """Describe a trace that follows a fair schedule until it leaves the constraints."""
     if not trace.depth:
-        return "an initial state outside of the constraints"
-    return f"{steps_text(trace.depth)}, of which the last leaves the constraints"
+        return "an initial state outside the constraints"
+    return f"{steps_text(trace.depth)}; the last step leaves the constraints"
 
 
 def vacuity_line(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
@@ -68,7 +68,7 @@ def vacuity_line(found: Untested, module: Module, sources: Mapping[str, SourceFi
 
 def untested_message(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
     """Return `vacuity_line` with a lead-in, for reports that have no label column."""
-    lead = "vacuous liveness" if found.is_vacuous_liveness else "no state puts this to the test"
+    lead = "vacuous liveness" if found.is_vacuous_liveness else "vacuous claim"
     return f"{lead}: {vacuity_line(found, module, sources)}"
 
 

@@ -154,9 +154,10 @@ def _explain_claim_error(module: Module, writer: _Writer, violated: Violated) ->
 def _explain_deadlock(module: Module, writer: _Writer, trace: Trace) -> list[str]:
     last = trace.steps[-1].state
     finals = module.of_kind(ClaimKind.FINAL)
+    text = "deadlock: no action is enabled in the last state"
     if not finals or last is None:
-        return ["no action is possible after the last step, and no @final expects that"]
-    lines = ["no action is possible after the last step, and it is not a final state:"]
+        return _wrapped(f"{text} (use @final to allow termination)", writer.width)
+    lines = _wrapped(f"{text}, and it is not final:", writer.width)
     for claim in finals:
         lines += [f"  {line}" for line in _explained(module, writer, claim, last)]
     return lines
@@ -265,13 +266,13 @@ class _Writer:
     def _elements(self, found: Elements, lead: str, indent: int) -> list[Line]:
         clause = truncate(self._written(found.expr), self.clause)
         if not found.shown:
-            return [Line(indent, f"{lead}there is nothing in:"), Line(indent + 2, clause)]
+            return [Line(indent, f"{lead}this has no elements:"), Line(indent + 2, clause)]
         heading = f"{lead}this is {_truth(found.held)}, element by element:"
         lines = [Line(indent, heading), Line(indent + 2, clause)]
         for element in found.shown:
             lines += self._element(element, found.held, indent + 2)
         if found.more:
-            lines.append(Line(indent + 2, f"and so for {found.more} more"))
+            lines.append(Line(indent + 2, f"likewise for {found.more} more"))
         return lines
 
     def _element(self, element: Element, held: bool, indent: int) -> list[Line]:

@@ -75,7 +75,7 @@ def violation_headline(module: Module, found: PropertyResult, violated: Violated
         old = dict(zip(kept, violated.trace.steps[-2].state or (), strict=True))
         ways = [
             (
-                "With the last step, ",
+                "In the last step, ",
                 lambda each, now: change_phrases(each, old[each.name], now, names),
             )
         ]
@@ -89,7 +89,7 @@ def violation_headline(module: Module, found: PropertyResult, violated: Violated
 
 def _lead(violated: Violated) -> str:
     repeats = violated.loop is not None and violated.loop.start < violated.trace.depth
-    return "For ever, " if repeats else "In the end, "
+    return "Throughout the loop, " if repeats else "In the end, "
 
 
 def _final_values(module: Module, violated: Violated) -> dict[str, tuple[Field, Value]]:

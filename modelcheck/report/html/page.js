@@ -93,7 +93,7 @@ function truths(run, i) {
     head.scope = "row";
     body.append(make("tr", "", head, make("td", held[i] === false && !isCondition ? "false" : "", here), marks));
   }
-  return [make("h3", "", "claims after this step, and along the run"), make("table", "truths", body)];
+  return [make("h3", "", "claims after this step and along the trace"), make("table", "truths", body)];
 }
 
 const shown = [];
@@ -114,7 +114,7 @@ for (const story of document.querySelectorAll(".body")) {
     i = Math.max(0, Math.min(last, i));
     const step = run.steps[i], isBroken = run.broken.includes(i) && !loops;
     slider.value = i;
-    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.who} ${step.action} ${step.given}${isBroken ? "; the claim is broken" : ""}`);
+    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.who} ${step.action} ${step.given}${isBroken ? "; the claim is violated" : ""}`);
     const heading = bar.querySelector("h2");
     heading.ariaLive = document.activeElement === slider ? "off" : "polite";  // the slider speaks for itself
     heading.replaceChildren(`Step ${i}: ${step.who ? step.who + " " : ""}${step.action} `, make("code", "", step.given));
@@ -133,11 +133,11 @@ for (const story of document.querySelectorAll(".body")) {
     side.replaceChildren(
       make("p", "says", step.says),
       ...(step.error ? [make("p", "false", step.error)] : []),
-      make("h3", "", i ? "the state, and what this step changed" : "the state"),
+      make("h3", "", i ? "state and changes" : "initial state"),
       ...tables(run, states[Math.max(0, i - 1)], states[i]),
-      ...(never.length ? [make("p", "never", "empty all along: " + never.join(", "))] : []),
+      ...(never.length ? [make("p", "never", "always empty: " + never.join(", "))] : []),
       ...truths(run, i),
-      ...(step.ran.length ? [make("h3", "", "the lines that ran"), ...source(run, step)] : []));
+      ...(step.ran.length ? [make("h3", "", "executed lines"), ...source(run, step)] : []));
     if (link) story.querySelector("li.on").scrollIntoView({block: "nearest"});
     if (link) history.replaceState(null, "", `#${encodeURIComponent(name)}/${i}`);
   };

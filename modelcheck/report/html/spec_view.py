@@ -108,7 +108,9 @@ def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
             case Holds(fair=fair, within=within):
                 names = ", ".join(name for name, _ in fair)
                 word = f"holds within {' and '.join(within)}" if within else "holds"
-                yield VerdictView(word, each.name, says, f"by fairness of {names}" if names else "")
+                yield VerdictView(
+                    word, each.name, says, f"under fairness of {names}" if names else ""
+                )
             case Inconclusive(reason):
                 yield VerdictView("inconclusive", each.name, says, inconclusive_reason_text(reason))
             case Violated():

@@ -50,7 +50,7 @@ def difference_phrases(field: Field, value: Value, names: Sequence[Atom]) -> Ite
             if not more:
                 one, other, more, less = other, one, less, more
             yield Phrase(one, f"has {', '.join(more)} in `{field.name}`")
-            yield Phrase(other, f"has {', '.join(less)}" if less else "has not")
+            yield Phrase(other, f"has {', '.join(less)}" if less else "does not")
         case bool(), bool() if isinstance(value, frozenset):
             yield Phrase(one, _membership(field, is_in=first))
             yield Phrase(other, "is" if second else "is not")
@@ -104,7 +104,7 @@ def _in_order(
     """Say at which place two lists differ first; the one that has something there comes first."""
     pairs = enumerate(zip_longest(one[1], other[1]))
     number, (first, second) = next(each for each in pairs if each[1][0] != each[1][1])
-    place = _PLACES[number] if number < len(_PLACES) else f"at place {number + 1}"
+    place = _PLACES[number] if number < len(_PLACES) else f"at position {number + 1}"
     who, what, lesser, left = one[0], first, other[0], second
     if first is None:
         who, what, lesser, left = lesser, left, who, what

@@ -57,7 +57,7 @@ def _square(cell: Cell) -> GridCell:
             pass
         case CellVerdict.VIOLATED:
             lines = [
-                f"{name}, {'for ever' if steps is None else f'{steps} steps'}"
+                f"{name}, {'forever' if steps is None else f'{steps} steps'}"
                 for name, steps in cell.violated
             ] + lines
         case CellVerdict.INCONCLUSIVE | CellVerdict.REFUSED:

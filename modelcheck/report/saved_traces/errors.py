@@ -8,12 +8,12 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class InvalidJson(Diagnostic):
-    """A saved report is not JSON, or was cut off."""
+    """A saved report is not valid JSON, or is truncated."""
 
     code: ClassVar[str] = "MC330"
-    says: ClassVar[str] = "`{path}` is not JSON, or was cut off: {why}"
+    says: ClassVar[str] = "`{path}` is not valid JSON, or is truncated: {why}"
     advises: ClassVar[str] = (
-        "name a complete file that `mc check SPEC --report json -o FILE` wrote; "
+        "pass a complete file written by `mc check SPEC --report json -o FILE`; "
         "`mc replay` also reads TLC and ITF traces"
     )
 
@@ -22,21 +22,21 @@ class InvalidJson(Diagnostic):
 
 
 class NotAReport(Diagnostic):
-    """A file is JSON, but no report."""
+    """A JSON file is not a report."""
 
     code: ClassVar[str] = "MC331"
     says: ClassVar[str] = "`{path}` is not a report of `mc check`: {why}"
-    advises: ClassVar[str] = "name a file that `mc check SPEC --report json -o FILE` wrote"
+    advises: ClassVar[str] = "pass a file written by `mc check SPEC --report json -o FILE`"
 
     path: str
     why: str
 
 
 class SchemaMismatch(Diagnostic):
-    """A report has the form of another version."""
+    """A report has an unsupported schema version."""
 
     code: ClassVar[str] = "MC332"
-    says: ClassVar[str] = "`{path}` has the schema {found!r}, and this version reads {known!r}"
+    says: ClassVar[str] = "`{path}` has schema {found!r}, but this version reads {known!r}"
     advises: ClassVar[str] = "save a new report with this version, to another file"
 
     path: str
@@ -45,11 +45,11 @@ class SchemaMismatch(Diagnostic):
 
 
 class ReportSpecMismatch(Diagnostic):
-    """A report is about another spec."""
+    """A report belongs to a different spec."""
 
     code: ClassVar[str] = "MC333"
-    says: ClassVar[str] = "`{path}` is about {found}, and not about {wanted}"
-    advises: ClassVar[str] = "name the spec it is about, as in `path.py::{found}`"
+    says: ClassVar[str] = "`{path}` is a report for {found}, not for {wanted}"
+    advises: ClassVar[str] = "pass the spec that it was saved for, e.g. `path.py::{found}`"
 
     path: str
     found: str
@@ -57,12 +57,12 @@ class ReportSpecMismatch(Diagnostic):
 
 
 class InvalidTraceValue(Diagnostic):
-    """A saved step has a value or a name that the spec does not know."""
+    """A saved step has a value or name that the spec does not define."""
 
     code: ClassVar[str] = "MC334"
     says: ClassVar[str] = "step {step} in `{path}` does not fit the spec: {problem}"
     advises: ClassVar[str] = (
-        "name the spec and the parameters (`-p NAME=VALUE`) that the trace was made with"
+        "pass the spec and parameters (`-p NAME=VALUE`) that produced the trace"
     )
 
     path: str
@@ -71,22 +71,22 @@ class InvalidTraceValue(Diagnostic):
 
 
 class NoTrace(Diagnostic):
-    """A report shows no run."""
+    """A report contains no trace."""
 
     code: ClassVar[str] = "MC335"
-    says: ClassVar[str] = "`{path}` has no run of {spec}: nothing is violated, no cover reached"
-    advises: ClassVar[str] = "save a report that has one: of a broken twin, say"
+    says: ClassVar[str] = "`{path}` has no trace for {spec}: no violation and no reached cover"
+    advises: ClassVar[str] = "save a report that contains a trace, e.g. for a variant"
 
     path: str
     spec: str
 
 
 class NoSuchTrace(Diagnostic):
-    """A report shows no run for the property that was asked for."""
+    """A report contains no trace for the requested property."""
 
     code: ClassVar[str] = "MC336"
-    says: ClassVar[str] = "`{path}` has no run for `{name}`"
-    advises: ClassVar[str] = "it has one for {known}"
+    says: ClassVar[str] = "`{path}` has no trace for `{name}`"
+    advises: ClassVar[str] = "it has traces for {known}"
 
     path: str
     name: str
@@ -94,7 +94,7 @@ class NoSuchTrace(Diagnostic):
 
 
 class NoResult(Diagnostic):
-    """A run has no result: it goes on, or ended before it had one."""
+    """A check has no result: it is still running, or ended early."""
 
     code: ClassVar[str] = "MC374"
     says: ClassVar[str] = "there is no result: {why}"

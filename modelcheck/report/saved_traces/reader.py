@@ -81,7 +81,7 @@ def read_saved_trace(
     if spec not in named:
         for each in reports:
             if each not in judged:
-                why = f"`{path}` has no verdict, reason {each.get('reason')}"
+                why = f"`{path}` has no verdict (reason: {each.get('reason')})"
                 raise ConfigError(NoResult(why, _SAVE_AGAIN))
         found = ", ".join(sorted(named))
         raise ConfigError(ReportSpecMismatch(path, found, spec))
@@ -134,7 +134,7 @@ def _loop(loop: object, path: str, steps: list[object]) -> int | None:
         return None
     if not isinstance(loop, int) or isinstance(loop, bool) or not 0 <= loop < len(steps):
         raise ConfigError(
-            NotAReport(path, f"its run has no step {describe_json(loop)} to return to")
+            NotAReport(path, f"its trace has no step {describe_json(loop)} to loop back to")
         )
     return loop
 
@@ -204,9 +204,9 @@ def _objects(text: str, path: str) -> list[object]:
             return found
         raise ConfigError(InvalidJson(path, f"{error.msg}, line {error.lineno}")) from error
     except ValueError as error:  # `int` takes no more than some thousand digits
-        raise ConfigError(NotAReport(path, "it has a number of too many digits")) from error
+        raise ConfigError(NotAReport(path, "it contains a number with too many digits")) from error
     except RecursionError as error:
-        raise ConfigError(NotAReport(path, "it is nested too deep")) from error
+        raise ConfigError(NotAReport(path, "it is nested too deeply")) from error
 
 
 def _checked(report: object, path: str) -> Mapping[str, object]:
@@ -220,7 +220,7 @@ def _checked(report: object, path: str) -> Mapping[str, object]:
     if not isinstance(report.get("spec"), str):
         raise ConfigError(NotAReport(path, 'it has no "spec"'))
     if _nesting(report) > _MAX_NESTING:
-        raise ConfigError(NotAReport(path, "it is nested too deep"))
+        raise ConfigError(NotAReport(path, "it is nested too deeply"))
     return report
 
 
@@ -337,7 +337,7 @@ def _choices(raw: object, function: Function) -> tuple[Value, ...]:
             except DecodeError:
                 continue
         if not found:
-            message = f"{function.name} has no choice that may be {describe_json(each)}"
+            message = f"{function.name} has no choice that matches {describe_json(each)}"
             raise DecodeError(message)
         if len(found) > 1:
             return ()

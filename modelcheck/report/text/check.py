@@ -157,10 +157,10 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> N
     if assumed is not None:
         _assumed(rows, outcome)
     for reason, claims in undecided.items():
-        stopped = "another claim is violated before (--keep-going decides)"
+        stopped = "search stopped at the first violation (use --keep-going to continue)"
         why = stopped if reason is Reason.STOPPED else inconclusive_reason_text(reason)
         if reason is Reason.EVALUATION and _is_without_states(outcome):
-            why = "there is no state to look at, see `evaluation`"
+            why = "no states to check (see `evaluation`)"
         text = f"{', '.join(claims)}: {why}"
         rows.wrapped("inconclusive", text, Style.OPEN)
 
@@ -176,7 +176,7 @@ def _needs(rows: LabeledRows, outcome: Outcome) -> None:
 def _as_fair(fair: Iterable[tuple[str, str]]) -> str:
     """Say by the fairness of what a claim holds."""
     names = ", ".join(name for name, _ in fair)
-    return f"by fairness: {names}" if names else ""
+    return f"under fairness: {names}" if names else ""
 
 
 def _is_without_states(outcome: Outcome) -> bool:
@@ -212,7 +212,7 @@ def _add_coverage_warnings(rows: LabeledRows, outcome: Outcome) -> None:
             rows.wrapped("not matched", text, Style.BAD)
     claims = [each for each in outcome.module.claims if each.kind.is_selectable]
     if not (claims or outcome.module.temporal or outcome.module.refinements):
-        rows.add("no claims", "only deadlock and evaluation errors were looked for")
+        rows.add("no claims", "checked only for deadlocks and evaluation errors")
     raises = any(each.kind is ClaimKind.EVALUATION for each in result.properties)
     never = [each.name for each in result.actions if not each.taken]
     if result.is_answered and never and not raises:
@@ -235,14 +235,14 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
         symmetry = result.symmetry
         if symmetry.group_order > 1:
             sorts = " and ".join(symmetry.sorts)
-            orbits = f"one state per orbit of {sorts}: {symmetry.group_order:,} permutations"
+            orbits = f"symmetry reduction over {sorts} ({symmetry.group_order:,} permutations)"
             rows.wrapped("", orbits)
         if result.liveness_cutoff is not None:
             rows.wrapped("", _incomplete_liveness(result.states_for_runs, result.liveness_cutoff))
         elif result.states_for_runs is not None:
-            rows.wrapped("", f"whole runs were looked for in all {result.states_for_runs:,} states")
+            rows.wrapped("", f"liveness checked on all {result.states_for_runs:,} states")
         if figures.distinct:
-            seen = "every reachable state was seen, each kept whole: no hash can hide one"
+            seen = "exhaustive search (full states stored, no fingerprint collisions)"
             rows.wrapped("", seen)
     elif result.within:
         rows.add("states", f"{counted}, depth {figures.depth}")
@@ -255,7 +255,7 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
             f"{counted}, depth {figures.depth}; {inconclusive_reason_text(result.stopped)}",
         )
     if result.lengths:
-        rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by their lengths:")
+        rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by length:")
         rows.block("", list(_lengths(result.lengths)))
     rows.add("time", f"{outcome.seconds.total:.2f} s")
 
@@ -269,34 +269,34 @@ def _constraint_text(result: Result) -> str:
     """Say how many states constraints cut off that are part of the question."""
     names = " and ".join(result.within)
     count = f"{result.outside:,} state{'' if result.outside == 1 else 's'}"
-    return f"within {names}: {count} outside, from which no step was looked at"
+    return f"within {names}: {count} outside the constraint (not expanded)"
 
 
 def _bmc_depth_text(outcome: Outcome) -> str:
     """Say how long the runs were that were looked at, and why there was an end."""
     result = outcome.result
-    looked = f"all of up to {steps_text(result.figures.depth)}"
+    looked = f"all traces of up to {steps_text(result.figures.depth)}"
     if result.within:
-        return f"{looked}: no run is longer within {' and '.join(result.within)}"
+        return f"{looked}: no trace is longer within {' and '.join(result.within)}"
     match result.stopped:
         case None:
-            return f"{looked}: no run is longer"
+            return f"{looked}: no trace is longer"
         case Reason.DEPTH | Reason.CONSTRAINT:
             return f"{looked}; {inconclusive_reason_text(result.stopped)}"
         case _ if result.figures.depth:
             return f"{looked}; {inconclusive_reason_text(result.stopped)}"
         case _:
-            return f"none was looked at to its end; {inconclusive_reason_text(result.stopped)}"
+            return f"no depth was fully checked; {inconclusive_reason_text(result.stopped)}"
 
 
 def _assumed(rows: LabeledRows, outcome: Outcome) -> None:
     """Say which assumptions are false, and that nothing was explored for that reason."""
-    rows.add("inconclusive", "nothing was explored: an assumption is false", Style.OPEN)
+    rows.add("inconclusive", "search skipped: an assumption is false", Style.OPEN)
     for each in outcome.result.assumptions:
         if not each.holds:
             lines = assumption_lines(outcome.module, outcome.sources, each.name, rows.room)
             rows.block("because", lines)
-    rows.add("look", "mc check --regardless explores all the same")
+    rows.add("look", "use `mc check --regardless` to search anyway")
 
 
 def _lengths(lengths: Iterable[tuple[int, int]]) -> Iterator[str]:

@@ -73,7 +73,7 @@ def trace_sections(outcome: Outcome, page: RenderOptions) -> list[str]:
     for number, run in enumerate(runs):
         same = next((each.name for each in runs[:number] if run.is_as(each)), None)
         said = run.length(outcome)
-        run.head.wrapped("run", said if same is None else f"{said}: the one of {same}")
+        run.head.wrapped("run", said if same is None else f"{said}; same trace as {same}")
         parts.append(run.head.text())
         if same is None:
             parts.append(run.table(outcome, page))

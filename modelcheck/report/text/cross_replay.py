@@ -38,7 +38,7 @@ def cross_replay_text(module: Typed, tried: CrossReplaySummary, page: RenderOpti
     rows = LabeledRows(page)
     steps = tried.taken.steps
     if tried.refused is None:
-        of = f"{format_step_count(tried.taken.depth)} of {module.name}, as {tried.of} took them"
+        of = f"{format_step_count(tried.taken.depth)} of {module.name}, replayed from {tried.of}"
         rows.add("allowed", of, Style.GOOD)
     else:
         step, why = tried.refused
@@ -47,7 +47,7 @@ def cross_replay_text(module: Typed, tried: CrossReplaySummary, page: RenderOpti
     if tried.apart is not None:
         number, fields = tried.apart
         names, given, actual = zip(*fields, strict=True)
-        rows.add("differs", f"since step {number}, from {tried.of} to {module.name}:")
+        rows.add("differs", f"first at step {number} ({tried.of} -> {module.name}):")
         for each in diff_states(names, given, actual):
             rows.block("", [f"  {line}" for line in change_text(each, rows.room - 2).split("\n")])
     if tried.standing is not None:

@@ -61,11 +61,9 @@ def _verdict(gated: GateResult, page: RenderOptions) -> str:
 def _cached_line(gated: GateResult) -> list[str]:
     """Give the line that counts the runs that earlier gates have made, if there are any."""
     count = gated.remembered
-    verb = "was" if count == 1 else "were"
-    text = (
-        f"{_pluralize(count, 'verdict')} {verb} known: `mc "
-        f"gate {shell_quote(gated.path)} --fresh` runs all"
-    )
+    command = f"mc gate {shell_quote(gated.path)} --fresh"
+    pronoun = "it" if count == 1 else "them"
+    text = f"{_pluralize(count, 'result')} cached (use `{command}` to rerun {pronoun})"
     return [text] if count else []
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from modelcheck.report.phrases import steps_text
 from modelcheck.report.results.mutants import MutantStatus
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
@@ -12,9 +13,24 @@ from modelcheck.source.edits import diff_lines
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from modelcheck.report.results.mutants import Mutant, MutationResult
+
+_COUNTED_LABELS = {
+    MutantStatus.NOTICED: "killed",
+    MutantStatus.UNNOTICED: "survived",
+    MutantStatus.UNDECIDED: "undecided",
+}
+_UNCOUNTED_LABELS = {MutantStatus.SAME: "equivalent", MutantStatus.REFUSED: "invalid"}
+_QUIET_LABELS = {
+    MutantStatus.NOTICED: "noticed",
+    MutantStatus.UNNOTICED: "not noticed",
+    MutantStatus.UNDECIDED: "not decided",
+    MutantStatus.SAME: "with the states and steps of the protocol, not counted",
+    MutantStatus.REFUSED: "that are not specs, not counted",
+}
+"""Scripts parse the `--quiet` line, so its wording is fixed."""
 
 
 def mutants_text(mutated: MutationResult, page: RenderOptions) -> str:
@@ -23,13 +39,16 @@ def mutants_text(mutated: MutationResult, page: RenderOptions) -> str:
     rows = LabeledRows(page)
     rows.wrapped("mutants", _counts(mutated))
     rows.add("score", _score(mutated), Style.GOOD if mutated.exit_code == 0 else Style.BAD)
-    rows.add("time", f"{mutated.seconds:.1f} s of a processor")
+    rows.add("time", f"{mutated.seconds:.1f} s of CPU time")
     return "\n\n".join([escape_controls(mutated.spec), *parts, rows.text()])
 
 
 def mutation_summary(mutated: MutationResult) -> str:
     """Give the score in one line."""
-    return f"{escape_controls(mutated.spec)}: {_score(mutated)}; {_counts(mutated)}"
+    floor = f"; at least {mutated.floor} % are asked for" if mutated.floor is not None else ""
+    score = f"{mutated.score} % are noticed{floor}"
+    counts = _count_by_status(mutated, _QUIET_LABELS) or "none"
+    return f"{escape_controls(mutated.spec)}: {score}; {counts}"
 
 
 def _survivor(mutated: MutationResult, mutant: Mutant, page: RenderOptions) -> Iterator[str]:
@@ -44,26 +63,24 @@ def _survivor(mutated: MutationResult, mutant: Mutant, page: RenderOptions) -> I
     if mutant.run is None:
         yield rows.text()
         return
-    whose = "only the protocol has: the mutant lacks it" if mutant.lacks else "only the mutant has"
+    whose = "original" if mutant.lacks else "mutant"
     steps = mutant.run.depth
-    rows.wrapped("run", f"{steps} step{'' if steps == 1 else 's'}, the shortest that {whose}")
+    rows.wrapped("run", f"{steps_text(steps)} (shortest trace that only the {whose} allows)")
     yield rows.text()
     yield step_table(mutated.module, mutant.run, page)
 
 
 def _score(mutated: MutationResult) -> str:
-    floor = f"; at least {mutated.floor} % are asked for" if mutated.floor is not None else ""
-    return f"{mutated.score} % are noticed{floor}"
+    floor = f" (required: {mutated.floor}%)" if mutated.floor is not None else ""
+    return f"{mutated.score}% of mutants killed{floor}"
 
 
 def _counts(mutated: MutationResult) -> str:
-    """Say how many mutants there are, and what became of them."""
-    said = {
-        MutantStatus.NOTICED: "noticed",
-        MutantStatus.UNNOTICED: "not noticed",
-        MutantStatus.UNDECIDED: "not decided",
-        MutantStatus.SAME: "with the states and steps of the protocol, not counted",
-        MutantStatus.REFUSED: "that are not specs, not counted",
-    }
-    counted = [(len(mutated.having(fate)), what) for fate, what in said.items()]
-    return ", ".join(f"{count} {what}" for count, what in counted if count) or "none"
+    counted = _count_by_status(mutated, _COUNTED_LABELS)
+    uncounted = _count_by_status(mutated, _UNCOUNTED_LABELS)
+    return "; ".join(filter(None, [counted, uncounted and f"not counted: {uncounted}"])) or "none"
+
+
+def _count_by_status(mutated: MutationResult, labels: Mapping[MutantStatus, str]) -> str:
+    counts = [(len(mutated.having(status)), label) for status, label in labels.items()]
+    return ", ".join(f"{count} {label}" for count, label in counts if count)

@@ -64,7 +64,7 @@ def proof_report(outcome: Outcome, page: RenderOptions) -> str:
     for each in others:
         foot.wrapped("unproved", each)
     if not others and not any(each.kind.has_counterexamples for each in outcome.module.claims):
-        foot.add("no claims", "nothing but evaluation was to be proved")
+        foot.add("no claims", "only the absence of evaluation errors was checked")
     foot.wrapped("model", proved_model(outcome))
     ended = f"; {inconclusive_reason_text(Reason.INTERRUPTED)}" * (
         outcome.result.stopped is Reason.INTERRUPTED
@@ -76,12 +76,12 @@ def proof_report(outcome: Outcome, page: RenderOptions) -> str:
 def _unsupported_claims(module: Module) -> list[str]:
     """Give which claims are left to `mc check`, and why."""
     found = [
-        f"{each.name}: `mc check` compares the steps with those of {each.abstract.name}"
+        f"{each.name}: use `mc check` to check the refinement of {each.abstract.name}"
         for each in module.refinements
     ]
     endless = ", ".join(each.name for each in module.temporal)
     if endless:
-        why = "induction proves nothing about whole runs; `mc check` looks for them"
+        why = "`mc prove` does not support liveness claims; use `mc check`"
         found.insert(0, f"{endless}: {why}")
     return found
 
@@ -98,7 +98,7 @@ def proved_model(outcome: Outcome) -> str:
     text = " and ".join(parts)
     if not any(each.kind is ClaimKind.ASSUME for each in outcome.module.claims):
         return text
-    return f"{text} of which the assumptions are true"
+    return f"{text}, subject to the assumptions"
 
 
 def _inferred_lemmas(outcome: Outcome, page: RenderOptions) -> list[str]:
@@ -107,7 +107,7 @@ def _inferred_lemmas(outcome: Outcome, page: RenderOptions) -> list[str]:
     if not lemmas:
         return []
     rows = LabeledRows(page)
-    them = "a lemma: paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas: paste them"
+    them = "1 lemma; paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas; paste them"
     rows.wrapped("found", f"{them} into `{outcome.module.name}`")
     return [rows.text(), *(indent(each.method, "    ") for each in lemmas)]
 
@@ -133,7 +133,7 @@ def _counterexample(outcome: Outcome, found: PropertyResult, page: RenderOptions
     rows.wrapped("because", cti_text(outcome, found, obstacle))
     if proof.k is not None and proof.k > 1:
         raises = obstacle.trace.steps[-1].error is not None
-        place = "after which this one comes" if raises else "of which this is the last"
+        place = "followed by the step shown" if raises else "ending with the step shown"
         rows.add("induction", f"over {proof.k} steps, {place}")
     if obstacle.values:
         rows.wrapped("model", values_text(obstacle.values))
@@ -148,24 +148,26 @@ def cti_text(outcome: Outcome, found: PropertyResult, obstacle: CounterexampleTo
     """Say what the step does that is in the way, and whether a run gets there."""
     match found.kind:
         case _ if obstacle.lemma is not None:
-            text = f"it rests on `{obstacle.lemma}`, which a step leads away from"
+            text = f"it depends on `{obstacle.lemma}`, which this step does not preserve"
         case ClaimKind.EVALUATION if obstacle.trace.steps[-1].error is not None:
-            text = "a step raises, or leaves a bound"
+            text = "this step raises an exception or produces an out-of-bounds value"
         case ClaimKind.EVALUATION:
-            text = "a step leads to a state out of bounds, or in which a step raises"
+            text = "the next state is out of bounds, or an action raises an exception in it"
         case ClaimKind.STEP_INVARIANT:
-            text = "a step breaks it"
+            text = "counterexample to induction: this step violates the claim"
         case _:
-            text = "a step leads from where it holds to where it does not"
+            text = (
+                "counterexample to induction: the claim is true before this step and false after it"
+            )
     match obstacle.is_reachable:
         case True if any(each.kind is ClaimKind.CONSTRAINT for each in outcome.module.claims):
-            return f"{text}; a run reaches the state before, which the constraint may exclude"
+            return f"{text}; the pre-state is reachable, but the constraint may exclude it"
         case True:
-            return f"{text}; a run reaches the state before, so the claim is false"
+            return f"{text}; the pre-state is reachable, so the claim is false"
         case False:
-            return f"{text}; no run reaches the state before: a lemma that is false there helps"
+            return f"{text}; the pre-state is unreachable; add a lemma that excludes it"
         case None:
-            return f"{text}; whether a run reaches the state before is not known"
+            return f"{text}; it is unknown whether the pre-state is reachable"
 
 
 def values_text(values: Binding) -> str:
@@ -177,7 +179,7 @@ def _proved(
     rows: LabeledRows, outcome: Outcome, found: PropertyResult, proof: ClaimProof | None
 ) -> None:
     is_evaluation = found.kind is ClaimKind.EVALUATION
-    text = f"{found.name}: no step raises or leaves a bound" if is_evaluation else found.name
+    text = f"{found.name}: no exceptions or out-of-bounds values" if is_evaluation else found.name
     rows.headline("proved", text, claim_location(outcome, found), Style.GOOD)
     if proof is None:
         return
@@ -199,10 +201,10 @@ def required_assumption_text(need: AssumptionNecessity) -> str:
     """Give an assumption that a proof needs, with a run that shows it."""
     shown = need.shown_by
     if shown is None:
-        return f"{need.text} (for this proof: no run was found that breaks it without)"
+        return f"{need.text} (needed by this proof; no counterexample found without it)"
     instead = "without it" if shown.instead is None else f"with {shown.instead}"
     steps = steps_text(shown.trace.depth)
-    return f"{need.text}: {instead}, {values_text(shown.values)} breaks it in {steps}"
+    return f"{need.text}: {instead}, {values_text(shown.values)} has a counterexample of {steps}"
 
 
 def _add_inconclusive(
@@ -221,7 +223,7 @@ def _add_inconclusive(
 
 def _why(reason: Reason) -> str:
     if reason is Reason.EVALUATION:
-        return "it raises, or there is no state to look at, see `evaluation`"
+        return "it raises an exception, or there are no states to check (see `evaluation`)"
     return inconclusive_reason_text(reason)
 
 
@@ -232,7 +234,7 @@ def _lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
     helped = {*proved, *used} - claimed
     texts = [", ".join(each.name for each in outcome.module.claims if each.name in helped)]
     if any(name.startswith(BOUNDS_LEMMA_PREFIX) for name in used):
-        texts.append("integers keep their bounds")
+        texts.append("integer bounds (built-in)")
     if any(name.startswith(TOTALITY_LEMMA_PREFIX) for name in used):
-        texts.append("dicts have every key")
+        texts.append("dict totality (built-in)")
     rows.wrapped("lemmas", "; ".join(filter(None, texts)))

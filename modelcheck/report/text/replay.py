@@ -51,7 +51,7 @@ def rejected_step_text(
     """
     before = Trace(tuple(each for each in trace.steps[:number]))
     head = page.paint("not allowed", Style.BAD)
-    elsewhere = "it leads to another state; from the saved one to this one:"
+    elsewhere = "the resulting state differs (saved -> actual):"
     said = why if isinstance(why, str) else elsewhere
     lines = [
         f"{head}  step {number}, {format_step(module, trace.steps[number])}",
@@ -63,7 +63,7 @@ def rejected_step_text(
         lines += _indented(diff_states(names, saved, actual), page.width)
     if before.steps:
         table = step_table(module, before, page)
-        lines += ["", f"The steps before it are allowed:\n\n{table}"]
+        lines += ["", f"The preceding steps are allowed:\n\n{table}"]
     return "\n".join(lines)
 
 
@@ -84,7 +84,7 @@ def diverged_text(
     number = len(before.steps)
     head = page.paint("not allowed", Style.BAD)
     by = "" if told is None else f", {told}"
-    what = "no initial state is" if number == 0 else "no step leads from the state before to"
+    what = "no initial state is" if number == 0 else "no step leads from the previous state to"
     lines = [f"{head}  step {number}{by}", f"because      {what} {target}"]
     if nearest is not None and differences:
         lines.append(f"nearest      {format_step(module, nearest)}, which differs in:")
@@ -93,14 +93,14 @@ def diverged_text(
     elif nearest is not None:
         lines.append(f"nearest      {format_step(module, nearest)}, which fails: {nearest.error}")
     if before.steps:
-        lines += ["", f"The steps before it are allowed:\n\n{step_table(module, before, page)}"]
+        lines += ["", f"The preceding steps are allowed:\n\n{step_table(module, before, page)}"]
     return "\n".join(lines)
 
 
 def undecided_text(rounds: int) -> str:
     """Return the report on a lasso whose omitted fields did not repeat within `rounds` rounds."""
     return (
-        f"inconclusive  {rounds} rounds of the loop are allowed, but no state has repeated\n"
+        f"inconclusive  {rounds} iterations of the loop are allowed, but no state has repeated\n"
         "help          add the omitted fields to the trace"
     )
 
@@ -122,7 +122,7 @@ def debug_step_banner(module: Typed, trace: Trace, number: int, name: str) -> st
     head = f"step {number} of {trace.depth} for {name}: {format_step(module, trace.steps[number])}"
     before = trace.steps[number - 1].state if number else None
     chosen = choice_lines(ChoiceLabeler(module).choices(before, trace.steps[number]))
-    return "\n".join([head, *chosen, *_state_lines(module, "state before it:", before)])
+    return "\n".join([head, *chosen, *_state_lines(module, "state before the step:", before)])
 
 
 def debug_claim_banner(module: Module, trace: Trace, claim: str, binding: Binding) -> str:
@@ -144,11 +144,11 @@ def debug_step_result(
     module: Module, before: State | None, after: State | None, name: str, binding: Binding
 ) -> str:
     """Give what a step did that a person walked through, and what `name` says of it."""
-    lines = ["the step is taken"]
+    lines = ["step completed"]
     if after is None:
-        return "\n".join([*lines, "a field has no value after it"])
+        return "\n".join([*lines, "a field is unassigned after the step"])
     if before is None:
-        lines += _state_lines(module, "state after it:", after)
+        lines += _state_lines(module, "state after the step:", after)
     else:
         found = diff_states([field.name for field in module.fields], before, after)
         lines += [f"  {each}" for each in found] or ["nothing changes"]
@@ -172,5 +172,5 @@ def _said(
     try:
         held = claim_holds(module, claim, binding, after, before if claim.over_steps else None)
     except EvaluationError as error:
-        return f"{claim.name}{given} raises after it: {error}"
-    return f"{claim.name}{given} is {'true' if held else 'false'} after it"
+        return f"{claim.name}{given} raises an exception after the step: {error}"
+    return f"{claim.name}{given} is {'true' if held else 'false'} after the step"

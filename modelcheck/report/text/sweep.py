@@ -104,7 +104,7 @@ def _verdict(cell: Cell, page: RenderOptions) -> str:
             return page.paint(f"{cell.kind.value}{marks}", Style.GOOD)
         case CellVerdict.VIOLATED:
             claims = "\n".join(
-                f"{name} {'for ever' if steps is None else steps}" for name, steps in cell.violated
+                f"{name} {'forever' if steps is None else steps}" for name, steps in cell.violated
             )
             return page.paint(f"{claims}{marks}", Style.QUIET if cell.outside else Style.BAD)
         case CellVerdict.INCONCLUSIVE:

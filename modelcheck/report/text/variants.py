@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal.layout import RenderOptions
 
-_HEAD = ("spec", "declared to break", "found", "states", "")
+_HEAD = ("spec", "should violate", "found", "states", "")
 _ALIGNMENTS = ("left", "left", "left", "right", "left")
 _STATES = _HEAD.index("states")
 
@@ -76,7 +76,7 @@ def _rows(outcome: Outcome, page: RenderOptions) -> list[tuple[str, ...]]:
         for each in outcome.result.properties
         if isinstance(each.verdict, Violated)
     }
-    missed = "not broken" if outcome.result.is_answered else "not found"
+    missed = "not violated" if outcome.result.is_answered else "not found"
     pairs = [(name, found.get(name, missed)) for name in breaks]
     kinds = {each.name: "lemma " for each in outcome.module.claims if each.lemma}
     kinds |= {each.name: "mapping " for each in outcome.module.refinements}
@@ -94,7 +94,7 @@ def _rows(outcome: Outcome, page: RenderOptions) -> list[tuple[str, ...]]:
 
 def _found(violated: Violated) -> str:
     """Say how long a run is that breaks a claim; of one without end, that it is none."""
-    return f"after {violated.trace.depth}" if violated.loop is None else "for ever"
+    return f"after {violated.trace.depth}" if violated.loop is None else "forever"
 
 
 def _status(outcome: Outcome, page: RenderOptions) -> str:
@@ -116,7 +116,7 @@ def _summary_line(
     specs = len(outcomes) + len(rejected) - twins
     if specs <= 1:
         return []
-    count = f"{specs} specs and {twins} twins"
+    count = f"{specs} specs and {twins} variants"
     if red:
         return ["", f"{count}: {page.paint(f'{red} not as declared', Style.BAD)}"]
     return ["", f"{count}: {page.paint('all as declared', Style.GOOD)}"]

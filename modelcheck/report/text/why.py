@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.source.span import SourceFile
 
-_STATE_LIMIT_NOTE: Final = "there are too many states to look at (see `--max-states`)"
+_STATE_LIMIT_NOTE: Final = "state limit reached (see `--max-states`)"
 
 _CHOICES: Final = 60
 """How much is told of the choices of a step."""
@@ -59,9 +59,7 @@ def why_text(
     _add_starved_actions(foot, module, explained.idle)
     is_fairness = found.kind is ClaimKind.REFINEMENT and _is_lasso(found)
     if found.kind is ClaimKind.TEMPORAL and not _is_lasso(found):  # a bad prefix
-        foot.wrapped(
-            "lost", "after the last step at the latest, every continuation violates the claim"
-        )
+        foot.wrapped("lost", "the violation is unavoidable after the last step, if not earlier")
     elif not (is_cover or is_fairness):  # of fairness there, nobody looks for other ways
         _add_point_of_no_return(foot, module, explained)
     parts = [head.text(), _table(module, explained, page)]
@@ -97,17 +95,15 @@ def _needed(explained: TraceAnalysis) -> str:
     kept = [each.number for each in explained.kept]
     whole = explained.whole
     if whole == 0:
-        return "no step: the run breaks it as it begins"
+        return "no steps: the initial state suffices"
     if len(kept) == whole:
-        return (
-            f"all of its {format_step_count(whole)}" if explained.is_smallest else _NOT_MINIMAL_NOTE
-        )
+        return f"all {format_step_count(whole)}" if explained.is_smallest else _NOT_MINIMAL_NOTE
     left = [each for each in range(1, whole + 1) if each not in kept]
-    said = f"{len(kept)} of {format_step_count(whole)}, without {_numbers(left)}"
+    said = f"{len(kept)} of {format_step_count(whole)} (removed: {_numbers(left)})"
     return said if explained.is_smallest else f"{said}; {_NOT_MINIMAL_NOTE}"
 
 
-_NOT_MINIMAL_NOTE: Final = "there was no time to tell whether more can be left out"
+_NOT_MINIMAL_NOTE: Final = "time limit reached, so the trace may not be minimal"
 
 
 def _numbers(numbers: Sequence[int]) -> str:
@@ -128,12 +124,12 @@ def _table(module: Typed, explained: TraceAnalysis, page: RenderOptions) -> str:
     if not explained.kept or not isinstance(explained.found.verdict, Violated):
         return ""
     is_cover = explained.found.kind is ClaimKind.COVER
-    otherwise = "it is not reached" if is_cover else "it is not broken"
-    rows = [("step", "who does what", "without it")]
+    otherwise = "not reached" if is_cover else "no violation"
+    rows = [("step", "action", "if removed")]
     steps = explained.found.verdict.trace.steps[1:]
     for each, step in zip(explained.kept, steps, strict=True):
-        missed = otherwise if each.missed is None else f"step {each.missed} is not possible"
-        room = page.width - len("step    step 1000 is not possible")
+        missed = otherwise if each.missed is None else f"step {each.missed} is disabled"
+        room = page.width - len("step    step 1000 is disabled")
         what = "\n".join(wrap(format_step(module, step), room, subsequent_indent="  "))
         rows.append((str(each.number), what, missed))
     return "\n".join(table_lines(rows, ("right", "left", "left")))
@@ -145,10 +141,10 @@ def _add_starved_actions(rows: LabeledRows, module: Typed, idle: Sequence[Starve
     for each in idle[:_MOST]:
         step = format_step(module, Step(each.action, each.arguments, (), None))
         kind = fairness.get(each.action)
-        where = f"possible {_after(each.possible)}"
+        where = f"enabled {_after(each.possible)}"
         if each.impossible is not None:
-            where += f", and not {_after(each.impossible)}"
-        why = "no fairness asks for it" if kind is None else f"it is {kind}ly fair"
+            where += f", disabled {_after(each.impossible)}"
+        why = "it has no fairness condition" if kind is None else f"it is {kind}ly fair"
         rows.wrapped("never taken", f"{step}: {where}; {why}")
     if len(idle) > _MOST:
         rows.add("", f"and {len(idle) - _MOST} more")
@@ -166,17 +162,17 @@ def _add_point_of_no_return(rows: LabeledRows, module: Typed, explained: TraceAn
     """Add since which step every way on breaks the claim, and what averts that before it."""
     lost = explained.lost
     is_any = any(each.fault for each in module.actions)
-    breaks = f"every way on{' without another fault' if is_any else ''} breaks the claim"
+    breaks = f"{'barring further faults, ' if is_any else ''}the violation is unavoidable"
     if lost is None:
         said = (
-            "not yet: the claim can still be kept after the last step"
+            "not yet: the violation is still avoidable after the last step"
             if explained.is_told
-            else f"it is not known since when {breaks}: {_STATE_LIMIT_NOTE}"
+            else f"the point of no return is unknown: {_STATE_LIMIT_NOTE}"
         )
         rows.wrapped("lost", said)
         return
     if lost.number == 0:
-        rows.wrapped("lost", f"from the start on, {breaks}")
+        rows.wrapped("lost", f"{breaks} from the initial state")
         return
     numbers = (0, *(each.number for each in explained.kept))
     place = numbers.index(lost.number)
@@ -185,15 +181,15 @@ def _add_point_of_no_return(rows: LabeledRows, module: Typed, explained: TraceAn
     step = f"step {lost.number}, {format_step(module, steps[place])}"
     if not lost.is_first:
         rows.wrapped(
-            "lost", f"after {step}, {breaks}; of earlier ones it is not known: {_STATE_LIMIT_NOTE}"
+            "lost", f"{breaks} after {step}; earlier steps are undecided: {_STATE_LIMIT_NOTE}"
         )
     elif place == len(steps) - 1:
-        rows.wrapped("lost", f"only with {step}: before it, the claim could be kept")
+        rows.wrapped("lost", f"the violation is avoidable until {step}")
     else:
-        rows.wrapped("lost", f"after {step}, {breaks}")
+        rows.wrapped("lost", f"{breaks} after {step}")
     for number, way in enumerate(lost.instead):
         said = _alternative_text(module, steps[place], way)
-        lead = f"step {lost.number} does no harm" if number == 0 else "or"
+        lead = f"step {lost.number} is safe" if number == 0 else "or"
         rows.wrapped("instead" if number == 0 else "", f"{lead} {said}")
 
 

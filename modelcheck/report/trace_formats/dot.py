@@ -41,7 +41,7 @@ def dot(run: SelectedTrace) -> str:
         style = "" if back is None else ", style=bold"
         rows.append(f"{number - 1} -> {end} [label={_quoted([step_text(number, step)])}{style}];")
     if run.loop == depth:
-        rows.append(f'{depth} -> {depth} [label="for ever", style=dashed];')
+        rows.append(f'{depth} -> {depth} [label="forever", style=dashed];')
     return _graph([run.title, *wrap(run.sentence, _WIDTH)], rows)
 
 

@@ -45,10 +45,12 @@ def mermaid(run: SelectedTrace) -> str:
         if step.error is not None:
             rows.append(_note_over_all_lanes(names, f"error: {step.error}"))
         if number == run.loop and number < trace.depth:
-            rows.append("loop for ever")
+            rows.append("loop forever")
     if run.loop is not None:
         rows.append(
-            "end" if run.loop < trace.depth else _note_over_all_lanes(names, "the run ends here")
+            "end"
+            if run.loop < trace.depth
+            else _note_over_all_lanes(names, "the last state stutters forever")
         )
     rows += [_arrow(each) for each in sent if each.taken is None]
     return _diagram(
@@ -83,7 +85,7 @@ def _arrow(message: Message) -> str:
         return f"p{message.source}-)p{message.target}: {_escape(message.what)}"
     line, end = "-)", ""
     if message.taken is None:
-        line, end = "--)", ", still on its way"
+        line, end = "--)", ", still in flight"
     elif message.is_lost:
         line, end = "-x", ", lost"
     what = _escape(f"{message.what} (sent in step {message.sent}{end})")

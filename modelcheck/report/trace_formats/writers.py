@@ -38,7 +38,7 @@ def render_trace(outcome: Outcome, form: str) -> str:
     verdict = outcome.verdict.value
     about: dict[str, Json] = {"source": outcome.spec, "status": verdict, "reason": outcome.reason}
     return _placeholder(
-        about, f"{escape_controls(outcome.spec)}: {verdict}, with no run to show", form
+        about, f"{escape_controls(outcome.spec)}: {verdict} (no trace to show)", form
     )
 
 

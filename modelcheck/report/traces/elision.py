@@ -96,12 +96,12 @@ def _repeats(alike: Sequence[str], at: int, period: int, last: int) -> int:
 def elision_text(fold: ElidedSteps) -> str:
     """Say which steps are not shown, and how to see them."""
     number = fold.last - fold.first + 1
-    see = "--full shows them"
+    see = "(use --full to show)"
     if not fold.period:
-        return f"{number} steps are left out, {fold.first} to {fold.last}: {see}"
+        return f"{number} steps omitted, {fold.first} to {fold.last} {see}"
     begin, end = fold.first - fold.period, fold.first - 1
     between = "and" if fold.period == 2 else "to"  # noqa: PLR2004  # a pair
     pattern = f"step {begin}" if fold.period == 1 else f"steps {begin} {between} {end}"
-    numbers = "" if fold.is_exact else " with other numbers"
+    numbers = "" if fold.is_exact else " with different numbers"
     times = number // fold.period
-    return f"steps {fold.first} to {fold.last} repeat {pattern}{numbers}, {times} times: {see}"
+    return f"steps {fold.first} to {fold.last} repeat {pattern}{numbers}, {times} times {see}"

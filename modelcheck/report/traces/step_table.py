@@ -112,7 +112,7 @@ def _repeated(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
 
 def _loop_back_row(loop: int) -> str:
     return (
-        f"all is as after step {loop}, and so on" if loop else "all is as at the start, and so on"
+        f"loops back to the state after step {loop}" if loop else "loops back to the initial state"
     )
 
 

@@ -40,7 +40,7 @@ def test_what_did_not_change_is_not_run_again(
     assert known(room, capsys, "--max-states", "1", code=20) == [False, False]
     assert known(room, capsys, "--all") == [True, True, False]
     assert run(["gate", str(room)]) == 0
-    assert f"2 verdicts were known: `mc gate {room} --fresh`" in capsys.readouterr().out
+    assert f"2 results cached (use `mc gate {room} --fresh`" in capsys.readouterr().out
 
 
 def test_another_text_is_run(room: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -228,7 +228,7 @@ def test_a_fair_refinement_is_inconclusive_when_the_search_without_symmetry_is_c
     report = " ".join(capsys.readouterr().out.split())
     assert "inconclusive wrong" in report
     assert "all 5 states" not in report
-    assert "liveness check incomplete after 5 states: the limit on states came first" in report
+    assert "liveness check incomplete after 5 states: state limit reached" in report
 
 
 def test_mutate_reports_an_interrupt_instead_of_a_lower_score(capsys, monkeypatch):

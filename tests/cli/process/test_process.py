@@ -218,7 +218,7 @@ def test_a_terminal_gets_colour() -> None:
 def test_the_debugger_stops_inside_the_chosen_step_in_the_source_of_its_author() -> None:
     child = terminal("debug", f"{ISIS}::WithoutTieBreak", "--property", "total_order")
     child.expect(r"step 12 of 12 for total_order: Receiver2 learn")
-    child.expect(r"state before it:")
+    child.expect(r"state before the step:")
     child.expect(r"isis\.py\(\d+\)learn\(\)")
     child.expect(re.escape("(Pdb) "))
     child.sendline("p self.log")
@@ -227,9 +227,9 @@ def test_the_debugger_stops_inside_the_chosen_step_in_the_source_of_its_author()
     child.expect(re.escape("WithoutTieBreak("))
     child.expect(re.escape("log={Receiver1: [Message1], Receiver2: []},"))
     child.sendline("c")
-    child.expect("the step is taken")
+    child.expect("step completed")
     child.expect(re.escape("log[Receiver2]: + Message2"))
-    child.expect("total_order, with a = Receiver1, b = Receiver2, is false after it")
+    child.expect("total_order, with a = Receiver1, b = Receiver2, is false after the step")
     assert ended(child) == 0
 
 
@@ -309,7 +309,7 @@ def test_where_a_claim_raises_the_debugger_opens_in_the_claim(tmp_path: Path) ->
 def test_quitting_the_debugger_takes_no_step() -> None:
     printed = debugged(ISIS, "--property", "done", "--step", "2", lines="q\n")
     assert "step 2 of 14 for done: " in printed
-    assert "the step is taken" not in printed
+    assert "step completed" not in printed
 
 
 def test_the_hash_seed_changes_no_byte_of_the_report() -> None:

@@ -143,7 +143,7 @@ def test_github_is_told_the_line_of_the_claim_and_has_the_diagram_in_the_summary
     said = report(capsys, "room.py", "--variant", "all", "--report", "github")
     first, second = said.splitlines()
     assert first.startswith("::error file=room.py,line=30,col=9,endLine=30,endColumn=12,title=inv")
-    assert second.endswith("::the twin is not as declared: unreached cover: light")
+    assert second.endswith("::the variant is not as declared: unreached cover: light")
     summary = Path("summary.md").read_text(encoding="utf-8")
     assert "```mermaid\nsequenceDiagram" in summary
     assert "violated   few" in summary
@@ -153,7 +153,7 @@ def test_ten_annotations_are_shown_one_for_each_place_and_code() -> None:
     lines = [f"::error file=a.py,line={n // 2},title=MC1 in {n}::text {n}" for n in range(24)]
     *first, last = join_annotations(lines).splitlines()
     assert [re.findall(r"line=(\d+)", each) for each in first] == [[str(n)] for n in range(10)]
-    assert last == "::notice::2 more errors are in the summary of the job"
+    assert last == "::notice::2 more errors are in the job summary"
 
 
 def test_junit_has_a_case_for_each_claim(capsys: pytest.CaptureFixture[str]) -> None:
@@ -179,9 +179,7 @@ def test_a_claim_that_no_state_puts_to_the_test_is_a_warning(
     Path("room.py").write_text(room, encoding="utf-8")
     said = report(capsys, "room.py", "--report", "github")
     assert said.startswith("::warning file=room.py,line=32,col=37,")
-    assert said.endswith(
-        "no state puts this to the test: few: `len(self.on) <= 2` is always true (line 32)\n"
-    )
+    assert said.endswith("vacuous claim: few: `len(self.on) <= 2` is always true (line 32)\n")
     log = json.loads(report(capsys, "room.py", "--report", "sarif"))
     (found,) = log["runs"][0]["results"]
     assert (found["ruleId"], found["level"]) == ("untested", "warning")

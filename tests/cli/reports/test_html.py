@@ -145,7 +145,7 @@ def test_the_keyboard_goes_through_the_run(opened: Page) -> None:
     opened.goto(Path("run.html").absolute().as_uri())
     slider = opened.get_by_role("slider", name="Step")
     assert opened.inner_text(".bar h2").startswith("Step 2: Lamp2 switch_on")
-    assert "the claim is broken" in (slider.get_attribute("aria-valuetext") or "")
+    assert "the claim is violated" in (slider.get_attribute("aria-valuetext") or "")
     opened.keyboard.press("ArrowLeft")
     assert opened.inner_text(".bar h2").startswith("Step 1: Lamp1 switch_on")
     assert opened.inner_text(".truths td:nth-child(2)") == "true"
@@ -158,7 +158,7 @@ def test_the_keyboard_goes_through_the_run(opened: Page) -> None:
 def test_after_the_last_step_of_a_loop_comes_its_first(opened: Page) -> None:
     page(f"check {SPECS / 'perfect_links.py'}::WeaklyFairLink", 13)
     opened.goto(Path("run.html").absolute().as_uri())
-    assert "steps 2 to 3 are taken for ever" in opened.inner_text(".again")
+    assert "steps 2 to 3 repeat forever" in opened.inner_text(".again")
     assert opened.inner_text(".bar h2").startswith("Step 3")
     opened.keyboard.press("ArrowRight")
     assert opened.inner_text(".bar h2").startswith("Step 2")
@@ -182,9 +182,9 @@ def test_a_phone_needs_no_scrolling_to_the_side(opened: Page, words: str, code: 
 def test_a_screen_reader_hears_what_stands_in_the_picture(opened: Page) -> None:
     page(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
     opened.goto(Path("run.html").absolute().as_uri())
-    steps = opened.get_by_role("region", name="The run, a step a line").get_by_role("listitem")
+    steps = opened.get_by_role("region", name="Trace, one step per line").get_by_role("listitem")
     assert "log + Message" in (steps.nth(12).text_content() or "")
-    assert "the claim is broken" in (steps.nth(12).text_content() or "")
+    assert "the claim is violated" in (steps.nth(12).text_content() or "")
 
 
 def test_a_step_adds_little_to_the_page() -> None:

@@ -168,7 +168,7 @@ def test_what_was_refused_is_no_run_to_take_again(capsys: pytest.CaptureFixture[
     assert run(["check", "room.py::Bright", "-p", "N=1", "--report", "json", "-o", "report"]) == 2
     capsys.readouterr()
     assert run(["replay", "room.py::Bright", "report"]) == 2
-    assert "`report` has no verdict, reason refused" in capsys.readouterr().err
+    assert "`report` has no verdict (reason: refused)" in capsys.readouterr().err
 
 
 PROTECTED = [

@@ -171,7 +171,7 @@ def check_expression(value: object) -> None:
 NAME: Final = r"p\d+|mc"
 TEXT: Final = r"(?:[\w .,()=+/'-]|#\d+;|<br/>)+"
 ROW: Final = re.compile(
-    rf"  (?:title {TEXT}|participant (?:{NAME})(?: as {TEXT})?|loop for ever|end"
+    rf"  (?:title {TEXT}|participant (?:{NAME})(?: as {TEXT})?|loop forever|end"
     rf"|Note over (?:{NAME})(?:,(?:{NAME}))?: {TEXT}|p\d+(?:-\)|--\)|-x)p\d+: {TEXT})",
     re.ASCII,
 )
@@ -232,7 +232,7 @@ def test_the_steps_that_repeat_are_a_loop_in_each_form() -> None:
     assert first == last
     assert trace["loop"] == 1  # by the first state, it would be there twice in a row
     rows = read_mermaid(report("mermaid", *words, code=13))
-    inside = rows[rows.index("loop for ever") + 1 : rows.index("end")]
+    inside = rows[rows.index("loop forever") + 1 : rows.index("end")]
     assert len([row for row in inside if row.startswith("Note")]) == 2
     assert "  1 -> 0 [" in report("dot", *words, code=13)
 
@@ -241,8 +241,10 @@ def test_a_run_that_ends_stays_in_its_last_state() -> None:
     words = ("check", "post.py::Still")
     trace = read_itf(report("itf", *words, code=13))
     assert trace["loop"] == len(trace["states"]) - 1
-    assert "Note over p0: the run ends here" in read_mermaid(report("mermaid", *words, code=13))
-    assert '0 -> 0 [label="for ever"' in report("dot", *words, code=13)
+    assert "Note over p0: the last state stutters forever" in read_mermaid(
+        report("mermaid", *words, code=13)
+    )
+    assert '0 -> 0 [label="forever"' in report("dot", *words, code=13)
 
 
 def test_a_step_that_fails_is_told_though_it_has_no_state() -> None:
@@ -276,12 +278,12 @@ def test_what_a_spec_says_stays_text_in_a_graph() -> None:
     ("words", "code", "said"),
     [
         ("check room.py", 0, "light is reached"),
-        ("check room.py --max-depth 0", 20, "inconclusive, with no run to show"),
-        ("check post.py::Post --property deadlock", 0, "holds, with no run to show"),
+        ("check room.py --max-depth 0", 20, "inconclusive (no trace to show)"),
+        ("check post.py::Post --property deadlock", 0, "holds (no trace to show)"),
         ("check none.py", 2, "no verdict (refused)"),
         ("bmc room.py::Bright --max-depth 3", 12, "one_lamp is violated"),
         ("simulate room.py::Bright --runs 20", 12, "one_lamp is violated"),
-        ("prove room.py", 0, "no run to show"),
+        ("prove room.py", 0, "no trace to show"),
     ],
 )
 def test_each_end_of_a_run_has_its_report(words: str, code: int, said: str) -> None:

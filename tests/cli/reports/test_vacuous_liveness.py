@@ -192,9 +192,9 @@ def test_a_bad_prefix_can_be_replayed_explained_and_shown_in_every_format(
     assert "claimed is still broken by it" in other
     why = printed(capsys, "why", "run.json")
     assert "after step 2 this is false: self.n < 2" in why
-    assert "all of its 2 steps" in why
-    assert "can still be kept" not in why
-    assert "after the last step at the latest, every continuation violates the claim" in why
+    assert "all 2 steps" in why
+    assert "still avoidable" not in why
+    assert "the violation is unavoidable after the last step, if not earlier" in why
     with monkeypatch.context() as patch:
         patch.setattr("sys.stdin", io.StringIO("p self.n + 40\nquit\n"))
         assert "41" in printed(capsys, "debug", "spec.py::Up", "--trace", "run.json")
@@ -227,8 +227,8 @@ def test_vacuity_is_reported_whether_or_not_the_constraint_is_part_of_the_questi
     for words, code in ((["--within", "small"], 0), ([], 20)):
         shown = printed(capsys, *PYTHON, "spec.py", "--needs-fairness", *words, code=code)
         assert f"untested {NO_FAIR_BEHAVIOUR}" in shown
-        assert "4 steps, of which the last leaves the constraints" in shown
-        assert "claimed needs step to be weakly fair" in shown
+        assert "4 steps; the last step leaves the constraints" in shown
+        assert "claimed needs weak fairness of step" in shown
 
 
 @pytest.mark.parametrize("command", [PYTHON, ("bmc",)])
@@ -340,7 +340,7 @@ def test_every_report_shows_vacuous_liveness(capsys: pytest.CaptureFixture[str],
     shown = printed(capsys, *PYTHON, "spec.py", "--report", form)
     if form == "html":
         assert '<td class="untested">' in shown
-        assert "A run to <code>the cut (claimed)</code>" in shown
+        assert "Trace to <code>the cut (claimed)</code>" in shown
     else:
         assert "vacuous liveness: claimed: no fair behaviour stays within" in shown
 

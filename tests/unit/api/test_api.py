@@ -104,7 +104,7 @@ def test_a_result_that_is_not_well_is_false_and_raises_its_report() -> None:
     found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     assert not found
     assert repr(found) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
-    with pytest.raises(AssertionError, match="12 steps, the shortest"):
+    with pytest.raises(AssertionError, match=r"12 steps \(shortest trace\)"):
         found.must_hold()
 
 

@@ -164,5 +164,5 @@ def test_a_run_without_end_breaks_a_claim_only_if_it_is_fair(
 
 
 def test_a_run_of_another_protocol_is_refused(taken: Any) -> None:
-    with pytest.raises(ConfigError, match="about Old, and not about Service"):
+    with pytest.raises(ConfigError, match="a report for Old, not for Service"):
         taken("Service", "entered", [{"action": None, "state": {"open": True}}])

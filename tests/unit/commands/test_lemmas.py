@@ -174,7 +174,7 @@ def test_a_lemma_that_is_false_is_a_violated_claim(tmp_path: Path) -> None:
 def test_the_page_of_a_spec_has_its_lemmas_apart(tmp_path: Path) -> None:
     (page,) = generate_pages(str(written(tmp_path)))
     assert isinstance(page, SpecPage)
-    claims, lemmas = page.text.split("## Lemmas for proofs")
+    claims, lemmas = page.text.split("## Lemmas")
     assert "`known()`" in claims
     assert "`short()`" not in claims
     assert "### `short()`\n\nIt is not on for long." in lemmas

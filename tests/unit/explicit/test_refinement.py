@@ -779,11 +779,11 @@ def test_a_step_that_is_none_is_exit_code_12_and_shown(path: Path) -> None:
     text, code = called("check", f"{path}::Late")
     assert code == 12
     assert text.split("model")[0].splitlines()[1:] == [
-        "because    seen as Counted, the step leads",
+        "because    mapped to Counted, the step goes",
         "             from  votes = {YES: 0, NO: 0}",
         "                   closed = True",
         "             by    votes[YES]: 0 -> 1",
-        "           and no action of Counted does that:",
+        "           and no action of Counted matches it:",
         "             vote      disabled",
         "             close     disabled",
         "             overflow  disabled",
@@ -805,10 +805,10 @@ def test_a_start_that_is_none_is_told(path: Path) -> None:
     text, code = called("check", f"{path}::Begun")
     assert code == 12
     assert text.split("model")[0].splitlines()[1:] == [
-        "because    seen as Counted, the run begins with",
+        "because    mapped to Counted, the initial state is",
         "             votes = {YES: 3, NO: 0}",
         "             closed = False",
-        "           and Counted begins otherwise:",
+        "           which is not an initial state of Counted:",
         "             start  votes = {YES: 0, NO: 0}, closed = False",
     ]
 

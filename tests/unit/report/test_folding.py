@@ -70,11 +70,11 @@ def test_every_step_has_its_place_and_what_is_repeated_is_shown(told: list[str])
 
 
 def test_a_fold_says_which_steps_it_is_and_how_to_see_them() -> None:
-    see = "--full shows them"
-    assert elision_text(ElidedSteps(9, 28)) == f"20 steps are left out, 9 to 28: {see}"
-    assert elision_text(ElidedSteps(3, 6, 1)) == f"steps 3 to 6 repeat step 2, 4 times: {see}"
-    other = "steps 5 to 10 repeat steps 3 and 4 with other numbers, 3 times"
-    assert elision_text(ElidedSteps(5, 10, 2, is_exact=False)) == f"{other}: {see}"
+    see = "(use --full to show)"
+    assert elision_text(ElidedSteps(9, 28)) == f"20 steps omitted, 9 to 28 {see}"
+    assert elision_text(ElidedSteps(3, 6, 1)) == f"steps 3 to 6 repeat step 2, 4 times {see}"
+    other = "steps 5 to 10 repeat steps 3 and 4 with different numbers, 3 times"
+    assert elision_text(ElidedSteps(5, 10, 2, is_exact=False)) == f"{other} {see}"
     assert (
-        elision_text(ElidedSteps(5, 10, 3)) == f"steps 5 to 10 repeat steps 2 to 4, 2 times: {see}"
+        elision_text(ElidedSteps(5, 10, 3)) == f"steps 5 to 10 repeat steps 2 to 4, 2 times {see}"
     )

@@ -456,7 +456,7 @@ def test_a_loop_has_its_conditions_along_the_run_and_what_fairness_says(told: To
     assert (waits.name, holds.name) == ("n in self.waiting", "self.holder == n")
     assert all(waits.held[run.loop :])
     assert not any(holds.held[run.loop :])
-    assert any("not possible after step" in each for each in finding.notes)
+    assert any("disabled after step" in each for each in finding.notes)
 
 
 def test_where_a_run_is_over_it_is_said_what_a_process_waits_for() -> None:

@@ -124,7 +124,11 @@ def test_values_are_written_as_the_contract_says(value: Value, written: str) -> 
         ({"P1": None}, MapType(P, INT), "x[P1] is null, which is not of type int"),
         ([1], MapType(INT, INT), "x has 1 where dict[int, int] needs a key and a value"),
         ({"is": "Ask", "who": "P1"}, ASK, "x lacks the field 'n' of Ask"),
-        ({"is": "Ask", "who": "P1", "n": 1, "m": 1}, ASK, "x has a field 'm', which Ask has not"),
+        (
+            {"is": "Ask", "who": "P1", "n": 1, "m": 1},
+            ASK,
+            "x has a field 'm', which Ask does not have",
+        ),
         ({"is": "Tell"}, ASK, 'x is {"is": "Tell"}, which is not of type Ask'),
         (
             {"is": "Tell", "to": "P1", "clock": 1234567890123456},
@@ -137,11 +141,11 @@ def test_values_are_written_as_the_contract_says(value: Value, written: str) -> 
             'x is an object with "first", "second", "third", ..., which is not of type P',
         ),
         (list(range(20)), P, "x is a list of 20, which is not of type P"),
-        ({"P1": "two"}, BagType(P), 'x[P1] is "two", which is not a number of copies'),
+        ({"P1": "two"}, BagType(P), 'x[P1] is "two", which is not a count'),
         (
             "RED",
             UnionType((COLOUR, EnumType("Light", ("RED",)))),
-            'x is "RED", which may be any of several in Colour | Light',
+            'x is "RED", which matches several members of Colour | Light',
         ),
     ],
 )

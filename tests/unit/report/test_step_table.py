@@ -152,7 +152,10 @@ def test_a_long_run_is_folded_unless_all_of_it_is_wanted() -> None:
     assert len(counted(31, is_full=True)) == 33
     assert counted(31)[2:] == [
         "   1  act     turn: 0 -> 1",
-        " ...          steps 2 to 30 repeat step 1 with other numbers, 29 times: --full shows them",
+        (
+            " ...          steps 2 to 30 repeat step 1 with different numbers, 29 times "
+            "(use --full to show)"
+        ),
         "  31  act     turn: 30 -> 31",
     ]
 

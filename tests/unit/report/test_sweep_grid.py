@@ -28,4 +28,4 @@ def test_a_map_has_the_first_parameter_across_and_the_second_down() -> None:
         ("violated", True),
         ("holds", False),
     ]
-    assert below[0].lines == ("agreement, 2 steps", "totality, for ever")
+    assert below[0].lines == ("agreement, 2 steps", "totality, forever")

@@ -85,8 +85,8 @@ def test_a_claim_is_followed_by_the_first_paragraph_of_its_docstring(lamp: Outco
 
 def test_a_run_that_breaks_several_claims_is_shown_once(lamp: Outcome) -> None:
     runs = [line.partition(" / ")[0] for line in lines(lamp, RenderOptions(), "run")]
-    same = "run        1 step, the shortest: the one of dark"
-    assert runs == ["run        1 step, the shortest", same, same]
+    same = "run        1 step (shortest trace); same trace as dark"
+    assert runs == ["run        1 step (shortest trace)", same, same]
     assert len(lines(lamp, RenderOptions(), "step  ")) == 1
 
 

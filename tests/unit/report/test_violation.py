@@ -167,12 +167,13 @@ def test_a_deadlock_says_why_the_state_is_not_final() -> None:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     found = PropertyResult("deadlock", ClaimKind.DEADLOCK, Violated(trace, ()))
     assert explain_violation(module(SMALL, ClaimKind.FINAL), {}, found, 80) == [
-        "no action is possible after the last step, and it is not a final state:",
+        "deadlock: no action is enabled in the last state, and it is not final:",
         "  claim with a = P1: this is false:",
         "    n < 2    3 < 2",
     ]
     assert explain_violation(module(SMALL), {}, found, 80) == [
-        "no action is possible after the last step, and no @final expects that"
+        "deadlock: no action is enabled in the last state (use @final to allow",
+        "termination)",
     ]
 
 

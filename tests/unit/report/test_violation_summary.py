@@ -39,13 +39,13 @@ def kept(*values: Value) -> MapValue:
             SetType(NODE),
             frozenset({THREE}),
             frozenset[Value](),
-            "Node1 has Node3 in `f`, and Node2 has not",
+            "Node1 has Node3 in `f`, and Node2 does not",
         ),
         (
             SetType(NODE),
             frozenset({ONE}),
             frozenset({ONE, TWO}),
-            "Node2 has Node2 in `f`, and Node1 has not",
+            "Node2 has Node2 in `f`, and Node1 does not",
         ),
         (
             SetType(NODE),
