@@ -24,13 +24,13 @@ from modelcheck.ir.types import (
 )
 
 SATURATION_LIMIT: Final = 1 << 62
-"""Sizes and cardinalities are exact up to here, and no larger than this."""
+"""Cardinalities and widths are exact below this value and saturate at it."""
 
 
 def cardinality(type_: Type) -> int:
-    """Give how many values the type has, at most `SATURATION_LIMIT`.
+    """Return the number of values of a type, saturating at `SATURATION_LIMIT`.
 
-    A type without bounds has as many as fit.
+    An unbounded type saturates.
     """
     return min(_count(type_), SATURATION_LIMIT)
 
@@ -54,9 +54,9 @@ def _count(type_: Type) -> int:
         case SortType(size=size):
             return size
         case RecordType(fields=fields):
-            return reduce(_product, (cardinality(part) for _, part in fields), 1)
-        case UnionType(options=options):
-            return sum(map(cardinality, options))
+            return reduce(_product, (cardinality(field_type) for _, field_type in fields), 1)
+        case UnionType(options=alternatives):
+            return sum(map(cardinality, alternatives))
         case MapType(key=key, value=value):
             return _power(cardinality(value) + 1, cardinality(key))
         case _:
@@ -82,30 +82,29 @@ def _power(base: int, exponent: int) -> int:
 
 
 def bit_width(type_: Type) -> int:
-    """Give the bits that a value of the type takes, at most `SATURATION_LIMIT`.
+    """Return the width of a packed value in bits, saturating at `SATURATION_LIMIT`.
 
-    A set takes a bit for each value that it could hold, a map a value and a bit for each key,
-    a list its largest length times an element and the length itself.
-    A type without bounds takes as many as fit.
+    A set takes one bit per possible element, a map one value and a presence bit per key, and a list
+    its maximum number of elements plus a length field.  An unbounded type saturates.
     """
     match type_:
         case SetType(element=element):
             return cardinality(element)
         case MapType(key=key, value=value):
             return _product(cardinality(key), bit_width(value) + 1)
-        case BagType(element=element, max_count=most):
+        case BagType(element=element, max_count=limit):
             return _product(
-                cardinality(element), SATURATION_LIMIT if most is None else most.bit_length()
+                cardinality(element), SATURATION_LIMIT if limit is None else limit.bit_length()
             )
-        case ListType(element=element, max_length=most):
-            if most is None:
+        case ListType(element=element, max_length=limit):
+            if limit is None:
                 return SATURATION_LIMIT
-            return min(_product(bit_width(element), most) + most.bit_length(), SATURATION_LIMIT)
+            return min(_product(bit_width(element), limit) + limit.bit_length(), SATURATION_LIMIT)
         case RecordType(fields=fields):
-            return min(sum(bit_width(part) for _, part in fields), SATURATION_LIMIT)
-        case UnionType(options=options):
-            tag = (len(options) - 1).bit_length()
-            return tag + max(bit_width(option) for option in options)
+            return min(sum(bit_width(field_type) for _, field_type in fields), SATURATION_LIMIT)
+        case UnionType(options=members):
+            tag_bits = (len(members) - 1).bit_length()
+            return tag_bits + max(bit_width(member) for member in members)
         case IntType(low=int() as low, high=int() as high):
             return (high - low).bit_length()
         case _:

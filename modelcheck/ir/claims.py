@@ -9,22 +9,22 @@ from modelcheck.source.exit_codes import ExitCode
 
 
 class ClaimKind(Enum):
-    """What is claimed: by a method that returns `bool` or a mapping, or by every spec.
+    """The kind of a claim, whether declared by a method or implicit in every spec.
 
-    The value is the mark of the method, and the word of reports.
+    The value is both the decorator's name and the label used in reports.
     """
 
     _value_: str
     title: str | None
-    """The heading of such claims on a spec's page; `None` if no method says them."""
+    """The section heading in `mc doc`, or `None` unless a predicate method declares it."""
     exit: ExitCode | None
-    """How a check ends that finds a run which breaks it; `None` where no run can."""
+    """The exit code for a violation, or `None` if this kind has no counterexamples."""
 
-    def __new__(cls, word: str, title: str | None = None, exit_: ExitCode | None = None) -> Self:
-        """Make a kind that is found by its word."""
-        made = object.__new__(cls)
-        made._value_, made.title, made.exit = word, title, exit_
-        return made
+    def __new__(cls, keyword: str, title: str | None = None, exit_: ExitCode | None = None) -> Self:
+        """Create a member whose value is `keyword` alone."""
+        member = object.__new__(cls)
+        member._value_, member.title, member.exit = keyword, title, exit_
+        return member
 
     ASSUME = "assume", "Assumptions"
     INVARIANT = "invariant", "Invariants", ExitCode.SAFETY
@@ -39,24 +39,24 @@ class ClaimKind(Enum):
 
     @property
     def has_counterexamples(self) -> bool:
-        """Whether a run can break it: then it holds, is violated, or is inconclusive."""
+        """Whether a trace can violate it, so that it gets a verdict."""
         return self.exit is not None
 
     @property
     def is_selectable(self) -> bool:
-        """Whether a call may ask for it by its name, and is told what was found."""
+        """Whether the user can select it by name and gets a result for it."""
         return self.has_counterexamples or self is ClaimKind.COVER
 
     @property
     def is_reachability_goal(self) -> bool:
-        """Whether a search looks for where it is true, and not for where it is false."""
+        """Whether the search looks for a state that satisfies it, not one that violates it."""
         return self in {ClaimKind.COVER, ClaimKind.FINAL}
 
     @property
     def has_decorator(self) -> bool:
-        """Whether a method with its mark says what is claimed, and returns `bool`."""
+        """Whether it is declared by a decorated method that returns `bool`."""
         return self.title is not None
 
 
 IMPLICIT_CLAIMS: Final = {each.value: each for each in (ClaimKind.DEADLOCK, ClaimKind.EVALUATION)}
-"""What every spec claims without a method, by the names that it has in results."""
+"""The claims that every spec has without declaring them, by their names in results."""

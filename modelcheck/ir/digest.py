@@ -1,7 +1,7 @@
 """A structural hash of an IR module that is stable across processes.
 
-Modules that are equal have one digest, and others have others: what counts of a node is what
-counts when nodes are compared.  Its docstring and its place in the source do not.
+The hash covers exactly the fields that take part in node equality, so docstrings and source
+locations do not affect it.
 """
 
 from __future__ import annotations
@@ -18,58 +18,58 @@ from modelcheck.ir.values import Value, canonical_key
 
 
 def digest_of(module: Module) -> str:
-    """Give the digest of a module.
+    """Return the SHA-256 of the module's structure.
 
-    Cost: each node once, however many calls lead to it.
+    Cost: linear; shared nodes are visited once.
     """
-    writer = _StructuralHasher()
-    writer.intern(module)
-    return hashlib.sha256("\n".join(writer.numbers).encode()).hexdigest()
+    hasher = _StructuralHasher()
+    hasher.intern(module)
+    return hashlib.sha256("\n".join(hasher.ids).encode()).hexdigest()
 
 
 class _StructuralHasher:
-    """Numbers different things as it meets them, each written with the numbers of its parts."""
+    """Hash-consing: serialises each distinct node once, referring to children by their ids."""
 
     def __init__(self) -> None:
-        self.numbers: dict[str, str] = {}
-        self._known: dict[int, str] = {}
-        """The numbers of nodes by their identity: the module keeps them alive."""
-        self._parts: dict[type, Callable[[object], tuple[object, ...]] | None] = {}
+        self.ids: dict[str, str] = {}
+        self._ids_by_identity: dict[int, str] = {}
+        """Ids by object identity, which is safe because the module keeps its nodes alive."""
+        self._field_getters: dict[type, Callable[[object], tuple[object, ...]] | None] = {}
 
-    def intern(self, thing: object) -> str:
-        """Give the number of a thing, which is that of all that are equal to it."""
-        known = self._known.get(id(thing))
-        if known is not None:
-            return known
-        kind = type(thing)
-        if kind is tuple:
-            text = " ".join(["tuple", *map(self.intern, cast("tuple[object, ...]", thing))])
-        elif kind is frozenset:
-            members = sorted(cast("frozenset[Value]", thing), key=canonical_key)
+    def intern(self, node: object) -> str:
+        """Return the id of a node or value.  Equal nodes have the same id."""
+        cached = self._ids_by_identity.get(id(node))
+        if cached is not None:
+            return cached
+        cls = type(node)
+        if cls is tuple:
+            text = " ".join(["tuple", *map(self.intern, cast("tuple[object, ...]", node))])
+        elif cls is frozenset:
+            members = sorted(cast("frozenset[Value]", node), key=canonical_key)
             text = " ".join(["set", *map(self.intern, members)])
-        elif type(thing) is int:
-            text = f"{thing:x}"  # decimal digits are given up to a limit
-        elif isinstance(thing, Enum):
-            text = f"{kind.__name__}.{thing.name}"
+        elif type(node) is int:
+            text = f"{node:x}"  # hex, because CPython limits conversion to decimal
+        elif isinstance(node, Enum):
+            text = f"{cls.__name__}.{node.name}"
         else:
-            parts = self._parts_of(kind)
-            if parts is None:
-                text = repr(thing)
+            get_fields = self._parts_of(cls)
+            if get_fields is None:
+                text = repr(node)
             else:
-                text = " ".join([kind.__name__, *map(self.intern, parts(thing))])
-        found = self.numbers.setdefault(text, str(len(self.numbers)))
-        self._known[id(thing)] = found
-        return found
+                text = " ".join([cls.__name__, *map(self.intern, get_fields(node))])
+        node_id = self.ids.setdefault(text, str(len(self.ids)))
+        self._ids_by_identity[id(node)] = node_id
+        return node_id
 
-    def _parts_of(self, kind: type) -> Callable[[object], tuple[object, ...]] | None:
-        """Give what gives the fields by which nodes of a class are compared."""
-        if kind not in self._parts:
-            self._parts[kind] = _getter(kind) if is_dataclass(kind) else None
-        return self._parts[kind]
+    def _parts_of(self, cls: type) -> Callable[[object], tuple[object, ...]] | None:
+        """Return a getter for the compared fields of a dataclass, or `None` for other classes."""
+        if cls not in self._field_getters:
+            self._field_getters[cls] = _getter(cls) if is_dataclass(cls) else None
+        return self._field_getters[cls]
 
 
-def _getter(kind: type) -> Callable[[object], tuple[object, ...]]:
-    names = [each.name for each in fields(kind) if each.compare]
+def _getter(cls: type) -> Callable[[object], tuple[object, ...]]:
+    names = [each.name for each in fields(cls) if each.compare]
     if len(names) > 1:
         return attrgetter(*names)
-    return lambda thing: tuple(getattr(thing, name) for name in names)
+    return lambda node: tuple(getattr(node, name) for name in names)

@@ -96,7 +96,7 @@ _ORDERINGS = {Relation.LT, Relation.LE, Relation.GT, Relation.GE}
 
 @dataclass(frozen=True)
 class VerifierError:
-    """What is wrong with an IR module, and in which of its bodies: a bug of ours."""
+    """A malformed construct in the named body of an IR module; always a checker bug."""
 
     body: str
     what: str
@@ -104,7 +104,7 @@ class VerifierError:
 
 
 class Stage(Enum):
-    """What an expression is part of."""
+    """The compilation stage of an expression, which determines the nodes it may contain."""
 
     TYPED = "typed"
     NORMAL = "normal"
@@ -114,7 +114,7 @@ class Stage(Enum):
 
 @dataclass(frozen=True)
 class Scope:
-    """What may be used at a place: fields, locals, the state before a step."""
+    """What is in scope: fields, locals and, if `old`, the pre-state."""
 
     body: str
     stage: Stage
@@ -122,71 +122,73 @@ class Scope:
     locals: frozenset[str]
     old: bool
 
-    def fault(self, what: str, span: Span) -> VerifierError:
-        """Give the fault `what` of this body."""
-        return VerifierError(self.body, what, span=span)
+    def fault(self, message: str, span: Span) -> VerifierError:
+        """Return an error located in this scope's body."""
+        return VerifierError(self.body, message, span=span)
 
     def binding(self, *names: str) -> Scope:
-        """Give the scope in which `names` are bound too."""
+        """Return this scope extended with `names`."""
         return replace(self, locals=self.locals | set(names))
 
 
-def verify_expr(expr: Expr, scope: Scope, wanted: Type | None = None) -> Iterator[VerifierError]:
-    """Give the faults of `expr`, whose type must agree with `wanted`."""
-    if wanted is not None and not is_consistent(expr.type, wanted):
-        what = f"{_word(expr)} is {show_type(expr.type)} where {show_type(wanted)} is wanted"
-        yield scope.fault(what, expr.span)
-    yield from (scope.fault(what, expr.span) for what in _verify_node(expr, scope))
+def verify_expr(expr: Expr, scope: Scope, expected: Type | None = None) -> Iterator[VerifierError]:
+    """Yield the errors in `expr`, whose type must be consistent with `expected`."""
+    if expected is not None and not is_consistent(expr.type, expected):
+        message = f"{_word(expr)} is {show_type(expr.type)} where {show_type(expected)} is wanted"
+        yield scope.fault(message, expr.span)
+    yield from (scope.fault(message, expr.span) for message in _verify_node(expr, scope))
     yield from _inner_faults(expr, scope)
 
 
 def verify_generators(
     generators: tuple[Generator, ...], scope: Scope
 ) -> Iterator[VerifierError | Scope]:
-    """Give the faults of the generators and, last, the scope inside of them."""
-    for each in generators:
-        yield from verify_expr(each.iterable, scope)
-        what = verify_targets(each.targets, each.iterable.type, unpack=each.unpack)
-        if what is not None:
-            yield scope.fault(what, each.span)
-        scope = scope.binding(*each.targets)
-        for condition in each.conditions:
+    """Yield the errors in the generators, and finally the scope inside them."""
+    for generator in generators:
+        yield from verify_expr(generator.iterable, scope)
+        message = verify_targets(
+            generator.targets, generator.iterable.type, unpack=generator.unpack
+        )
+        if message is not None:
+            yield scope.fault(message, generator.span)
+        scope = scope.binding(*generator.targets)
+        for condition in generator.conditions:
             yield from verify_expr(condition, scope, BoolType())
     yield scope
 
 
 def verify_targets(targets: tuple[str, ...], iterable: Type, *, unpack: bool) -> str | None:
-    """Give what is wrong with the variables of a loop or generator over `iterable`."""
+    """Return an error message if `targets` cannot bind the elements of `iterable`."""
     if not isinstance(iterable, _ITERABLE):
         return f"nothing iterates over {show_type(iterable)}"
     if not unpack:
         return None if len(targets) == 1 else f"{len(targets)} targets take one element"
-    parts = item_types(element_type(iterable)) or ()
-    if isinstance(element_type(iterable), NeverType) or len(parts) == len(targets):
+    items = item_types(element_type(iterable)) or ()
+    if isinstance(element_type(iterable), NeverType) or len(items) == len(targets):
         return None
-    return f"{len(targets)} targets take {len(parts)} parts"
+    return f"{len(targets)} targets take {len(items)} parts"
 
 
 def _inner_faults(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
     match expr:
         case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
-            inside = scope
-            for found in verify_generators(expr.generators, scope):
-                if isinstance(found, VerifierError):
-                    yield found
+            inner_scope = scope
+            for result in verify_generators(expr.generators, scope):
+                if isinstance(result, VerifierError):
+                    yield result
                 else:
-                    inside = found
-            yield from _all(replace(expr, generators=()), inside)
+                    inner_scope = result
+            yield from _all(replace(expr, generators=()), inner_scope)
         case Let(name, value, body):
             yield from verify_expr(value, scope)
             yield from verify_expr(body, scope.binding(name))
         case Fold(names, initial, targets, iterable, step, until):
-            for each in (*initial, iterable):
-                yield from verify_expr(each, scope)
-            inside = scope.binding(*names, *targets)
-            yield from verify_expr(step, inside, expr.type)
+            for operand in (*initial, iterable):
+                yield from verify_expr(operand, scope)
+            inner_scope = scope.binding(*names, *targets)
+            yield from verify_expr(step, inner_scope, expr.type)
             if until is not None:
-                yield from verify_expr(until, inside, BoolType())
+                yield from verify_expr(until, inner_scope, BoolType())
         case _:
             yield from _all(expr, scope)
 
@@ -198,7 +200,7 @@ def _all(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
 
 
 def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
-    """Give what is wrong with `expr` itself, its operands apart."""
+    """Yield the errors in `expr` itself, without descending into its operands."""
     yield from _misplaced(expr, scope)
     yield from _mistyped(expr)
     match expr:
@@ -209,7 +211,7 @@ def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
                 yield f"there is no field {name}"
             if old and not scope.old:
                 yield f"{name} is read before a step where there is none"
-        case And(operands) | Or(operands) if len(operands) < 2:  # noqa: PLR2004  # both sides
+        case And(operands) | Or(operands) if len(operands) < 2:  # noqa: PLR2004  # binary at least
             yield f"{_word(expr)} of {len(operands)} operands"
         case Compare(op, left, right):
             if not is_consistent(left.type, right.type):
@@ -224,9 +226,11 @@ def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
         case MakeRecord(values, type_) if len(values) != len(type_.fields):
             yield f"{type_.name} of {len(values)} values, not {len(type_.fields)}"
         case MakeRecord(values, type_):
-            for value, (name, wanted) in zip(values, type_.fields, strict=True):
-                if not is_consistent(value.type, wanted):
-                    yield f"{type_.name}.{name} is {show_type(wanted)}, not {show_type(value.type)}"
+            for value, (name, expected) in zip(values, type_.fields, strict=True):
+                if not is_consistent(value.type, expected):
+                    yield (
+                        f"{type_.name}.{name} is {show_type(expected)}, not {show_type(value.type)}"
+                    )
         case TupleItem(operand, index):
             if not isinstance(operand.type, TupleType) or index >= len(operand.type.items):
                 yield f"{show_type(operand.type)} has no item {index}"
@@ -258,26 +262,25 @@ Operands: TypeAlias = tuple[tuple[Expr | None, tuple[type, ...]], ...]
 
 
 def _mistyped(expr: Expr) -> Iterator[str]:
-    """Give the operands whose type is of the wrong kind."""
-    for operand, kinds in _expected_operand_types(expr):
-        if operand is not None and not isinstance(operand.type, (*kinds, NeverType)):
+    for operand, allowed in _expected_operand_types(expr):
+        if operand is not None and not isinstance(operand.type, (*allowed, NeverType)):
             yield f"{_word(expr)} of {show_type(operand.type)}"
 
 
 def _expected_operand_types(expr: Expr) -> Operands:
-    """Give operands of `expr` and the kinds of types that they may have."""
-    number, truth = (IntType, BoolType), (BoolType,)
+    """Return the operands of `expr`, each with the type classes that it may have."""
+    numeric, boolean = (IntType, BoolType), (BoolType,)
     match expr:
         case Not(operand) | Quantified(body=operand) | Conditional(test=operand):
-            return ((operand, truth),)
+            return ((operand, boolean),)
         case And(operands) | Or(operands):
-            return tuple((operand, truth) for operand in operands)
+            return tuple((operand, boolean) for operand in operands)
         case Arith(_, left, right):
-            return ((left, number), (right, number))
+            return ((left, numeric), (right, numeric))
         case Negate(operand):
-            return ((operand, number),)
+            return ((operand, numeric),)
         case Range(start, stop, step):
-            return ((start, number), (stop, number), (step, number))
+            return ((start, numeric), (stop, numeric), (step, numeric))
         case SetBinary(_, left, right):
             return ((left, (SetType,)), (right, (SetType,)))
         case BagBinary(_, left, right):
@@ -291,9 +294,9 @@ def _expected_operand_types(expr: Expr) -> Operands:
         case Lookup(operand) | GetOr(operand) | Keys(operand) | MapValues(operand) | Items(operand):
             return ((operand, (MapType,)),)
         case Index(operand, index):
-            return ((operand, (ListType,)), (index, number))
+            return ((operand, (ListType,)), (index, numeric))
         case Slice(operand, start, stop):
-            return ((operand, (ListType,)), (start, number), (stop, number))
+            return ((operand, (ListType,)), (start, numeric), (stop, numeric))
         case IndexOf(operand) | Reversed(operand):
             return ((operand, (ListType,)),)
         case CountOf(operand):
@@ -307,11 +310,11 @@ def _expected_operand_types(expr: Expr) -> Operands:
         case Sum(operand) | MinMax(_, operand) | UniqueElement(operand) | Sorted(operand):
             return ((operand, _ITERABLE),)
         case Subsets(operand, minimum, maximum):
-            return ((operand, _ITERABLE), (minimum, number), (maximum, number))
+            return ((operand, _ITERABLE), (minimum, numeric), (maximum, numeric))
         case Literal() | Constant() | FieldRead() | Local() | Domain():
             return ()
         case MakeRecord() | Attribute() | TupleItem() | Compare() | Call():
-            return ()  # `_own_faults` looks at their operands
+            return ()  # checked by `_verify_node`
         case (
             IsInstance()
             | Narrow()

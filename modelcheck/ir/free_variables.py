@@ -1,7 +1,6 @@
 """Binder scopes and free variables of IR expressions.
 
-A comprehension may bind a name that means something else around it: in `{c for c in others(c)}`
-the last `c` is the outer one.
+A comprehension may shadow an outer name: in `{c for c in others(c)}` the last `c` is free.
 """
 
 from __future__ import annotations
@@ -19,42 +18,42 @@ if TYPE_CHECKING:
 def children_with_binders(
     node: Node, bound: frozenset[str]
 ) -> Iterator[tuple[Node, frozenset[str]]]:
-    """Give the nodes that stand directly in `node`, each with the names that are bound there.
+    """Yield the direct children of `node`, each with the names bound at that child.
 
-    `bound` has those that are bound around `node`.  Of a comprehension, what stands in its
-    generators is given, not these.
+    `bound` holds the names bound around `node`.  For a comprehension, the iterables and conditions
+    of its generators are yielded, not the `Generator` nodes.
     """
     match node:
         case Let(name, value, body):
             yield value, bound
             yield body, bound | {name}
         case Fold(names, initial, targets, iterable, step, until):
-            yield from ((each, bound) for each in (*initial, iterable))
+            yield from ((child, bound) for child in (*initial, iterable))
             inner = bound.union(names, targets)
-            yield from ((each, inner) for each in (until, step) if each is not None)
+            yield from ((child, inner) for child in (until, step) if child is not None)
         case _:
-            inside: list[tuple[Node, frozenset[str]]] = []
-            parts = children(node)
-            for each in parts:
-                if isinstance(each, Generator):
-                    inside.append((each.iterable, bound))
-                    bound = bound.union(each.targets)
-                    inside += [(condition, bound) for condition in each.conditions]
-            yield from ((each, bound) for each in parts if not isinstance(each, Generator))
-            yield from inside
+            generator_children: list[tuple[Node, frozenset[str]]] = []
+            child_nodes = children(node)
+            for child in child_nodes:
+                if isinstance(child, Generator):
+                    generator_children.append((child.iterable, bound))
+                    bound = bound.union(child.targets)
+                    generator_children += [(condition, bound) for condition in child.conditions]
+            yield from ((child, bound) for child in child_nodes if not isinstance(child, Generator))
+            yield from generator_children
 
 
 def walk_with_binders(node: Node) -> Iterator[tuple[Node, frozenset[str]]]:
-    """Give `node` and what stands below it, but generators, each with the names bound there."""
-    waiting = [(node, frozenset[str]())]
-    while waiting:
-        each, bound = waiting.pop()
-        yield each, bound
-        waiting += [*children_with_binders(each, bound)][::-1]
+    """Yield `node` and its descendants, except generators, each with the names bound there."""
+    stack = [(node, frozenset[str]())]
+    while stack:
+        current, bound = stack.pop()
+        yield current, bound
+        stack += [*children_with_binders(current, bound)][::-1]
 
 
 def free_variables(node: Node) -> Iterator[Local]:
-    """Give where a node reads names that it does not bind itself."""
-    for each, bound in walk_with_binders(node):
-        if isinstance(each, Local) and each.name not in bound:
-            yield each
+    """Yield every occurrence of a free variable in `node`."""
+    for descendant, bound in walk_with_binders(node):
+        if isinstance(descendant, Local) and descendant.name not in bound:
+            yield descendant

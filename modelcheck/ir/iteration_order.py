@@ -1,7 +1,6 @@
 """Decide whether an expression has a well-defined iteration order.
 
-[q for q in voted] + [p]     the order of a set, and so does not
-sorted(voted)                does
+`sorted(voted)` has one; `[q for q in voted] + [p]` inherits the order of a set, and has none.
 """
 
 from __future__ import annotations
@@ -20,17 +19,18 @@ from modelcheck.ir.types import ListType, UnionType
 
 
 def has_defined_order(iterable: Expr) -> bool:
-    """Tell whether the elements come in an order that does not depend on names.
+    """Return whether the iteration order is independent of how sort elements are named.
 
-    Sets, dicts, bags and symmetric sorts have none; a list that is made of their elements is
-    given in some order, which is theirs.
+    Sets, dicts, bags and symmetric sorts have no defined order, and neither has a list built by
+    iterating over them.
     """
     match iterable:
         case ListComprehension(generators=generators):
             return all(has_defined_order(each.iterable) for each in generators)
         case Subsets(operand) | Convert(operand, ListType()):
             return has_defined_order(operand)
-        case Narrow(operand) if not isinstance(operand.type, UnionType):  # else it is a place
+        # a union is a stored value
+        case Narrow(operand) if not isinstance(operand.type, UnionType):
             return has_defined_order(operand)
         case Concat(left, right) | Conditional(_, left, right):
             return has_defined_order(left) and has_defined_order(right)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """A field of the state."""
+    """A state variable."""
 
     name: str
     type: Type
@@ -32,12 +32,12 @@ class Field:
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """An atomic step: a body that has an outcome per binding of its parameters and choice.
+    """An atomic step, with one outcome per argument binding and nondeterministic choice.
 
-    `by` is the parameter that acts, if any: the first of a sort unless the author says else.  It
-    may be a field of a parameter, as `m.node`.  Who else acts, as a coordinator, is the `actor`.
-    A `fault` is a step that no design wants, as a crash.  One that `hears` somebody goes by the
-    word of who is not an element, as a traitor of whom the state knows nothing.
+    `by` names the parameter that identifies the acting process, by default the first of a sort
+    type; it may be a field path such as `m.node`.  `actor` names a participant that is not a sort
+    element, such as a coordinator.  `fault` flags an unwanted step, such as a crash.  `hears` names
+    a sender outside the state from which the action receives input, such as a Byzantine process.
     """
 
     function: Function
@@ -63,10 +63,10 @@ class Action:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """A method that returns `bool`; `over_steps` if it looks at the state before as well.
+    """A predicate method; `over_steps` if it also reads the pre-state.
 
-    A `lemma` is an invariant that is there to help proofs.  A constraint that is `within` is part
-    of what is asked.
+    A `lemma` is an auxiliary invariant for proofs.  A constraint with `within` is an accepted
+    bound, which gives `holds within` rather than `inconclusive`.
     """
 
     kind: ClaimKind
@@ -83,10 +83,10 @@ class Claim:
 
 @dataclass(frozen=True, slots=True)
 class Refinement:
-    """A mapping to the states of the spec `abstract`, whose steps this one's are to be.
+    """A refinement mapping from this spec's states to those of the spec `abstract`.
 
-    In the body of `function`, the fields of the abstract state are locals, after the name of the
-    state: `mapped.field`.  If it `compares_fairness`, fair runs are to be fair runs there, too.
+    In the body of `function`, the fields of the abstract state are locals named `<mapped>.<field>`.
+    With `compares_fairness`, fair behaviours must also map to fair behaviours of the abstract spec.
     """
 
     function: Function
@@ -101,13 +101,13 @@ class Refinement:
 
     @property
     def kind(self) -> ClaimKind:
-        """What is claimed by it."""
+        """Always `ClaimKind.REFINEMENT`."""
         return ClaimKind.REFINEMENT
 
 
 @dataclass(frozen=True, slots=True)
 class NamedConstant:
-    """A module constant; a parameter if the call may change it."""
+    """A module constant; `parameter` if the user can override it."""
 
     name: str
     value: Value
@@ -117,7 +117,7 @@ class NamedConstant:
 
 @dataclass(frozen=True, slots=True)
 class Module:
-    """A spec under its parameters.  Bodies are as written; see `Normal` for their other form."""
+    """A model: a spec with values for its parameters.  See also `NormalModule`."""
 
     name: str
     path: str = field(compare=False)
@@ -125,7 +125,7 @@ class Module:
     named: tuple[TypeDeclaration, ...]
     constants: tuple[NamedConstant, ...]
     parameters: tuple[tuple[str, Value], ...]
-    """The parameters and their values, sizes of sorts under the sorts' names."""
+    """Parameter names and values.  A sort's size is listed under the sort's name."""
     fields: tuple[Field, ...]
     init: Function
     actions: tuple[Action, ...]
@@ -133,35 +133,35 @@ class Module:
     refinements: tuple[Refinement, ...] = ()
     temporal: tuple[Temporal, ...] = ()
     fair: tuple[FairnessConstraint, ...] = ()
-    """The sets of `@fair`; those of `@action(fair=...)` are the actions' own."""
+    """The `@fair` methods.  Fairness from `@action(fair=...)` is stored on the action."""
     idle: tuple[str, ...] = field(default=(), compare=False)
-    """The parameters on which nothing of the spec depends."""
+    """The parameters that the spec does not depend on."""
     fixed: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
-    """The sizes and constants that cannot be set, and do not follow from the parameters."""
+    """The sort sizes and constants that are neither parameters nor derived from them."""
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
     def of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
-        """Give the claims of `kind`, in the order of the source."""
+        """Return the claims of one kind, in source order."""
         return tuple(claim for claim in self.claims if claim.kind is kind)
 
     def evaluated_claims(self) -> dict[str, Function]:
-        """Give the bodies that a run is judged by: of the claims, and of the mappings, by name.
+        """Return the functions of all claims, fairness constraints and refinements, by name.
 
-        Those of claims about whole runs are empty here: they have several.
+        A temporal claim has several bodies, so its entry is a header with an empty body.
         """
-        found = {claim.name: claim.function for claim in self.claims}
-        found |= {claim.name: claim.head for claim in self.temporal}
-        found |= {each.name: each.function for each in self.fair}
-        found |= {each.name: each.function for each in self.refinements}
-        return found
+        functions = {claim.name: claim.function for claim in self.claims}
+        functions |= {claim.name: claim.head for claim in self.temporal}
+        functions |= {each.name: each.function for each in self.fair}
+        functions |= {each.name: each.function for each in self.refinements}
+        return functions
 
     def has_temporal_claims(self, names: AbstractSet[str] | None) -> bool:
-        """Tell whether one of these claims is about whole runs; `None` stands for all."""
+        """Return whether any of the named claims (`None`: all) needs a liveness check."""
         compared = (each for each in self.refinements if each.compares_fairness)
         return any(names is None or each.name in names for each in (*self.temporal, *compared))
 
     def fairness(self) -> dict[str, FairKind]:
-        """Give the actions and methods to whose steps runs are fair, and how."""
+        """Return the fairness kind of each fair action and `@fair` method, by name."""
         kinds: dict[str, FairKind] = {}
         for action in self.actions:
             if action.fair is not None:
@@ -171,11 +171,11 @@ class Module:
         return kinds
 
     def refinement(self, name: str) -> Refinement:
-        """Give the mapping `name`; raises `KeyError` if there is none."""
+        """Return the refinement called `name`, or raise `KeyError`."""
         return {each.name: each for each in self.refinements}[name]
 
     def action(self, name: str) -> Action:
-        """Give the action `name`; raises `KeyError` if there is none."""
+        """Return the action called `name`, or raise `KeyError`."""
         return {action.name: action for action in self.actions}[name]
 
 
@@ -184,7 +184,7 @@ Typed = NewType("Typed", Module)
 
 @dataclass(frozen=True, slots=True)
 class Bind:
-    """`name` stands for `value` from here on, in clauses and updates."""
+    """Binds `name` to `value` in the following clauses and in the updates."""
 
     name: str
     value: Expr
@@ -193,7 +193,7 @@ class Bind:
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """Where `test` is false, the step does not exist."""
+    """Disables the step if `test` is false."""
 
     test: Expr
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
@@ -201,7 +201,7 @@ class Guard:
 
 @dataclass(frozen=True, slots=True)
 class FailIf:
-    """Where `test` is true, the step is an evaluation error, for the reason `why`."""
+    """Raises an evaluation error with the message `why` if `test` is true."""
 
     test: Expr
     why: str
@@ -213,10 +213,10 @@ Clause = Bind | Guard | FailIf
 
 @dataclass(frozen=True, slots=True)
 class GuardedCommand:
-    """A step in normal form: clauses, evaluated in order, then all updates at once.
+    """A step in normal form: clauses evaluated in order, then a parallel assignment.
 
-    Clauses and updates read the state before the step only.  Every choice stands in a
-    `Bind` of its own.  A field without an update keeps its value.
+    Clauses and updates read only the pre-state.  Each nondeterministic choice has its own `Bind`.
+    A field without an update keeps its value.
     """
 
     name: str
@@ -240,7 +240,7 @@ class NormalClaim:
 
 @dataclass(frozen=True, slots=True)
 class NormalModule:
-    """A spec whose bodies are guarded parallel assignments; `module` is what it was made from."""
+    """A model whose actions are guarded commands; `module` is the typed IR it came from."""
 
     module: Typed
     init: GuardedCommand

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class FieldPlace:
-    """A field of the state."""
+    """A state variable as an assignment target."""
 
     name: str
     type: Type
@@ -26,7 +26,7 @@ class FieldPlace:
 
 @dataclass(frozen=True, slots=True)
 class LocalPlace:
-    """A local name."""
+    """A local variable as an assignment target."""
 
     name: str
     type: Type
@@ -50,8 +50,8 @@ Place: TypeAlias = FieldPlace | LocalPlace | KeyPlace
 class Assign:
     """`place = value`; the value is evaluated before the keys of the place.
 
-    `in_place` says that CPython changes the object at `place` instead of putting another
-    one there (`add`, `append`, `|=`): the same to values, not to whoever shares the object.
+    `in_place` means that CPython mutates the object at `place` (`add`, `append`, `|=`) instead of
+    rebinding it.  This matters only if the object is aliased.
     """
 
     place: Place
@@ -62,7 +62,7 @@ class Assign:
 
 @dataclass(frozen=True, slots=True)
 class Require:
-    """A guard: where `test` is false, the step does not exist."""
+    """A guard: the step is disabled if `test` is false."""
 
     test: Expr
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
@@ -70,10 +70,7 @@ class Require:
 
 @dataclass(frozen=True, slots=True)
 class Fail:
-    """`fail(why)`: to come here is an evaluation error.
-
-    `asserted` says that an `assert` has come to this.
-    """
+    """`fail(why)`: raises an evaluation error.  `asserted` if it comes from an `assert`."""
 
     why: str
     asserted: bool = field(default=False, kw_only=True)
@@ -92,7 +89,7 @@ class If:
 
 @dataclass(frozen=True, slots=True)
 class For:
-    """`for targets in iterable: body`; several targets take a tuple or record apart."""
+    """`for targets in iterable: body`; with `unpack`, each element is destructured."""
 
     targets: tuple[str, ...]
     unpack: bool
@@ -103,21 +100,21 @@ class For:
 
 @dataclass(frozen=True, slots=True)
 class Break:
-    """`break`: leaves the innermost loop."""
+    """`break`."""
 
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Continue:
-    """`continue`: goes on with the next round of the innermost loop."""
+    """`continue`."""
 
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Return:
-    """`return value`: ends the helper or claim."""
+    """`return value`."""
 
     value: Expr | None
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
@@ -125,7 +122,7 @@ class Return:
 
 @dataclass(frozen=True, slots=True)
 class CallStmt:
-    """Run a helper that may change the state; what it returns goes to `result`."""
+    """A call of a helper that may modify the state; its return value is stored in `result`."""
 
     call: Call
     result: Place | None
@@ -137,10 +134,10 @@ Stmt: TypeAlias = Assign | Require | Fail | If | For | Break | Continue | Return
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """A parameter of an action or claim, or of a helper.
+    """A parameter of an action, claim or helper.
 
-    `domain` is, for a record parameter of an action, the container that the leading
-    `require(m in ...)` names: its members of this type are the values.
+    For a record parameter of an action, `domain` is the container named by the leading `require(m
+    in ...)`: the parameter ranges over its members of this type.
     """
 
     name: str
@@ -151,9 +148,9 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True)
 class Function:
-    """A body and its parameters: of an action, a claim, or a helper that a `Call` runs.
+    """The parameters and body of an action, claim or helper.
 
-    `result` is `None` for bodies that return nothing.
+    `result` is the return type, or `None` if nothing is returned.
     """
 
     name: str

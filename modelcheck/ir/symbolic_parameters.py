@@ -1,15 +1,15 @@
 """Symbolic integer parameters (`--for-all`), derived constants and symbolic bounds.
 
-The typed IR of a spec is that of its parameters' values.  Here is what it takes to read it for
-every value: which constants are unknown, how others follow from them, and the bounds of the state.
+The typed IR is specialised to concrete parameter values.  These nodes generalise it to all values:
+which constants are symbolic, how others derive from them, and the symbolic bounds of the state.
 
     N: Final[int] = 4                              names        N, F
     F: Final[int] = 1                              definitions  MOST = N - F
     MOST: Final[int] = N - F                       bounds       votes: OfValues(Between(0, MOST))
     votes: dict[Side, Annotated[int, Interval(ge=0, le=MOST)]]
 
-NOTE(types-under-unknowns): in the types of expressions and locals stand the bounds under the
-parameters' values.  Nothing may be concluded from them where a parameter is unknown.
+NOTE(types-under-unknowns): the types of expressions and locals carry the bounds for the concrete
+parameter values.  These bounds must not be relied on when a parameter is symbolic.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class IntBounds:
-    """An integer, at least `low` and at most `high`; `None` is no bound."""
+    """Inclusive bounds of an integer; `None` means unbounded."""
 
     low: Expr | None
     high: Expr | None
@@ -31,35 +31,35 @@ class IntBounds:
 
 @dataclass(frozen=True, slots=True)
 class MapBounds:
-    """A dict, each of whose values is bounded as `of` says."""
+    """The bounds of every value of a dict."""
 
     of: Bounds
 
 
 @dataclass(frozen=True, slots=True)
 class RecordBounds:
-    """A record, and how each of its fields is bounded, in their order."""
+    """The bounds of each field of a record, in field order."""
 
     fields: tuple[tuple[str, Bounds], ...]
 
 
 @dataclass(frozen=True, slots=True)
 class NoSymbolicBounds:
-    """Something in which no integer has a bound that follows from an unknown: its type says all."""
+    """No bound depends on a symbolic parameter, so the type alone describes the value."""
 
 
 Bounds: TypeAlias = IntBounds | MapBounds | RecordBounds | NoSymbolicBounds
-"""What the annotation of a field says of the integers in it."""
+"""The symbolic integer bounds in a field's annotation."""
 
 
 @dataclass(frozen=True, slots=True)
 class SymbolicParameters:
-    """The constants `names`, each any integer, and all that follows from them.
+    """The constants `names`, which range over all integers, and what depends on them.
 
-    `definitions` are the constants that are computed from them, each after those it reads;
-    `bounds` has an entry per field of the spec, in their order.  The expressions are made of
-    integer literals, `Arith`, `Negate` and `Constant`, and divide by no unknown.  A `Constant`
-    that is neither in `names` nor in `definitions` keeps its value.
+    `definitions` are the derived constants in dependency order; `bounds` has one entry per state
+    field, in field order.  The expressions consist of integer literals, `Arith`, `Negate` and
+    `Constant`, and no divisor is symbolic.  A `Constant` that is in neither `names` nor
+    `definitions` keeps its concrete value.
     """
 
     names: tuple[str, ...]

@@ -2,8 +2,8 @@
 
     leads_to(lambda: r in self.unsat[c], lambda: r in self.alloc[c])
 
-is `Over(ALL, Implies(Now(r in unsat[c]), Over(ANY, Now(r in alloc[c]))))`.  What they mean is in
-`semantics/ltl/lasso.py`, once `semantics/ltl/grounding.py` has given their parameters values.
+is `TemporalOp(ALL, Implies(p, TemporalOp(ANY, q)))`, where `p` and `q` are `StatePredicate`s.
+`semantics/ltl/grounding.py` instantiates parameters; `semantics/ltl/lasso.py` defines the meaning.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ if TYPE_CHECKING:
 
 
 FairKind: TypeAlias = Literal["weak", "strong"]
-"""How a run is fair to a set of steps."""
+"""Weak or strong fairness."""
 
 
 @dataclass(frozen=True, slots=True)
 class StatePredicate:
-    """The condition is true at this moment."""
+    """An atomic proposition: `condition` holds at the current position."""
 
     condition: Expr
 
 
 @dataclass(frozen=True, slots=True)
 class TemporalOp:
-    """At all moments from this one on (`always`), or at any of them (`eventually`)."""
+    """`always` (`ALL`) or `eventually` (`ANY`), including the current position."""
 
     quantifier: Quantifier
     of: Formula
@@ -40,7 +40,7 @@ class TemporalOp:
 
 @dataclass(frozen=True, slots=True)
 class Implies:
-    """If `first` is true now, so is `then`."""
+    """Implication between formulas."""
 
     first: Formula
     then: Formula
@@ -48,7 +48,7 @@ class Implies:
 
 @dataclass(frozen=True, slots=True)
 class Junction:
-    """All of the parts are true now (`all_of`), or any of them (`any_of`)."""
+    """Conjunction (`all_of`) or disjunction (`any_of`) of formulas."""
 
     quantifier: Quantifier
     of: tuple[Formula, ...]
@@ -56,7 +56,7 @@ class Junction:
 
 @dataclass(frozen=True, slots=True)
 class QuantifiedFormula:
-    """The same of a formula for every round of a comprehension, which reads no state."""
+    """`all_of` or `any_of` over a comprehension whose generators read no state."""
 
     quantifier: Quantifier
     generators: tuple[Generator, ...]
@@ -65,7 +65,7 @@ class QuantifiedFormula:
 
 @dataclass(frozen=True, slots=True)
 class FormulaCall:
-    """What a helper returns for these arguments, which read no state."""
+    """The formula that a helper returns for `arguments`, which read no state."""
 
     name: str
     parameters: tuple[Parameter, ...]
@@ -80,10 +80,10 @@ Formula: TypeAlias = (
 
 @dataclass(frozen=True, slots=True)
 class Temporal:
-    """A claim about the first moment of every fair run, for all values of its parameters.
+    """An LTL claim: the formula holds on every fair behaviour, for all parameter values.
 
-    `bodies` has one for each expression in it, whose parameters are the names that it may read:
-    what bodies must not do is looked for in these.
+    `bodies` wraps each expression of the formula in a function of the names in its scope, so that
+    the static checks on function bodies apply to it.
     """
 
     name: str
@@ -95,15 +95,15 @@ class Temporal:
 
     @property
     def head(self) -> Function:
-        """The method without its body: a name, parameters and a place."""
+        """The method's header: a function with its name, parameters and span but no body."""
         return Function(self.name, self.parameters, (), None, doc=self.doc, span=self.span)
 
 
 @dataclass(frozen=True, slots=True)
 class FairnessConstraint:
-    """Steps to which runs are fair: a set for each value of the parameters of `function`.
+    """A fairness constraint for each binding of the parameters of `function`.
 
-    It says of a step whether it is in the set.
+    `function` is the step predicate that selects the steps to which the constraint applies.
     """
 
     kind: FairKind

@@ -1,8 +1,7 @@
 """Generic traversal and bottom-up rewriting of IR nodes.
 
-A node's children are the nodes in its fields, in the order of evaluation where the fields
-are in that order.  Types and values are not nodes.  The function of a `Call` is not a child: a
-recursive-looking walk would see the same body once per call.
+A node's children are the nodes in its fields, in field order.  Types and values are not nodes.  The
+callee of a `Call` is not a child, or a walk would visit its body once per call.
 """
 
 from __future__ import annotations
@@ -24,34 +23,33 @@ _LEAF_FIELDS = frozenset(
     {"type", "span", "name", "names", "targets", "function", "of", "op", "old", "unpack", "why"}
     | {"action", "asserted", "descending", "extremum", "given_in", "in_place", "quantifier"}
 )
-"""Fields that hold no nodes, in whatever kind they are."""
+"""Names of fields that never hold nodes, in any node class."""
 
 _CHILD_FIELDS: dict[type, tuple[str, ...]] = {
-    kind: tuple(field.name for field in fields(kind) if field.name not in _LEAF_FIELDS)
-    for kind in get_args(Node)
+    cls: tuple(field.name for field in fields(cls) if field.name not in _LEAF_FIELDS)
+    for cls in get_args(Node)
 }
 
 
 def is_expr(node: Node) -> TypeGuard[Expr]:
-    """Tell whether `node` is an expression."""
     return type(node) in _EXPRS
 
 
 def children(node: Node) -> list[Node]:
-    """Give the nodes that stand directly in `node`."""
-    found: list[Node] = []
+    """Return the direct children of `node`."""
+    nodes: list[Node] = []
     for name in _CHILD_FIELDS[type(node)]:
         value: object = getattr(node, name)
-        kind = type(value)
-        if kind in _NODES:
-            found.append(cast("Node", value))
-        elif kind is tuple and value:
-            _add_nodes_in(cast("tuple[object, ...]", value), found)
-    return found
+        cls = type(value)
+        if cls in _NODES:
+            nodes.append(cast("Node", value))
+        elif cls is tuple and value:
+            _add_nodes_in(cast("tuple[object, ...]", value), nodes)
+    return nodes
 
 
 def walk(node: Node) -> Iterator[Node]:
-    """Give `node` and all nodes below it, a node before its children."""
+    """Yield `node` and its descendants in pre-order."""
     pending = [node]
     while pending:
         current = pending.pop()
@@ -60,45 +58,45 @@ def walk(node: Node) -> Iterator[Node]:
             pending += children(current)[::-1]
 
 
-def replace_children(node: _N, change: Callable[[Node], Node]) -> _N:
-    """Give `node` with `change` applied to each child; itself if nothing changed.
+def replace_children(node: _N, transform: Callable[[Node], Node]) -> _N:
+    """Return `node` with `transform` applied to each child, or `node` itself if unchanged.
 
-    Requires: `change` gives an expression for an expression, a generator for a generator.
+    Requires: `transform` maps expressions to expressions and generators to generators.
     """
-    changed: dict[str, Any] = {}  # Any: what a field holds depends on the node
+    changed: dict[str, Any] = {}  # Any: field types vary by node class
     for name in _CHILD_FIELDS[type(node)]:
         before = getattr(node, name)
-        after = _changed(before, change)
+        after = _changed(before, transform)
         if after is not before:
             changed[name] = after
     return replace(node, **changed) if changed else node
 
 
 def rewrite(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
-    """Give `expr` with `rule` applied to every expression in it, inner ones first."""
+    """Apply `rule` to every subexpression of `expr`, bottom-up."""
 
     def visit(node: Node) -> Node:
         inner = replace_children(node, visit)
-        # A generator is the one node below an expression that is none.
+        # Generators are the only descendants of an expression that are not expressions.
         return inner if isinstance(inner, Generator) else rule(cast("Expr", inner))
 
     return cast("Expr", visit(expr))
 
 
-def _add_nodes_in(items: tuple[object, ...], found: list[Node]) -> None:
+def _add_nodes_in(items: tuple[object, ...], nodes: list[Node]) -> None:
     for item in items:
-        kind = type(item)
-        if kind in _NODES:
-            found.append(cast("Node", item))
-        elif kind is tuple:
-            _add_nodes_in(cast("tuple[object, ...]", item), found)
+        cls = type(item)
+        if cls in _NODES:
+            nodes.append(cast("Node", item))
+        elif cls is tuple:
+            _add_nodes_in(cast("tuple[object, ...]", item), nodes)
 
 
-def _changed(value: object, change: Callable[[Node], Node]) -> object:
+def _changed(value: object, transform: Callable[[Node], Node]) -> object:
     if type(value) in _NODES:
-        return change(cast("Node", value))
+        return transform(cast("Node", value))
     if type(value) is not tuple:
         return value
     before = cast("tuple[object, ...]", value)
-    after = tuple(_changed(item, change) for item in before)
+    after = tuple(_changed(item, transform) for item in before)
     return before if all(x is y for x, y in zip(before, after, strict=True)) else after

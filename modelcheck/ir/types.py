@@ -19,7 +19,7 @@ class BoolType:
 
 @dataclass(frozen=True, slots=True)
 class IntType:
-    """`int` from `low` to `high`, both inclusive; `None` is no bound."""
+    """`int` from `low` to `high` inclusive; `None` means unbounded."""
 
     low: int | None = None
     high: int | None = None
@@ -27,12 +27,12 @@ class IntType:
 
 @dataclass(frozen=True, slots=True)
 class NoneType:
-    """The type of `None`; stands in unions."""
+    """The type of `None`."""
 
 
 @dataclass(frozen=True, slots=True)
 class EnumType:
-    """An `Enum` and the names of its members, in the order of their definition."""
+    """An `Enum` with its member names in definition order."""
 
     name: str
     members: tuple[str, ...]
@@ -54,25 +54,25 @@ class RecordType:
     name: str
     fields: tuple[tuple[str, Type], ...]
     by_class: bool = False
-    """It is a dataclass: equal to others of its class only, and not taken apart."""
+    """True for a dataclass, which equals only instances of its class and cannot be unpacked."""
     ordered: bool = True
     """Whether `<` compares the fields."""
 
     def field_type(self, name: str) -> Type | None:
-        """Give the type of the field `name`, or `None` if there is no such field."""
+        """Return the type of the field `name`, or `None` if there is no such field."""
         return dict(self.fields).get(name)
 
 
 @dataclass(frozen=True, slots=True)
 class UnionType:
-    """One of several types, none of which is a union, and no value of which is in two."""
+    """A union of disjoint types, none of which is itself a union."""
 
     options: tuple[Type, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class SetType:
-    """`set` or, frozen, `frozenset`."""
+    """`set`, or `frozenset` if `frozen`."""
 
     element: Type
     frozen: bool = False
@@ -80,7 +80,7 @@ class SetType:
 
 @dataclass(frozen=True, slots=True)
 class MapType:
-    """`dict` or, frozen, `Map`."""
+    """`dict`, or `Map` if `frozen`."""
 
     key: Type
     value: Type
@@ -89,10 +89,10 @@ class MapType:
 
 @dataclass(frozen=True, slots=True)
 class ListType:
-    """`list` of at most `max_length` elements; `None` is no bound.
+    """`list` of at most `max_length` elements; `None` means unbounded.
 
-    One that `is_set` stands for a set: its elements differ, and are in order.  Only compiled code
-    has such lists.
+    With `is_set` it represents a set as a sorted list of distinct elements.  Only the native engine
+    uses that.
     """
 
     element: Type
@@ -102,30 +102,29 @@ class ListType:
 
 @dataclass(frozen=True, slots=True)
 class BagType:
-    """`Counter`: how often each element is there, each at most `max_count` times."""
+    """`Counter`: a multiset with multiplicities of at most `max_count`."""
 
     element: Type
     max_count: int | None = None
 
 
 def tuple_type(items: tuple[Type, ...]) -> RecordType:
-    """Give the type of tuples of such values."""
+    """Return the record type that represents `tuple[*items]`."""
     return RecordType(tuple_name(len(items)), tuple((str(n), each) for n, each in enumerate(items)))
 
 
 @dataclass(frozen=True, slots=True)
 class TupleType:
-    """What `items()` gives for each key: taken apart at once, never stored."""
+    """A transient tuple, such as a pair from `items()`: unpacked at once and never stored."""
 
     items: tuple[Type, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class IterableType:
-    """What can only be iterated: a range, a sort, the values of a dict, a generator.
+    """A value that can only be iterated: a range, a sort, a dict view or a generator.
 
-    `ordered` says whether the order means anything; where it does not, only order-blind
-    expressions may use it.
+    Unless it is `ordered`, only order-independent expressions may consume it.
     """
 
     element: Type
@@ -134,7 +133,7 @@ class IterableType:
 
 @dataclass(frozen=True, slots=True)
 class NeverType:
-    """The type of no value: the elements of `[]` before anything says more."""
+    """The bottom type, e.g. the element type of `[]` before inference."""
 
 
 Type: TypeAlias = (
@@ -161,7 +160,7 @@ NEVER = NeverType()
 
 
 def is_mutable(type_: Type) -> bool:
-    """Tell whether CPython's values of this type can be changed in place."""
+    """Return whether values of the type are mutable in CPython."""
     match type_:
         case SetType(frozen=frozen) | MapType(frozen=frozen):
             return not frozen
@@ -172,7 +171,7 @@ def is_mutable(type_: Type) -> bool:
 
 
 def show_type(type_: Type) -> str:
-    """Give the type as its annotation reads, bounds included."""
+    """Format a type like an annotation, including its bounds."""
     match type_:
         case BoolType():
             return "bool"

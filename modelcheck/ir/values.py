@@ -1,7 +1,7 @@
 """Immutable concrete values and their canonical total order.
 
-`bool`, `int` and `None` stand for themselves, `frozenset` for both kinds of sets and
-`tuple` for lists; the rest is below.  All are frozen and compare by content.
+`bool`, `int` and `None` represent themselves, `frozenset` represents both kinds of set, and `tuple`
+represents lists; the other classes are defined here.  All compare by value.
 """
 
 from __future__ import annotations
@@ -31,50 +31,50 @@ class Record:
     values: tuple[Value, ...]
 
     def get(self, name: str) -> Value:
-        """Give the value of the field `name`, which must exist."""
+        """Return the value of the field `name`, which must exist."""
         return self.values[self.names.index(name)]
 
 
 def tuple_name(count: int) -> str:
-    """Give what stands for the class of a tuple of so many values: a record without a name."""
+    """Return the synthetic record name for tuples of length `count`."""
     return f"({',' * (count - 1)})"
 
 
 def is_tuple(type_name: str) -> bool:
-    """Tell whether a record is a tuple."""
+    """Return whether a record's type name is that of a plain tuple."""
     return type_name.startswith("(")
 
 
 def format_selector(name: str) -> str:
-    """Give what stands after a record or tuple for the part `name`: `.voter`, or `[0]`."""
+    """Format the selector of a record field or tuple item: `.voter` or `[0]`."""
     return f"[{name}]" if name.isdecimal() else f".{name}"
 
 
 def tuple_of(values: tuple[Value, ...]) -> Record:
-    """Give a tuple as a record, whose fields are numbered."""
+    """Return the record that represents a tuple; its field names are the indexes."""
     return Record(tuple_name(len(values)), tuple(map(str, range(len(values)))), values)
 
 
 @dataclass(frozen=True, slots=True, init=False)
 class MapValue:
-    """A dict or a `Map`; items are kept in canonical order of their keys."""
+    """A dict or `Map`, with items in the canonical order of their keys."""
 
     items: tuple[tuple[Value, Value], ...]
     _index: dict[Value, Value] = field(compare=False, repr=False)
 
     def __init__(self, items: Iterable[tuple[Value, Value]]) -> None:
-        """Take `items`; of several with one key the last counts."""
+        """For duplicate keys the last value wins."""
         index = dict(items)
         object.__setattr__(self, "_index", index)
         ordered = tuple(sorted(index.items(), key=lambda item: canonical_key(item[0])))
         object.__setattr__(self, "items", ordered)
 
     def __contains__(self, key: Value) -> bool:
-        """Tell whether there is a value under `key`."""
+        """Return whether `key` is present."""
         return key in self._index
 
     def __getitem__(self, key: Value) -> Value:
-        """Give the value under `key`; raises `KeyError` when there is none."""
+        """Return the value for `key`, or raise `KeyError`."""
         return self._index[key]
 
     def __iter__(self) -> Iterator[Value]:
@@ -82,36 +82,36 @@ class MapValue:
         return (key for key, _ in self.items)
 
     def __len__(self) -> int:
-        """Give the number of keys."""
+        """Return the number of keys."""
         return len(self.items)
 
     def get(self, key: Value, default: Value) -> Value:
-        """Give the value under `key`, or `default`."""
+        """Return the value for `key`, or `default`."""
         return self._index.get(key, default)
 
     def updated(self, key: Value, value: Value) -> MapValue:
-        """Give the map that has `value` under `key`, and is otherwise this one."""
+        """Return a copy with `key` set to `value`."""
         return MapValue((*self.items, (key, value)))
 
     def without(self, key: Value) -> MapValue:
-        """Give the map that has nothing under `key`, and is otherwise this one."""
+        """Return a copy without `key`."""
         return MapValue(item for item in self.items if item[0] != key)
 
 
 @dataclass(frozen=True, slots=True, init=False)
 class BagValue:
-    """A `Counter`: elements and how often each is there, never 0 times, in canonical order."""
+    """A `Counter`: elements and their non-zero multiplicities, in canonical order."""
 
     counts: tuple[tuple[Value, int], ...]
 
     def __init__(self, counts: Iterable[tuple[Value, int]]) -> None:
-        """Take `counts`, without those that are 0; of several for one element the last counts."""
-        kept = ((element, count) for element, count in dict(counts).items() if count)
-        ordered = tuple(sorted(kept, key=lambda item: canonical_key(item[0])))
+        """Drop zero counts; for duplicate elements the last count wins."""
+        nonzero = ((element, count) for element, count in dict(counts).items() if count)
+        ordered = tuple(sorted(nonzero, key=lambda item: canonical_key(item[0])))
         object.__setattr__(self, "counts", ordered)
 
     def count(self, element: Value) -> int:
-        """Give how often `element` is there."""
+        """Return the multiplicity of `element`."""
         return dict(self.counts).get(element, 0)
 
 
@@ -131,10 +131,10 @@ Key: TypeAlias = tuple[object, ...]
 
 
 def canonical_key(value: Value) -> Key:
-    """Give the place of `value` in the canonical order of all values.
+    """Return the sort key of `value` in the canonical total order.
 
-    Values of one ordered type come in the language's order; for the others the order is
-    arbitrary but fixed: it depends on nothing but the value.
+    Within an ordered type this is the language's order.  Otherwise it is arbitrary, but depends
+    only on the value.
     """
     match value:
         case None:
@@ -162,12 +162,12 @@ def canonical_key(value: Value) -> Key:
 
 
 def sorted_canonically(values: Iterable[Value]) -> list[Value]:
-    """Give the values in canonical order."""
+    """Return the values in canonical order."""
     return sorted(values, key=canonical_key)
 
 
 def format_value(value: Value) -> str:
-    """Give the value as a person reads it: `{Message1: Entry(Priority(1, Receiver1), True)}`."""
+    """Format a value for display: `{Message1: Entry(Priority(1, Receiver1), True)}`."""
     match value:
         case None | bool() | int():
             return str(value)

@@ -38,9 +38,9 @@ if TYPE_CHECKING:
 def verify_module(
     module: Typed | NormalModule, stage: Stage = Stage.TYPED
 ) -> tuple[VerifierError, ...]:
-    """Give the faults of `module`, none if it is well formed; `stage` is that of a typed one.
+    """Return the errors in `module`; `stage` applies only to a typed module.
 
-    A fault found here is a bug of the front end or of a pass, never of the spec.
+    An error here is a bug in the front end or in a pass, never in the spec.
     """
     if isinstance(module, NormalModule):
         return tuple(_normal(module))
@@ -53,19 +53,19 @@ def _scope(module: Module, body: str, stage: Stage, *, old: bool) -> Scope:
 
 
 def _typed(module: Module, stage: Stage) -> Iterator[VerifierError]:
-    bodies = [(module.init, False)]
-    bodies += [(each.function, False) for each in module.actions]
-    bodies += [(each.function, True) for each in module.claims]
-    bodies += [(each.function, False) for each in module.refinements]
+    worklist = [(module.init, False)]
+    worklist += [(each.function, False) for each in module.actions]
+    worklist += [(each.function, True) for each in module.claims]
+    worklist += [(each.function, False) for each in module.refinements]
     seen: list[Function] = []
-    while bodies:
-        function, old = bodies.pop(0)
+    while worklist:
+        function, old = worklist.pop(0)
         scope = _scope(module, function.name, stage, old=old)
         yield from _function(function, scope)
         for call in _calls(function):
             if call.function not in seen:
                 seen.append(call.function)
-                bodies.append((call.function, old))
+                worklist.append((call.function, old))
 
 
 def _calls(function: Function) -> Iterator[Call]:
@@ -75,27 +75,27 @@ def _calls(function: Function) -> Iterator[Call]:
 
 def _function(function: Function, scope: Scope) -> Iterator[VerifierError]:
     yield from _parameters(function.parameters, scope)
-    inside = scope.binding(*(each.name for each in function.parameters))
-    body = _FunctionVerifier(function, inside)
-    yield from body.block(function.body, in_loop=False)
+    inner_scope = scope.binding(*(each.name for each in function.parameters))
+    verifier = _FunctionVerifier(function, inner_scope)
+    yield from verifier.block(function.body, in_loop=False)
 
 
 def _parameters(parameters: tuple[Parameter, ...], scope: Scope) -> Iterator[VerifierError]:
-    for each in parameters:
-        if each.domain is not None:
-            yield from verify_expr(each.domain, scope)
-        scope = scope.binding(each.name)
+    for parameter in parameters:
+        if parameter.domain is not None:
+            yield from verify_expr(parameter.domain, scope)
+        scope = scope.binding(parameter.name)
 
 
 class _FunctionVerifier:
-    """Looks through one body; a local is bound from its first assignment on."""
+    """Verifies one function body; a local is in scope from its first assignment."""
 
     def __init__(self, function: Function, scope: Scope) -> None:
         self._function = function
         self._scope = scope
 
     def block(self, body: tuple[Stmt, ...], *, in_loop: bool) -> Iterator[VerifierError]:
-        """Give the faults of statements in a row."""
+        """Yield the errors in a sequence of statements."""
         for statement in body:
             yield from self._statement(statement, in_loop=in_loop)
 
@@ -114,14 +114,14 @@ class _FunctionVerifier:
                 yield from self.block(otherwise, in_loop=in_loop)
             case For(targets, unpack, iterable, body):
                 yield from verify_expr(iterable, self._scope)
-                what = verify_targets(targets, iterable.type, unpack=unpack)
-                yield from [] if what is None else [self._scope.fault(what, statement.span)]
+                message = verify_targets(targets, iterable.type, unpack=unpack)
+                yield from [] if message is None else [self._scope.fault(message, statement.span)]
                 self._scope = self._scope.binding(*targets)
                 yield from self.block(body, in_loop=True)
             case Break() | Continue():
                 if not in_loop:
-                    what = f"{type(statement).__name__} outside of a loop"
-                    yield self._scope.fault(what, statement.span)
+                    message = f"{type(statement).__name__} outside of a loop"
+                    yield self._scope.fault(message, statement.span)
             case Return():
                 yield from self._returns(statement)
             case CallStmt(call, place):
@@ -137,15 +137,15 @@ class _FunctionVerifier:
         if statement.value is not None:
             yield from verify_expr(statement.value, self._scope, result)
         if (statement.value is None) != (result is None):
-            wanted = "nothing" if result is None else show_type(result)
-            yield self._scope.fault(f"a return where {wanted} is wanted", statement.span)
+            expected = "nothing" if result is None else show_type(result)
+            yield self._scope.fault(f"a return where {expected} is wanted", statement.span)
 
     def _result(self, call: Call, place: Place, span: Span) -> Iterator[VerifierError]:
         result = call.function.result
         if result is None or not is_consistent(result, place.type):
-            given = "nothing" if result is None else show_type(result)
-            what = f"{call.function.name} gives {given}, not {show_type(place.type)}"
-            yield self._scope.fault(what, span)
+            actual = "nothing" if result is None else show_type(result)
+            message = f"{call.function.name} gives {actual}, not {show_type(place.type)}"
+            yield self._scope.fault(message, span)
 
     def _place(self, place: Place) -> Iterator[VerifierError]:
         match place:
@@ -158,13 +158,13 @@ class _FunctionVerifier:
                 yield from self._base(base)
                 yield from verify_expr(key, self._scope)
                 if not isinstance(base.type, MapType | ListType | BagType):
-                    what = f"{show_type(base.type)} has no keys to assign to"
-                    yield self._scope.fault(what, place.span)
+                    message = f"{show_type(base.type)} has no keys to assign to"
+                    yield self._scope.fault(message, place.span)
             case _:
                 assert_never(place)
 
     def _base(self, base: Place) -> Iterator[VerifierError]:
-        """Give the faults of a place that is read and written back."""
+        """Yield the errors in `base` of `base[key] = ...`, which is also read."""
         if isinstance(base, LocalPlace) and base.name not in self._scope.locals:
             yield self._scope.fault(f"the local {base.name} is not bound", base.span)
         yield from self._place(base)
@@ -201,5 +201,5 @@ def _step(step: GuardedCommand, scope: Scope) -> Iterator[VerifierError]:
 
 
 def _claim(claim: NormalClaim, scope: Scope) -> Iterator[VerifierError]:
-    inside = scope.binding(*(each.name for each in claim.parameters))
-    yield from verify_expr(claim.condition, inside, BOOL)
+    inner_scope = scope.binding(*(each.name for each in claim.parameters))
+    yield from verify_expr(claim.condition, inner_scope, BOOL)

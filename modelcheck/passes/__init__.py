@@ -1,1 +1,1 @@
-"""Rewritings of the IR, one a file."""
+"""Analyses and transformations of the IR, one per module."""

@@ -33,51 +33,51 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class AtomicProposition:
-    """A condition of claims about whole runs, as claims about the names that it reads."""
+    """An atomic proposition of a temporal claim, as claims over its free variables."""
 
     still: Claim
-    """What it says where no step led to a state."""
+    """Its meaning at an initial or stuttering position."""
     moved: Claim
-    """What it says after a step."""
+    """Its meaning at a position reached by a step."""
     looks_back: bool
-    """Whether it asks about the step to a moment, or the state before."""
+    """Whether it depends on the incoming step or the pre-state."""
 
 
-def conditions(asked: Sequence[GroundAtom]) -> tuple[tuple[Claim, ...], tuple[Claim, ...]]:
-    """Give the conditions as they are where no step led to a state, and after one.
+def conditions(atoms: Sequence[GroundAtom]) -> tuple[tuple[Claim, ...], tuple[Claim, ...]]:
+    """Return the atoms as claims for stuttering positions, and for positions after a step.
 
-    If none of them asks about steps, there are none of the second kind.
+    The second tuple is empty if no atom is step-dependent.
     """
     functions = [
-        _bind_free_variables(n, each.condition, dict(each.names)) for n, each in enumerate(asked)
+        _bind_free_variables(n, each.condition, dict(each.names)) for n, each in enumerate(atoms)
     ]
-    at_rest = tuple(_claim(specialise_to_stutter(each), over_steps=False) for each in functions)
+    on_stutter = tuple(_claim(specialise_to_stutter(each), over_steps=False) for each in functions)
     if not any(map(is_step_dependent, functions)):
-        return at_rest, ()
-    return at_rest, tuple(_claim(each, over_steps=True) for each in functions)
+        return on_stutter, ()
+    return on_stutter, tuple(_claim(each, over_steps=True) for each in functions)
 
 
 def parametric_propositions(claims: Iterable[Temporal]) -> dict[Function, AtomicProposition]:
-    """Give the conditions that these claims are made of, by what `opened` gives for each."""
-    found: dict[Function, AtomicProposition] = {}
+    """Return the claims' atomic propositions, keyed by `abstract_free_variables` of each."""
+    propositions: dict[Function, AtomicProposition] = {}
     for claim in claims:
         names = {each.name for each in claim.parameters}
         for each in _conditions_in(claim.formula, names):
-            if each not in found:
-                title = f"condition.{len(found)}"
-                found[each] = _condition(replace(each, name=title))
-    return found
+            if each not in propositions:
+                name = f"condition.{len(propositions)}"
+                propositions[each] = _condition(replace(each, name=name))
+    return propositions
 
 
 def abstract_free_variables(condition: Expr, names: Collection[str]) -> Function:
-    """Give a condition as a function of those of these names that it reads."""
-    read = {each.name: each.type for each in free_variables(condition)}
-    parameters = (Parameter(name, type_) for name, type_ in read.items() if name in names)
+    """Return `condition` as a function of those of `names` that are free in it."""
+    free_types = {each.name: each.type for each in free_variables(condition)}
+    parameters = (Parameter(name, type_) for name, type_ in free_types.items() if name in names)
     return replace(_returning("condition", condition), parameters=tuple(parameters))
 
 
 def taken_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...]:
-    """Give what is true of the steps of these actions, and of the `@fair` methods."""
+    """Return step predicates that are true when these actions or a `@fair` set are taken."""
     functions = [module.action(each).function for each in actions]
     happened = [
         replace(
@@ -86,12 +86,12 @@ def taken_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...
         )
         for each in functions
     ]
-    every = (*happened, *(each.function for each in module.fair))
-    return tuple(_claim(each, over_steps=True) for each in every)
+    predicates = (*happened, *(each.function for each in module.fair))
+    return tuple(_claim(each, over_steps=True) for each in predicates)
 
 
 def enabled_predicates(actions: Sequence[str]) -> tuple[Claim, ...]:
-    """Give for each of these actions whether a step of it begins in a state."""
+    """Return, for each action, a state predicate that is true when it is enabled."""
     possible = (_returning(each, Possible(each, ())) for each in actions)
     return tuple(_claim(each, over_steps=False) for each in possible)
 
@@ -126,7 +126,6 @@ def _condition(function: Function) -> AtomicProposition:
 
 
 def _bare(parameters: tuple[Parameter, ...]) -> tuple[Parameter, ...]:
-    """Give the parameters without the containers that bound them."""
     return tuple(replace(each, domain=None) for each in parameters)
 
 
@@ -134,18 +133,18 @@ def _locals(parameters: tuple[Parameter, ...]) -> tuple[Local, ...]:
     return tuple(Local(each.name, each.type) for each in parameters)
 
 
-def _bind_free_variables(number: int, condition: Expr, names: Mapping[str, Value]) -> Function:
-    """Give the condition with the values of the names that it reads."""
-    inner = replace(abstract_free_variables(condition, names), name=f"condition.{number}")
+def _bind_free_variables(index: int, condition: Expr, bindings: Mapping[str, Value]) -> Function:
+    """Return `condition` as a nullary function, with `bindings` for its free variables."""
+    inner = replace(abstract_free_variables(condition, bindings), name=f"condition.{index}")
     if not inner.parameters:
         return inner
-    given = tuple(Literal(names[each.name], each.type) for each in inner.parameters)
-    return _returning(inner.name, Call(inner, given, False, BOOL))  # `old`
+    arguments = tuple(Literal(bindings[each.name], each.type) for each in inner.parameters)
+    return _returning(inner.name, Call(inner, arguments, False, BOOL))  # `old`
 
 
-def _returning(title: str, value: Expr) -> Function:
-    return Function(title, (), (Return(value),), BOOL)
+def _returning(name: str, value: Expr) -> Function:
+    return Function(name, (), (Return(value),), BOOL)
 
 
 def _claim(function: Function, *, over_steps: bool) -> Claim:
-    return Claim(ClaimKind.COVER, function, over_steps)  # which is told where it is true
+    return Claim(ClaimKind.COVER, function, over_steps)  # the search reports where a cover is true

@@ -11,11 +11,11 @@ from modelcheck.ir.expr import Expr, ListLiteral, Literal, OneOf, SetLiteral, Un
 from modelcheck.ir.types import NONE, ListType, SetType, Type
 
 Environment: TypeAlias = Mapping[str, Expr]
-"""What fields, or locals, are at a point of the body."""
+"""The symbolic values of fields, or of locals, at a program point."""
 
 
 class ExitKind(Enum):
-    """How control leaves such a body."""
+    """How control leaves a body."""
 
     THROUGH = "at its end"
     BREAK = "break"
@@ -24,12 +24,12 @@ class ExitKind(Enum):
 
 
 NormalContinuation: TypeAlias = Callable[[Environment, Environment, ExitKind, Expr | None], Expr]
-"""Gives what the body becomes where it ends: from its fields and locals, and what it returns."""
+"""Builds the result at an exit from the fields, locals, exit kind and return value."""
 
 
 @dataclass(frozen=True, slots=True)
 class AbortResults:
-    """What the body gives where a guard is false, and where it fails for a reason."""
+    """The result when a guard is false, and the result of a failure with a given message."""
 
     disabled: Expr
     failed: Callable[[str], Expr]
@@ -37,28 +37,28 @@ class AbortResults:
 
 @dataclass(frozen=True)
 class Continuations:
-    """What a run's body becomes: an expression that `finish` and `ends` give the leaves of."""
+    """The leaves of a body's expression: `finish` for normal exits, `aborts` for the others."""
 
     finish: NormalContinuation
     ends: AbortResults
 
 
 def value_continuations(type_: Type) -> Continuations:
-    """Give the shape of a body that returns a value of this type.
+    """Return the continuations for a body that returns a value of `type_`.
 
-    Where a guard in it is false, it makes a choice of nothing, which disables the step;
-    where it fails, it names the only one of nothing, which is an evaluation error.
+    A false guard becomes a choice from the empty set, which disables the step.  A failure becomes
+    the unique element of the empty list, which is an evaluation error.
     """
-    nothing = ListLiteral((), ListType(type_))
+    empty_list = ListLiteral((), ListType(type_))
 
     def failed(_why: str) -> Expr:
-        return UniqueElement(nothing, None, type_)
+        return UniqueElement(empty_list, None, type_)
 
     disabled = OneOf(SetLiteral((), SetType(type_)), type_)
     return Continuations(_returned, AbortResults(disabled, failed))
 
 
 def _returned(
-    _fields: Environment, _locals: Environment, _ending: ExitKind, value: Expr | None
+    _fields: Environment, _locals: Environment, _exit_kind: ExitKind, value: Expr | None
 ) -> Expr:
     return Literal(None, NONE) if value is None else value

@@ -7,10 +7,9 @@
         return True                                 return True
     return all(m in log for m in self.sent)     return <1: all(<2: m in log> for m in self.sent)>
 
-A clause that is marked must be as it is wherever it is asked: if it were otherwise, the claim
-would be false there.  So if it is never asked, the claim would hold whatever stood in its place.
-Clauses that only spare a claim the rest are not marked: a claim may be stronger than it needs
-to be.
+A probed clause is an obligation: wherever it is evaluated, the opposite value would violate the
+claim.  If it is never evaluated, the claim holds vacuously, whatever the clause says.  Clauses
+that only short-circuit the rest are not reported, since a claim may be stronger than necessary.
 """
 
 from __future__ import annotations
@@ -51,11 +50,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Clause:
-    """A part of a claim that may never be asked.
+    """A subexpression of a claim that might never be evaluated.
 
-    If it `is_due`, it must be as it is wherever it is asked, or the claim would be false there;
-    else it stands before one that is.  `since` is why it is not asked, if it never is while the
-    clause of the number `under` is, without which it cannot be.
+    With `is_obligation`, the opposite value would violate the claim; otherwise it is a test on the
+    path to an obligation.  `parent` is the index of the clause that must be evaluated first.
+    `reason` explains the case where the parent is evaluated and this clause never is.
     """
 
     claim: str
@@ -67,38 +66,38 @@ class Clause:
 
 @dataclass(frozen=True, slots=True)
 class InstrumentedClaims:
-    """The claims of a module, those that are to hold with marks; a clause per mark."""
+    """A module's claims, with probes in those that can be violated, and each probe's clause."""
 
     claims: tuple[Claim, ...]
     clauses: tuple[Clause, ...]
 
-    def claim(self, plain: Claim) -> Claim:
-        """Give a claim with its marks."""
-        return next(each for each in self.claims if each.name == plain.name)
+    def claim(self, original: Claim) -> Claim:
+        """Return the instrumented version of a claim."""
+        return next(each for each in self.claims if each.name == original.name)
 
     def of(self, name: str) -> tuple[int, ...]:
-        """Give the numbers of the clauses of a claim."""
+        """Return the indexes of the clauses of the named claim."""
         return tuple(n for n, each in enumerate(self.clauses) if each.claim == name)
 
-    def told(self, unasked: AbstractSet[int]) -> Iterator[tuple[str, UnreachedClause]]:
-        """Give what is to be said of the clauses that were never asked, by claim.
+    def told(self, unevaluated: AbstractSet[int]) -> Iterator[tuple[str, UnreachedClause]]:
+        """Yield `(claim name, clause)` for the obligations that were never evaluated.
 
-        Of those that are not asked for the same reason, only the first is told.
+        Of several with the same root cause, only the first is reported.
         """
-        reasons: set[int] = set()
-        for number, clause in enumerate(self.clauses):
-            if number not in unasked or not clause.is_due:
+        reported_roots: set[int] = set()
+        for index, clause in enumerate(self.clauses):
+            if index not in unevaluated or not clause.is_due:
                 continue
-            reason = number
-            while (under := self.clauses[reason].under) is not None and under in unasked:
-                reason = under
-            if reason not in reasons:
-                reasons.add(reason)
-                yield clause.claim, UnreachedClause(clause.expr, self.clauses[reason].since)
+            root = index
+            while (parent := self.clauses[root].under) is not None and parent in unevaluated:
+                root = parent
+            if root not in reported_roots:
+                reported_roots.add(root)
+                yield clause.claim, UnreachedClause(clause.expr, self.clauses[root].since)
 
 
 def instrument_claims(module: Module) -> InstrumentedClaims:
-    """Give the claims of `module` with marks; what they say is unchanged."""
+    """Return the claims of `module` with coverage probes; their meaning is unchanged."""
     clauses: list[Clause] = []
     claims = tuple(
         _claim(each, clauses) if each.kind.has_counterexamples else each for each in module.claims
@@ -107,16 +106,16 @@ def instrument_claims(module: Module) -> InstrumentedClaims:
 
 
 def _claim(claim: Claim, clauses: list[Clause]) -> Claim:
-    writer = _Instrumenter(claim.name, clauses)
-    body, _ = writer.body(claim.function.body, _PathContext(held=True))
+    instrumenter = _Instrumenter(claim.name, clauses)
+    body, _ = instrumenter.body(claim.function.body, _PathContext(held=True))
     return replace(claim, function=replace(claim.function, body=body))
 
 
 @dataclass(frozen=True, slots=True)
 class _PathContext:
-    """How control comes to a place in a body, which must return `held` there.
+    """The path to a program point at which the claim requires the result `expected`.
 
-    `since` is what it would come down to that it never does; `None` where it always does.
+    `reason` explains why the point might never be reached; it is `None` if it always is.
     """
 
     held: bool
@@ -126,33 +125,33 @@ class _PathContext:
 
 @dataclass(frozen=True, slots=True)
 class _Instrumenter:
-    """Puts marks into the bodies of a claim, and of the helpers that it rests on."""
+    """Inserts probes into a claim's body and into the helpers that decide it."""
 
     claim: str
     clauses: list[Clause] = field(repr=False)
 
-    def marked(self, expr: Expr, way: _PathContext) -> Expr:
-        """Give `expr`, which must be as the way says, with a mark if it may never be asked."""
+    def marked(self, expr: Expr, path: _PathContext) -> Expr:
+        """Instrument an obligation, wrapping it in a probe if it might never be evaluated."""
         if isinstance(expr, Literal):
             return expr
-        if way.since is None:
-            return self.due(expr, held=way.held, under=way.under)
-        number = self._number(expr, way.since, way.under, is_due=True)
-        return CoverageProbe(self.due(expr, held=way.held, under=number), number, span=expr.span)
+        if path.since is None:
+            return self.due(expr, held=path.held, under=path.under)
+        number = self._number(expr, path.since, path.under, is_due=True)
+        return CoverageProbe(self.due(expr, held=path.held, under=number), number, span=expr.span)
 
-    def _number(self, expr: Expr, since: Since, under: int | None, *, is_due: bool) -> int:
-        self.clauses.append(Clause(self.claim, expr, since, under, is_due))
+    def _number(self, expr: Expr, reason: Since, parent: int | None, *, is_due: bool) -> int:
+        self.clauses.append(Clause(self.claim, expr, reason, parent, is_due))
         return len(self.clauses) - 1
 
-    def _passed(self, test: Expr, way: _PathContext) -> tuple[Expr, int | None]:
-        """Give a test on the way to what is due, with a mark if it may never be asked."""
-        if way.since is None:
-            return test, way.under
-        number = self._number(test, way.since, way.under, is_due=False)
+    def _passed(self, test: Expr, path: _PathContext) -> tuple[Expr, int | None]:
+        """Probe a test on the path to an obligation; also return its clause index."""
+        if path.since is None:
+            return test, path.under
+        number = self._number(test, path.since, path.under, is_due=False)
         return CoverageProbe(test, number, span=test.span), number
 
     def due(self, expr: Expr, *, held: bool, under: int | None) -> Expr:
-        """Give `expr`, which must be `held` wherever it is asked, with marks inside."""
+        """Insert probes inside `expr`, which must evaluate to `expected`."""
         match expr:
             case Not(operand):
                 return replace(expr, operand=self.due(operand, held=not held, under=under))
@@ -160,21 +159,23 @@ class _Instrumenter:
                 return replace(expr, operand=self.due(operand, held=held, under=under))
             case And(operands) | Or(operands):
                 if isinstance(expr, And) is held:
-                    every = (self.due(each, held=held, under=under) for each in operands)
-                    return replace(expr, operands=tuple(every))
+                    instrumented = (self.due(each, held=held, under=under) for each in operands)
+                    return replace(expr, operands=tuple(instrumented))
                 return replace(expr, operands=self._one_of(operands, held=held, under=under))
             case Conditional(test, then, otherwise):
-                yes = _PathContext(held, under, ConstantGuard(test, held=False))
-                no = _PathContext(held, under, ConstantGuard(test, held=True))
+                then_path = _PathContext(held, under, ConstantGuard(test, held=False))
+                else_path = _PathContext(held, under, ConstantGuard(test, held=True))
                 return replace(
-                    expr, then=self.marked(then, yes), otherwise=self.marked(otherwise, no)
+                    expr,
+                    then=self.marked(then, then_path),
+                    otherwise=self.marked(otherwise, else_path),
                 )
             case Quantified(quantifier, body, generators):
                 if (quantifier is Quantifier.ALL) is not held:
                     return expr
                 conditions = tuple(test for each in generators for test in each.conditions)
-                way = _PathContext(held, under, EmptyDomain(generators[0].iterable, conditions))
-                return replace(expr, body=self.marked(body, way))
+                path = _PathContext(held, under, EmptyDomain(generators[0].iterable, conditions))
+                return replace(expr, body=self.marked(body, path))
             case Call(function):
                 body, _ = self.body(function.body, _PathContext(held, under))
                 return replace(expr, function=replace(function, body=body))
@@ -184,40 +185,40 @@ class _Instrumenter:
     def _one_of(
         self, operands: tuple[Expr, ...], *, held: bool, under: int | None
     ) -> tuple[Expr, ...]:
-        """Mark operands of which one must be `held`: it is the last that the others leave it to."""
-        way, found = _PathContext(held, under), list[Expr]()
+        """Instrument operands of which one must be `expected`; the last is the obligation."""
+        path, instrumented = _PathContext(held, under), list[Expr]()
         for operand in operands[:-1]:
-            test, asked = self._passed(operand, way)
-            found.append(test)
-            way = _PathContext(held, asked, ConstantGuard(operand, held))
-        return *found, self.marked(operands[-1], way)
+            test, test_index = self._passed(operand, path)
+            instrumented.append(test)
+            path = _PathContext(held, test_index, ConstantGuard(operand, held))
+        return *instrumented, self.marked(operands[-1], path)
 
     def body(
-        self, statements: tuple[Stmt, ...], way: _PathContext
+        self, statements: tuple[Stmt, ...], path: _PathContext
     ) -> tuple[tuple[Stmt, ...], _PathContext]:
-        """Give statements with marks, and how control comes to what follows them."""
-        found: list[Stmt] = []
+        """Return the instrumented statements and the path context after them."""
+        instrumented: list[Stmt] = []
         for statement in statements:
-            written, way = self._statement(statement, way)
-            found.append(written)
-        return tuple(found), way
+            rewritten, path = self._statement(statement, path)
+            instrumented.append(rewritten)
+        return tuple(instrumented), path
 
-    def _statement(self, statement: Stmt, way: _PathContext) -> tuple[Stmt, _PathContext]:
+    def _statement(self, statement: Stmt, path: _PathContext) -> tuple[Stmt, _PathContext]:
         match statement:
             case Return(value) if value is not None:
-                return replace(statement, value=self.marked(value, way)), way
+                return replace(statement, value=self.marked(value, path)), path
             case If(test, then, otherwise):
-                return self._if(statement, test, then, otherwise, way)
+                return self._if(statement, test, then, otherwise, path)
             case For(iterable=iterable, body=body):
-                inside = replace(way, since=EmptyDomain(iterable))
-                written = replace(statement, body=self.body(body, inside)[0])
+                inside = replace(path, since=EmptyDomain(iterable))
+                rewritten = replace(statement, body=self.body(body, inside)[0])
                 nodes = (node for each in body for node in walk(each))
                 returns = any(
-                    isinstance(node, Return) and _may_be(node, way.held) for node in nodes
+                    isinstance(node, Return) and _may_be(node, path.held) for node in nodes
                 )
-                return written, replace(way, since=EarlyReturn()) if returns else way
+                return rewritten, replace(path, since=EarlyReturn()) if returns else path
             case _:
-                return statement, way
+                return statement, path
 
     def _if(
         self,
@@ -225,47 +226,48 @@ class _Instrumenter:
         test: Expr,
         then: tuple[Stmt, ...],
         otherwise: tuple[Stmt, ...],
-        way: _PathContext,
+        path: _PathContext,
     ) -> tuple[Stmt, _PathContext]:
-        """Mark both branches; a test of which one outcome breaks the claim is a clause itself."""
-        if _returns_constant(then, not way.held):
-            new = self.marked(test, replace(way, held=False))
-            return replace(statement, test=new, otherwise=self.body(otherwise, way)[0]), way
-        if _returns_constant(otherwise, not way.held):
-            new = self.marked(test, replace(way, held=True))
-            return replace(statement, test=new, then=self.body(then, way)[0]), way
-        new, asked = self._passed(test, way)
-        yes = _PathContext(way.held, asked, ConstantGuard(test, held=False))
-        no = _PathContext(way.held, asked, ConstantGuard(test, held=True))
-        written = replace(
-            statement, test=new, then=self.body(then, yes)[0], otherwise=self.body(otherwise, no)[0]
+        """Instrument both branches; a test with a violating outcome is itself an obligation."""
+        if _returns_constant(then, not path.held):
+            new_test = self.marked(test, replace(path, held=False))
+            return replace(statement, test=new_test, otherwise=self.body(otherwise, path)[0]), path
+        if _returns_constant(otherwise, not path.held):
+            new_test = self.marked(test, replace(path, held=True))
+            return replace(statement, test=new_test, then=self.body(then, path)[0]), path
+        new_test, test_index = self._passed(test, path)
+        then_path = _PathContext(path.held, test_index, ConstantGuard(test, held=False))
+        else_path = _PathContext(path.held, test_index, ConstantGuard(test, held=True))
+        rewritten = replace(
+            statement,
+            test=new_test,
+            then=self.body(then, then_path)[0],
+            otherwise=self.body(otherwise, else_path)[0],
         )
         match _may_exit_early(then), _may_exit_early(otherwise):
             case False, False:
-                return written, way
+                return rewritten, path
             case True, False:
-                return written, no
+                return rewritten, else_path
             case False, True:
-                return written, yes
+                return rewritten, then_path
             case _:
-                return written, _PathContext(way.held, asked, EarlyReturn())
+                return rewritten, _PathContext(path.held, test_index, EarlyReturn())
 
 
 def _may_exit_early(body: tuple[Stmt, ...]) -> bool:
-    """Tell whether what follows the body may not be come to after it."""
     nodes = (node for statement in body for node in walk(statement))
     return any(isinstance(node, Return | Break | Continue) for node in nodes)
 
 
 def _may_be(statement: Return, value: bool) -> bool:  # a value, not a flag
-    """Tell whether the statement may return this value."""
     return not isinstance(statement.value, Literal) or statement.value.value is value
 
 
 def _returns_constant(body: tuple[Stmt, ...], value: bool) -> bool:  # a value, not a flag
-    """Tell whether the body does nothing but return this value, written out."""
+    """Return whether the body consists of returning the literal `value`."""
     match body:
-        case (Return(Literal(given)),):
-            return given is value
+        case (Return(Literal(returned)),):
+            return returned is value
         case _:
             return False

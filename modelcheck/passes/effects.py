@@ -34,9 +34,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Effects:
-    """What a body writes, in the order of the text, and the ways in which it may end early.
+    """What a body writes, in source order, and how it may exit early.
 
-    `breaks` and `returns` are those of the body itself, not of loops and helpers in it.
+    `breaks` and `returns` describe the body itself, not its nested loops and helpers.
     """
 
     fields: Mapping[str, Type]
@@ -45,12 +45,12 @@ class Effects:
     fails: tuple[str, ...] = ()
     breaks: bool = False
     returns: Type | None = None
-    """The type of what it returns; a bare `return` gives `None`."""
+    """The type of the returned values (`NONE` for a bare `return`); `None` if it never returns."""
     returned: Literal | None = None
-    """What it returns, if that is always one literal."""
+    """The return value, if it is always the same literal."""
 
     def then(self, other: Effects) -> Effects:
-        """Give the effects of both, one after the other."""
+        """Return the effects of this body followed by `other`."""
         return Effects(
             {**self.fields, **other.fields},
             {**self.locals, **other.locals},
@@ -66,7 +66,7 @@ NO_EFFECTS = Effects({}, {})
 
 
 def effects(body: Iterable[Stmt]) -> Effects:
-    """Give the effects of `body`."""
+    """Return the write set and early exits of `body`."""
     total = NO_EFFECTS
     for statement in body:
         total = total.then(_effects(statement))
@@ -74,7 +74,7 @@ def effects(body: Iterable[Stmt]) -> Effects:
 
 
 def may_disable_or_fail(function: Function) -> bool:
-    """Tell whether the helper, or one that it runs, has a guard or may `fail`."""
+    """Return whether the function, or a transitive callee, contains a guard or `fail`."""
     for statement in function.body:
         for node in walk(statement):
             if isinstance(node, Require | Fail):
@@ -85,7 +85,7 @@ def may_disable_or_fail(function: Function) -> bool:
 
 
 def never_falls_through(body: tuple[Stmt, ...]) -> bool:
-    """Tell from its shape that control never leaves `body` at its end."""
+    """Return whether control syntactically cannot reach the end of `body`."""
     if not body:
         return False
     match body[-1]:
@@ -129,14 +129,14 @@ def _effects(statement: Stmt) -> Effects:
             own = Effects({}, {}, returns=value.type, returned=literal)
             return _called(value).then(own)
         case CallStmt(call, place):
-            inside = _of_helper(call.function)
-            return inside if place is None else inside.then(_written(place))
+            callee_effects = _of_helper(call.function)
+            return callee_effects if place is None else callee_effects.then(_written(place))
         case _:
             assert_never(statement)
 
 
 def _called(value: object) -> Effects:
-    """Give the effects of a helper with guards that is run for its result."""
+    """Return the callee's effects if `value` calls a helper that may disable or fail."""
     return (
         _of_helper(value.function)
         if isinstance(value, Call) and may_disable_or_fail(value.function)
@@ -145,8 +145,10 @@ def _called(value: object) -> Effects:
 
 
 def _of_helper(function: Function) -> Effects:
-    inside = effects(function.body)
-    return Effects(inside.fields, {}, guards=inside.guards, fails=inside.fails)
+    callee_effects = effects(function.body)
+    return Effects(
+        callee_effects.fields, {}, guards=callee_effects.guards, fails=callee_effects.fails
+    )
 
 
 def _common_return_literal(first: Effects, second: Effects) -> Literal | None:
@@ -155,8 +157,8 @@ def _common_return_literal(first: Effects, second: Effects) -> Literal | None:
     return first.returned if first.returned == second.returned else None
 
 
-def _join_types(one: Type | None, other: Type | None) -> Type | None:
-    return one or other if one is None or other is None else unbounded_join(one, other)
+def _join_types(left: Type | None, right: Type | None) -> Type | None:
+    return left or right if left is None or right is None else unbounded_join(left, right)
 
 
 def _written(place: Place) -> Effects:

@@ -74,28 +74,28 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 _MAX_DUPLICATED_NODES = 4
-"""Nodes up to which a total expression may be repeated rather than named."""
+"""The largest total expression, in nodes, that is duplicated rather than let-bound."""
 
 
 def is_nondeterministic(expr: Expr) -> bool:
-    """Tell whether there is a choice in `expr`, which may also disable the step."""
+    """Return whether `expr` contains a choice, which can also disable the step."""
     return any(isinstance(node, OneOf) for node in walk(expr))
 
 
-def is_total(expr: Expr, known: frozenset[Expr] = frozenset()) -> bool:
-    """Tell whether `expr` gives a value always, the same one however often it is evaluated.
+def is_total(expr: Expr, available: frozenset[Expr] = frozenset()) -> bool:
+    """Return whether `expr` is deterministic and cannot raise an evaluation error.
 
-    What is in `known` has given one already.
+    The expressions in `available` have already been evaluated without error.
     """
     return not any(
-        isinstance(node, OneOf) or (is_partial_operator(node) and node not in known)
+        isinstance(node, OneOf) or (is_partial_operator(node) and node not in available)
         for node in walk(expr)
         if is_expr(node)
     )
 
 
 def is_trivial(expr: Expr) -> bool:
-    """Tell whether `expr` is as short as a name for it would be, and total."""
+    """Return whether `expr` is total and no more complex than a variable or field access."""
     match expr:
         case Literal() | Constant() | FieldRead() | Local() | Domain():
             return True
@@ -108,23 +108,23 @@ def is_trivial(expr: Expr) -> bool:
 
 
 def is_small(expr: Expr) -> bool:
-    """Tell whether `expr` is total and short enough to be written more than once."""
-    binds = any(isinstance(node, Generator | Fold | Let) for node in walk(expr))
-    return is_total(expr) and not binds and sum(1 for _ in walk(expr)) <= _MAX_DUPLICATED_NODES
+    """Return whether `expr` is total and small enough to duplicate."""
+    has_binder = any(isinstance(node, Generator | Fold | Let) for node in walk(expr))
+    return is_total(expr) and not has_binder and sum(1 for _ in walk(expr)) <= _MAX_DUPLICATED_NODES
 
 
 def use_count(node: Node, name: str) -> int:
-    """Give how often the local `name` stands in `node`; it must not be bound inside."""
+    """Return the number of uses of the local `name`, which `node` must not rebind."""
     return sum(1 for each in walk(node) if isinstance(each, Local) and each.name == name)
 
 
 def locals_in(node: Node) -> Iterator[str]:
-    """Give the names of the locals in `node`, bound ones included, with repeats."""
+    """Yield the name of every use of a local in `node`, free or bound."""
     return (each.name for each in walk(node) if isinstance(each, Local))
 
 
 def is_partial_operator(expr: Expr) -> bool:
-    """Tell whether `expr` may give no value though its operands have one."""
+    """Return whether `expr` may have no value even though all its operands have one."""
     match expr:
         case FieldRead() | Local() | Literal() | Constant() | Domain() | Narrow() | CoverageProbe():
             return False
@@ -162,11 +162,11 @@ def is_partial_operator(expr: Expr) -> bool:
         case Keys() | MapValues() | Items() | Reversed() | Subsets():
             return False
         case OneOf():
-            return True  # where no option is left
+            return True  # a choice from the empty set
         case _:
             assert_never(expr)
 
 
 def _is_nonzero(expr: Expr) -> bool:
-    # A constant will not do: in proofs for every size it stands for any integer.
+    # Not a `Constant`: in a parameterised proof it stands for any integer.
     return isinstance(expr, Literal) and expr.value != 0

@@ -10,32 +10,32 @@ if TYPE_CHECKING:
 
 
 class NameSupply:
-    """The names in use in one step or claim; gives others that differ from all of them."""
+    """Generates names that are unique within one step or claim."""
 
     def __init__(self, taken: Iterable[str]) -> None:
-        """Take the names that are in use from the start: fields and parameters."""
+        """Reserve `taken`, normally the names of fields and parameters."""
         self._taken = set(taken)
-        self._wishes: dict[str, str] = {}
+        self._hints: dict[str, str] = {}
 
-    def fresh(self, wish: str) -> str:
-        """Give `wish`, numbered from 2 where it is in use, and take it."""
-        name = wish
+    def fresh(self, hint: str) -> str:
+        """Reserve and return `hint`, with a numeric suffix from 2 if it is taken."""
+        name = hint
         number = 1
         while name in self._taken:
             number += 1
-            name = f"{wish}_{number}"
+            name = f"{hint}_{number}"
         self._taken.add(name)
-        self._wishes[name] = wish
+        self._hints[name] = hint
         return name
 
     def wish(self, name: str) -> str:
-        """Give the wish that `name` was given for."""
-        return self._wishes.get(name, name)
+        """Return the hint from which `name` was generated."""
+        return self._hints.get(name, name)
 
     @contextmanager
-    def scoped(self, wishes: Iterable[str]) -> Generator[tuple[str, ...], None, None]:
-        """Give fresh names for the variables of a loop or comprehension, free again after it."""
-        names = tuple(self.fresh(wish) for wish in wishes)
+    def scoped(self, hints: Iterable[str]) -> Generator[tuple[str, ...], None, None]:
+        """Reserve fresh names for loop or comprehension variables, and release them on exit."""
+        names = tuple(self.fresh(hint) for hint in hints)
         try:
             yield names
         finally:

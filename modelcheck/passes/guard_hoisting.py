@@ -42,43 +42,43 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function
 
 _Root: TypeAlias = tuple[bool, str]
-"""A field or local: whether it is a field, and its name."""
+"""A field or local, as `(is_field, name)`."""
 
 _TotalMaps: TypeAlias = Mapping[_Root, tuple[Type, ...]]
-"""The maps that have all keys, with the types of these, and of those of the maps in them."""
+"""The maps known to be total, with the key type at each level of nesting that is total."""
 
 
 @dataclass(frozen=True)
 class _Placed:
-    """A statement, and the maps that have all keys before it."""
+    """A statement with the maps that are known to be total before it."""
 
     statement: Stmt
     whole: _TotalMaps
 
 
 def hoist_guards(function: Function) -> Function:
-    """Give a body with the steps and errors of `function`, that chooses less in vain."""
-    bound = {
+    """Return an equivalent function (same steps and errors) whose guards prune earlier."""
+    generator_names = {
         name
         for statement in function.body
         for node in walk(statement)
         if isinstance(node, Generator)
         for name in node.targets
     }
-    placed: list[_Placed] = []
-    whole: _TotalMaps = {}
+    annotated: list[_Placed] = []
+    total_maps: _TotalMaps = {}
     for statement in function.body:
-        for part in _split_conjuncts(statement):
-            if isinstance(part, Require):
-                _insert_guard(placed, part, whole)
+        for conjunct in _split_conjuncts(statement):
+            if isinstance(conjunct, Require):
+                _insert_guard(annotated, conjunct, total_maps)
             else:
-                placed.append(_Placed(part, whole))
-                whole = _after(part, whole, bound)
-    return replace(function, body=tuple(_expand_map_choices(placed, bound)))
+                annotated.append(_Placed(conjunct, total_maps))
+                total_maps = _after(conjunct, total_maps, generator_names)
+    return replace(function, body=tuple(_expand_map_choices(annotated, generator_names)))
 
 
 def _split_conjuncts(statement: Stmt) -> tuple[Stmt, ...]:
-    """Give a guard for each condition that `and` joins."""
+    """Split `require(a and b)` into one guard per conjunct."""
     match statement:
         case Require(And(operands)):
             return tuple(replace(statement, test=each) for each in operands)
@@ -86,25 +86,27 @@ def _split_conjuncts(statement: Stmt) -> tuple[Stmt, ...]:
             return (statement,)
 
 
-def _insert_guard(placed: list[_Placed], guard: Require, whole: _TotalMaps) -> None:
-    """Put a guard behind the last assignment that it depends on."""
-    best = at = len(placed)
-    if not _may_raise(guard.test, whole) and not is_nondeterministic(guard.test):
+def _insert_guard(annotated: list[_Placed], guard: Require, total_maps: _TotalMaps) -> None:
+    """Insert a guard after the last assignment that it depends on."""
+    best = index = len(annotated)
+    if not _may_raise(guard.test, total_maps) and not is_nondeterministic(guard.test):
         reads = frozenset(_reads(guard.test))
-        while at and _can_hoist_past(placed[at - 1], reads):
-            at -= 1
-            if isinstance(placed[at].statement, Assign):
-                best = at
-    placed.insert(best, _Placed(guard, whole if best == len(placed) else placed[best].whole))
+        while index and _can_hoist_past(annotated[index - 1], reads):
+            index -= 1
+            if isinstance(annotated[index].statement, Assign):
+                best = index
+    annotated.insert(
+        best, _Placed(guard, total_maps if best == len(annotated) else annotated[best].whole)
+    )
 
 
-def _can_hoist_past(placed: _Placed, reads: frozenset[_Root]) -> bool:
-    """Tell whether a guard that reads these may come before a statement."""
-    match placed.statement:
+def _can_hoist_past(annotated: _Placed, reads: frozenset[_Root]) -> bool:
+    """Return whether a guard with these reads may move above a statement."""
+    match annotated.statement:
         case Assign(FieldPlace() | LocalPlace() as place, value):
-            return _root(place) not in reads and not _may_raise(value, placed.whole)
+            return _root(place) not in reads and not _may_raise(value, annotated.whole)
         case Require(test):
-            return not _may_raise(test, placed.whole)
+            return not _may_raise(test, annotated.whole)
         case _:
             return False
 
@@ -113,74 +115,79 @@ def _chooses(statement: Stmt) -> bool:
     return isinstance(statement, Assign) and is_nondeterministic(statement.value)
 
 
-def _expand_map_choices(placed: list[_Placed], bound: set[str]) -> Iterator[Stmt]:
-    """Give the statements, with maps filled key by key where guards can decide before the end."""
-    for at, each in enumerate(placed):
-        statement = each.statement
-        rounds = None
+def _expand_map_choices(annotated: list[_Placed], generator_names: set[str]) -> Iterator[Stmt]:
+    """Yield the statements, filling maps key by key where a guard can prune a partial map."""
+    for index, item in enumerate(annotated):
+        statement = item.statement
+        fill_loop = None
         if isinstance(statement, Assign) and _chooses(statement):
-            rounds = _rounds(statement, each.whole, _guards(placed[at + 1 :]), bound)
-        yield from rounds or (statement,)
+            fill_loop = _rounds(
+                statement, item.whole, _guards(annotated[index + 1 :]), generator_names
+            )
+        yield from fill_loop or (statement,)
 
 
-def _guards(placed: list[_Placed]) -> Iterator[tuple[Expr, _TotalMaps]]:
-    """Give the guards with which some statements begin."""
-    for each in placed:
+def _guards(annotated: list[_Placed]) -> Iterator[tuple[Expr, _TotalMaps]]:
+    """Yield the tests of the leading guards, each with its total maps."""
+    for each in annotated:
         if not isinstance(each.statement, Require):
             return
         yield each.statement.test, each.whole
 
 
 def _rounds(
-    statement: Assign, whole: _TotalMaps, guards: Iterator[tuple[Expr, _TotalMaps]], bound: set[str]
+    statement: Assign,
+    total_maps: _TotalMaps,
+    guards: Iterator[tuple[Expr, _TotalMaps]],
+    generator_names: set[str],
 ) -> tuple[Stmt, ...] | None:
-    """Give a loop that fills a map, with what the guards say of a part of it."""
+    """Return a loop that fills the map and checks weakened guards per key, or `None`."""
     match statement:
         case Assign(
             FieldPlace() | LocalPlace() as place,
             MapComprehension(
                 Local(key), value, (Generator((name,), False, Domain() as domain, ()),)
             ),
-        ) if key == name and isinstance(place.type, MapType) and place.name not in bound:
+        ) if key == name and isinstance(place.type, MapType) and place.name not in generator_names:
             pass
         case _:
             return None
-    if _root(place) in _reads(value) or _may_raise(value, whole):
+    if _root(place) in _reads(value) or _may_raise(value, total_maps):
         return None
-    span, table = statement.span, _read(place)
-    early = [
-        Require(part, span=test.span)
-        for test, known in guards
-        if not is_nondeterministic(test) and not _may_raise(test, known)
-        if (part := weaken_to_partial_map(test, table)) is not None
+    span, map_expr = statement.span, _read(place)
+    weakened_guards = [
+        Require(weakened, span=test.span)
+        for test, guard_total_maps in guards
+        if not is_nondeterministic(test) and not _may_raise(test, guard_total_maps)
+        if (weakened := weaken_to_partial_map(test, map_expr)) is not None
     ]
-    if not early:
+    if not weakened_guards:
         return None
     variable = Local(f"{name} of {place.name}", domain.of, span=span)
     entry = KeyPlace(place, variable, place.type.value, span=span)
     fill = Assign(entry, substitute(value, {name: variable}), span=span)
     return (
         replace(statement, value=MapLiteral((), place.type, span=span)),
-        For((variable.name,), False, domain, (fill, *early), span=span),
+        For((variable.name,), False, domain, (fill, *weakened_guards), span=span),
     )
 
 
-# What is known of maps
+# Tracking of total maps
 
 
-def _after(statement: Stmt, whole: _TotalMaps, bound: set[str]) -> _TotalMaps:
-    """Give the maps that have all keys after a statement that is not a guard."""
+def _after(statement: Stmt, total_maps: _TotalMaps, generator_names: set[str]) -> _TotalMaps:
+    """Return the maps that are total after a statement other than a guard."""
     match statement:
         case Assign(FieldPlace() | LocalPlace() as place, value):
-            rest = {root: keys for root, keys in whole.items() if root != _root(place)}
-            keys = () if place.name in bound else _keys(value)
+            rest = {root: keys for root, keys in total_maps.items() if root != _root(place)}
+            keys = () if place.name in generator_names else _keys(value)
             return {**rest, _root(place): keys} if keys else rest
         case _:
             return {}
 
 
 def _keys(value: Expr) -> tuple[Type, ...]:
-    """Give the types of a new map's keys, and of those of the maps in it, if it has all of them."""
+    """Return the key types of a total map comprehension and of those nested in it."""
     match value:
         case MapComprehension(Local(key), inner, (Generator((name,), False, Domain(of), ()),)) if (
             key == name
@@ -190,29 +197,30 @@ def _keys(value: Expr) -> tuple[Type, ...]:
             return ()
 
 
-def _may_raise(expr: Expr, whole: _TotalMaps) -> bool:
-    """Tell whether an expression may be an evaluation error, which a choice of nothing is not."""
+def _may_raise(expr: Expr, total_maps: _TotalMaps) -> bool:
+    """Return whether `expr` may raise an evaluation error; an empty choice is not one."""
     return any(
-        is_partial_operator(node) and not isinstance(node, OneOf) and not _is_there(node, whole)
+        is_partial_operator(node)
+        and not isinstance(node, OneOf)
+        and not _is_there(node, total_maps)
         for node in walk(expr)
         if is_expr(node)
     )
 
 
-def _is_there(expr: Expr, whole: _TotalMaps) -> bool:
-    """Tell whether it looks up a key of a map that has all of them."""
+def _is_there(expr: Expr, total_maps: _TotalMaps) -> bool:
     keys: list[Type] = []
     while isinstance(expr, Lookup):
         keys.append(expr.key.type)
         expr = expr.operand
     match expr:
         case FieldRead(name, False):
-            known = whole.get((True, name), ())
+            total_keys = total_maps.get((True, name), ())
         case Local(name):
-            known = whole.get((False, name), ())
+            total_keys = total_maps.get((False, name), ())
         case _:
             return False
-    return bool(keys) and tuple(reversed(keys)) == known[: len(keys)]
+    return bool(keys) and tuple(reversed(keys)) == total_keys[: len(keys)]
 
 
 def _root(place: FieldPlace | LocalPlace) -> _Root:
@@ -226,7 +234,7 @@ def _read(place: FieldPlace | LocalPlace) -> Expr:
 
 
 def _reads(node: Node) -> Iterator[_Root]:
-    """Give the fields and locals that a node reads, those of helpers included."""
+    """Yield the fields and locals that `node` reads, including fields read by helpers."""
     for each in walk(node):
         match each:
             case FieldRead(name):

@@ -33,50 +33,49 @@ from modelcheck.ir.traversal import Node, walk
 from modelcheck.ir.types import MapType, SetType
 
 
-def weaken_to_partial_map(test: Expr, table: Expr) -> Expr | None:
-    """Give a condition on a map that has some of its keys, and holds wherever `test` can be met.
+def weaken_to_partial_map(test: Expr, map_expr: Expr) -> Expr | None:
+    """Return a condition on a partial map that holds if some completion satisfies `test`.
 
-    `table` reads the map, which is to have every key when `test` is asked; so does the condition
-    that is given.  `None` where nothing can be said of a part.
+    `map_expr` reads the map, which is total when `test` is evaluated; the result reads it through
+    the same expression.  Returns `None` if no such condition is found.
     """
     match test:
         case Quantified(Quantifier.ALL, _, generators):
-            return _restrict_to_present_keys(test, generators, table)
+            return _restrict_to_present_keys(test, generators, map_expr)
         case Compare(Relation.EQ, left, right):
             for one, other in ((left, right), (right, left)):
-                if _is_distinct_value_count(one, table) and _is_size_of(other, table):
-                    return replace(test, left=one, right=Size(table, span=test.span))
+                if _is_distinct_value_count(one, map_expr) and _is_size_of(other, map_expr):
+                    return replace(test, left=one, right=Size(map_expr, span=test.span))
             return None
         case _:
             return None
 
 
 def _restrict_to_present_keys(
-    test: Quantified, generators: tuple[Generator, ...], table: Expr
+    test: Quantified, generators: tuple[Generator, ...], map_expr: Expr
 ) -> Expr | None:
-    """Look only at those elements whose entries are there."""
+    """Restrict the quantifier to the keys that are already in the map."""
     nodes = list(walk(test))
-    entries = [each.key for each in nodes if isinstance(each, Lookup) and each.operand == table]
+    entries = [each.key for each in nodes if isinstance(each, Lookup) and each.operand == map_expr]
     names = [name for each in nodes if isinstance(each, Generator) for name in each.targets]
-    reads = sum(_reads_same_map(each, table) for each in nodes)
+    reads = sum(_reads_same_map(each, map_expr) for each in nodes)
     if not entries or len(entries) != reads or len(set(names)) != len(names):
         return None
     keys = set(entries)
-    found: list[Generator] = []
+    restricted: list[Generator] = []
     for each in generators:
         element = _element(each)
         if element is not None and element in keys:
             keys.discard(element)
-            is_there = Membership(element, table, span=each.span)
-            found.append(replace(each, conditions=(is_there, *each.conditions)))
+            is_present = Membership(element, map_expr, span=each.span)
+            restricted.append(replace(each, conditions=(is_present, *each.conditions)))
         else:
-            found.append(each)
-    return None if keys else replace(test, generators=tuple(found))
+            restricted.append(each)
+    return None if keys else replace(test, generators=tuple(restricted))
 
 
-def _reads_same_map(node: Node, table: Expr) -> bool:
-    """Tell whether a node reads what `table` does."""
-    match [node, table]:
+def _reads_same_map(node: Node, map_expr: Expr) -> bool:
+    match [node, map_expr]:
         case (FieldRead(name), FieldRead(other)) | (Local(name), Local(other)):
             return name == other
         case _:
@@ -84,7 +83,7 @@ def _reads_same_map(node: Node, table: Expr) -> bool:
 
 
 def _element(generator: Generator) -> Local | None:
-    """Give the variable that goes through all elements of a sort."""
+    """Return the generator's variable if it ranges over a whole sort or enum."""
     match generator:
         case Generator((name,), False, Domain(of)):
             return Local(name, of, span=generator.span)
@@ -92,23 +91,23 @@ def _element(generator: Generator) -> Local | None:
             return None
 
 
-def _is_distinct_value_count(expr: Expr, table: Expr) -> bool:
-    """Tell whether it is how many values the map has that differ."""
+def _is_distinct_value_count(expr: Expr, map_expr: Expr) -> bool:
+    """Return whether `expr` is `len(set(map_expr.values()))`."""
     match expr:
         case Size(Convert(MapValues(operand), SetType())):
-            return operand == table
+            return operand == map_expr
         case _:
             return False
 
 
-def _is_size_of(expr: Expr, table: Expr) -> bool:
-    """Tell whether it is how many keys the map has when all of them are there."""
-    match [expr, table.type]:
+def _is_size_of(expr: Expr, map_expr: Expr) -> bool:
+    """Return whether `expr` equals the size of the map once it is total."""
+    match [expr, map_expr.type]:
         case Size(Domain(of)), MapType(key):
             return of == key
         case Literal(value) | Constant(_, value), MapType(key):
             return value == cardinality(key)
         case Size(operand), _:
-            return operand == table
+            return operand == map_expr
         case _:
             return False

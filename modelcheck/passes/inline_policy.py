@@ -1,7 +1,7 @@
 """Decide which helper calls need not be inlined: pure functions of the pre-state.
 
-What such a helper says depends on its arguments and on the state before the step: no field that
-it reads has been written yet, it does not look at a step, has no guard, and makes no choice.
+Such a helper reads no field that has already been written, does not depend on a step, has no guard
+and makes no choice.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def can_keep_call(function: Function, fields: Mapping[str, Expr]) -> bool:
-    """Tell whether a call of this helper may stay where fields are as given."""
+    """Return whether a call need not be inlined, given the symbolic values of the fields."""
     written = {name for name, value in fields.items() if not _is_read(name, value)}
     for node in transitive_nodes(function):
         match node:
@@ -34,16 +34,18 @@ def can_keep_call(function: Function, fields: Mapping[str, Expr]) -> bool:
 
 
 def passes_state_argument(expr: Expr) -> bool:
-    """Tell whether a call is given a name that stands for something of the state.
+    """Return whether a call's argument uses a let-bound name that depends on the state.
 
-    Of a step there are two states, and TLA+ cannot say then which one the name is about.
+    A step has two states, and in TLA+ the callee could not tell which one the name refers to.
     """
     lets = (node for node in walk(expr) if isinstance(node, Let))
-    names = {
+    state_names = {
         each.name for each in lets if any(isinstance(n, FieldRead | Call) for n in walk(each.value))
     }
-    given = (each for node in walk(expr) if isinstance(node, Call) for each in node.arguments)
-    return any(isinstance(n, Local) and n.name in names for each in given for n in walk(each))
+    arguments = (each for node in walk(expr) if isinstance(node, Call) for each in node.arguments)
+    return any(
+        isinstance(n, Local) and n.name in state_names for each in arguments for n in walk(each)
+    )
 
 
 def _is_read(name: str, value: Expr) -> bool:
@@ -51,7 +53,7 @@ def _is_read(name: str, value: Expr) -> bool:
 
 
 def transitive_nodes(function: Function) -> Iterator[Node]:
-    """Give the nodes of the helper, and of those that it calls."""
+    """Yield the nodes of a function and of its transitive callees."""
     for statement in function.body:
         for node in walk(statement):
             yield node

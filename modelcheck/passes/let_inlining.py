@@ -3,9 +3,9 @@
     let n = latest[r] + 1                        latest'[r] = latest[r] + 1
     latest' = {**latest, r: n}
 
-A name is replaced by its value where that changes no value, no choice, and no order of
-errors and guards: a value that may fail moves only past what neither disables nor ends the
-step, and only to a place that is evaluated exactly when the name was.
+A binding is inlined only if that preserves values, choices and the order of errors and guards.
+A value that may fail moves only past operations that neither disable nor end the step, and only
+to a use with the same path condition.
 """
 
 from __future__ import annotations
@@ -55,82 +55,84 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class _Use:
-    """Where a name stands: under which conditions, and whether evaluated once there."""
+    """A use of a name: its path condition, and whether it is evaluated at most once."""
 
     conditions: PathCondition
     once: bool
 
 
 class _ExprCache:
-    """What is known of expressions, each by its identity, however many names are put into place."""
+    """Memoises facts about expressions, by identity, across repeated substitutions."""
 
     def __init__(self) -> None:
         self._names: dict[int, tuple[Expr, frozenset[str]]] = {}
         self._simple: dict[int, Expr] = {}
-        """Those that cannot be simplified."""
+        """Expressions that are already fully simplified."""
 
     def has(self, expr: Expr, name: str) -> bool:
-        """Tell whether a local stands in an expression."""
+        """Return whether `expr` uses the local `name`."""
         if id(expr) not in self._names:
             self._names[id(expr)] = expr, frozenset(locals_in(expr))
         return name in self._names[id(expr)][1]
 
     def put(self, expr: Expr, name: str, value: Expr) -> Expr:
-        """Give an expression, simplified, with a value in place of a name."""
+        """Substitute `value` for `name` in `expr` and simplify the result."""
         if id(expr) in self._simple and not self.has(expr, name):
             return expr
-        made = simplify(substitute(expr, {name: value}))
-        if made is expr:
+        simplified = simplify(substitute(expr, {name: value}))
+        if simplified is expr:
             self._simple[id(expr)] = expr
-        return made
+        return simplified
 
 
 def inline_lets(
-    trail: Sequence[PredicatedOp], results: Sequence[Expr]
+    ops: Sequence[PredicatedOp], results: Sequence[Expr]
 ) -> tuple[list[PredicatedOp], list[Expr]]:
-    """Give a shorter trail and its results, of the same meaning."""
-    known = _ExprCache()
-    marks, ends = list(trail), [simplify(result) for result in results]
-    at = len(marks) - 1
-    while at >= 0:
-        mark = marks[at]
-        if isinstance(mark, LetOp) and _can_inline(mark, marks[:at], marks[at + 1 :], ends, known):
-            put = partial(known.put, name=mark.name, value=mark.value)
-            marks = [*marks[:at], *(map_exprs(each, put) for each in marks[at + 1 :])]
-            ends = [put(end) for end in ends]
-        at -= 1
-    return marks, ends
+    """Return equivalent operations and results with let-bindings inlined where possible."""
+    cache = _ExprCache()
+    rewritten, new_results = list(ops), [simplify(result) for result in results]
+    index = len(rewritten) - 1
+    while index >= 0:
+        op = rewritten[index]
+        if isinstance(op, LetOp) and _can_inline(
+            op, rewritten[:index], rewritten[index + 1 :], new_results, cache
+        ):
+            inline = partial(cache.put, name=op.name, value=op.value)
+            rewritten = [
+                *rewritten[:index],
+                *(map_exprs(each, inline) for each in rewritten[index + 1 :]),
+            ]
+            new_results = [inline(result_expr) for result_expr in new_results]
+        index -= 1
+    return rewritten, new_results
 
 
 def _can_inline(
-    mark: LetOp,
+    op: LetOp,
     earlier: Sequence[PredicatedOp],
     later: Sequence[PredicatedOp],
-    ends: Sequence[Expr],
-    known: _ExprCache,
+    results: Sequence[Expr],
+    cache: _ExprCache,
 ) -> bool:
-    """Tell whether the name can be replaced by its value."""
-    if is_nondeterministic(mark.value) or (
-        isinstance(mark.value, Fold) and len(mark.value.names) > 1
-    ):
+    if is_nondeterministic(op.value) or (isinstance(op.value, Fold) and len(op.value.names) > 1):
         return False
-    every = [expr for each in later for expr in exprs_of(each)] + list(ends)
-    places = [each for each in every if known.has(each, mark.name)]
-    count = sum(use_count(place, mark.name) for place in places)
-    if is_total(mark.value, _available_expressions(earlier)):
-        once = all(use.once for place in places for use in _uses(place, mark.name))
-        return (count <= 1 and once) or is_small(mark.value)
-    return count == 1 and _is_safe(mark, later, ends)
+    later_exprs = [expr for each in later for expr in exprs_of(each)] + list(results)
+    users = [each for each in later_exprs if cache.has(each, op.name)]
+    count = sum(use_count(user, op.name) for user in users)
+    if is_total(op.value, _available_expressions(earlier)):
+        once = all(use.once for user in users for use in _uses(user, op.name))
+        return (count <= 1 and once) or is_small(op.value)
+    return count == 1 and _is_safe(op, later, results)
 
 
 def _available_expressions(earlier: Sequence[PredicatedOp]) -> frozenset[Expr]:
-    """Give what guards have evaluated by now, which does not fail when it is evaluated again."""
-    tests = (mark.test for mark in earlier if isinstance(mark, GuardOp) and not mark.path)
+    """Return the expressions that earlier guards evaluated, which cannot fail again."""
+    tests = (op.test for op in earlier if isinstance(op, GuardOp) and not op.path)
     return frozenset(each for test in tests for each in _always(test, holds=True))
 
 
 def _always(expr: Expr, *, holds: bool) -> Iterator[Expr]:
-    """Give what is evaluated whenever `expr` is and, if it `holds`, was true."""
+    """Yield the subexpressions that evaluating `expr` must evaluate; `holds` if it was true."""
     yield expr
     match expr:
         case And(operands):
@@ -155,21 +157,23 @@ def _always(expr: Expr, *, holds: bool) -> Iterator[Expr]:
                     yield from _always(child, holds=False)
 
 
-def _is_safe(mark: LetOp, later: Sequence[PredicatedOp], ends: Sequence[Expr]) -> bool:
-    """Tell whether the only use is evaluated exactly when the name was, before any way out."""
-    for each in later:
-        for expr, conditions in _conditioned(each):
-            for use in _uses(expr, mark.name):
-                fits = use.once and _same((*conditions, *use.conditions), mark.path)
-                return fits and _can_sink_into(each, mark.name)
-        if not isinstance(each, LetOp | FailOp) or any(map(is_nondeterministic, exprs_of(each))):
+def _is_safe(op: LetOp, later: Sequence[PredicatedOp], results: Sequence[Expr]) -> bool:
+    """Return whether the sole use has the binding's path condition and precedes any exit."""
+    for later_op in later:
+        for expr, conditions in _conditioned(later_op):
+            for use in _uses(expr, op.name):
+                is_same_path = use.once and _same((*conditions, *use.conditions), op.path)
+                return is_same_path and _can_sink_into(later_op, op.name)
+        if not isinstance(later_op, LetOp | FailOp) or any(
+            map(is_nondeterministic, exprs_of(later_op))
+        ):
             return False
-    found = [use for end in ends for use in _uses(end, mark.name)]
-    return all(use.once and _same(use.conditions, mark.path) for use in found)
+    uses = [use for result in results for use in _uses(result, op.name)]
+    return all(use.once and _same(use.conditions, op.path) for use in uses)
 
 
 def _same(left: PathCondition, right: PathCondition) -> bool:
-    """Tell whether two paths say the same; the order of conditions that are total is idle."""
+    """Compare path conditions as sets of conjuncts; the order of total ones is irrelevant."""
     return set(_flat(left)) == set(_flat(right))
 
 
@@ -178,89 +182,92 @@ def _flat(path: PathCondition) -> Iterator[Expr]:
         yield from each.operands if isinstance(each, And) else (each,)
 
 
-def _can_sink_into(mark: PredicatedOp, name: str) -> bool:
-    """Tell whether what may fail can move into `mark`: before its choice, not into a way out."""
-    match mark:
+def _can_sink_into(op: PredicatedOp, name: str) -> bool:
+    """Return whether a value that may fail can move into `op`.
+
+    It must be evaluated before any choice in `op`, and not only in a returned value.
+    """
+    match op:
         case ReturnOp(test):
             return use_count(test, name) > 0
         case LetOp(value=OneOf(options)):
             return not is_nondeterministic(options)
         case _:
-            return not any(map(is_nondeterministic, exprs_of(mark)))
+            return not any(map(is_nondeterministic, exprs_of(op)))
 
 
-def _conditioned(mark: PredicatedOp) -> Iterator[tuple[Expr, PathCondition]]:
-    """Give the expressions of `mark`, each with the conditions under which it is evaluated."""
-    for number, test in enumerate(mark.path):
-        yield test, mark.path[:number]
-    match mark:
+def _conditioned(op: PredicatedOp) -> Iterator[tuple[Expr, PathCondition]]:
+    """Yield the expressions of `op`, each with the path condition of its evaluation."""
+    for index, test in enumerate(op.path):
+        yield test, op.path[:index]
+    match op:
         case LetOp(value=value):
-            yield value, mark.path
+            yield value, op.path
         case GuardOp(test) | FailOp(test):
-            yield test, mark.path
+            yield test, op.path
         case ReturnOp(test, value):
-            yield test, mark.path
-            yield value, (*mark.path, test)
+            yield test, op.path
+            yield value, (*op.path, test)
         case _:
-            assert_never(mark)
+            assert_never(op)
 
 
-def exprs_of(mark: PredicatedOp) -> list[Expr]:
-    """Give the expressions of `mark`, its path included."""
-    return [expr for expr, _ in _conditioned(mark)]
+def exprs_of(op: PredicatedOp) -> list[Expr]:
+    """Return the expressions of `op`, including its path condition."""
+    return [expr for expr, _ in _conditioned(op)]
 
 
-def map_exprs(mark: PredicatedOp, put: Callable[[Expr], Expr]) -> PredicatedOp:
-    """Give `mark` with `put` applied to its expressions."""
-    path = tuple(map(put, mark.path))
-    match mark:
+def map_exprs(op: PredicatedOp, transform: Callable[[Expr], Expr]) -> PredicatedOp:
+    """Return `op` with `transform` applied to each of its expressions."""
+    path = tuple(map(transform, op.path))
+    match op:
         case LetOp():
-            return replace(mark, value=put(mark.value), path=path)
+            return replace(op, value=transform(op.value), path=path)
         case GuardOp() | FailOp():
-            return replace(mark, test=put(mark.test), path=path)
+            return replace(op, test=transform(op.test), path=path)
         case ReturnOp():
-            return replace(mark, test=put(mark.test), value=put(mark.value), path=path)
+            return replace(op, test=transform(op.test), value=transform(op.value), path=path)
         case _:
-            assert_never(mark)
+            assert_never(op)
 
 
-def _uses(node: Node, name: str, under: PathCondition = (), *, once: bool = True) -> Iterator[_Use]:
+def _uses(node: Node, name: str, path: PathCondition = (), *, once: bool = True) -> Iterator[_Use]:
     match node:
         case Local():
             if node.name == name:
-                yield _Use(under, once)
+                yield _Use(path, once)
         case Conditional(test, then, otherwise):
-            yield from _uses(test, name, under, once=once)
-            yield from _uses(then, name, (*under, test), once=once)
-            yield from _uses(otherwise, name, (*under, negation(test)), once=once)
+            yield from _uses(test, name, path, once=once)
+            yield from _uses(then, name, (*path, test), once=once)
+            yield from _uses(otherwise, name, (*path, negation(test)), once=once)
         case And(operands):
-            for number, operand in enumerate(operands):
-                yield from _uses(operand, name, (*under, *operands[:number]), once=once)
+            for index, operand in enumerate(operands):
+                yield from _uses(operand, name, (*path, *operands[:index]), once=once)
         case Or(operands):
-            for number, operand in enumerate(operands):
-                before = tuple(map(negation, operands[:number]))
-                yield from _uses(operand, name, (*under, *before), once=once)
+            for index, operand in enumerate(operands):
+                before = tuple(map(negation, operands[:index]))
+                yield from _uses(operand, name, (*path, *before), once=once)
         case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
-            # The first iterable is evaluated once, the rest as often as there are rounds.
+            # Only the first iterable is evaluated once; the rest run once per iteration.
             first, *rest = node.generators
-            yield from _uses(first.iterable, name, under, once=once)
-            yield from _all(first.conditions, name, under)
-            yield from _all(rest, name, under)
+            yield from _uses(first.iterable, name, path, once=once)
+            yield from _all(first.conditions, name, path)
+            yield from _all(rest, name, path)
             inner = (each for each in children(node) if is_expr(each))
-            yield from _all(inner, name, under)
+            yield from _all(inner, name, path)
         case Fold(initial=initial, iterable=iterable, step=step, until=until):
             yield from (
-                use for each in (*initial, iterable) for use in _uses(each, name, under, once=once)
+                use for each in (*initial, iterable) for use in _uses(each, name, path, once=once)
             )
-            yield from _all([step, *([] if until is None else [until])], name, under)
+            yield from _all([step, *([] if until is None else [until])], name, path)
         case Let(value=value, body=body):
-            yield from _uses(value, name, under, once=once)
-            yield from _uses(body, name, under, once=once)
+            yield from _uses(value, name, path, once=once)
+            yield from _uses(body, name, path, once=once)
         case _:
             for child in children(node):
-                yield from _uses(child, name, under, once=once)
+                yield from _uses(child, name, path, once=once)
 
 
-def _all(nodes: Iterable[Node], name: str, under: PathCondition) -> Iterator[_Use]:
+def _all(nodes: Iterable[Node], name: str, path: PathCondition) -> Iterator[_Use]:
     for node in nodes:
-        yield from _uses(node, name, under, once=False)
+        yield from _uses(node, name, path, once=False)

@@ -8,8 +8,7 @@
             break                             with (seen_2, left) if m in stop
         seen = seen | {m}                          else (seen_2 | {m}, running)
 
-The status says how the loop goes on after the round; it is there only where there is more
-than one answer.
+The status records how an iteration exited.  It is omitted if there is only one possibility.
 """
 
 from __future__ import annotations
@@ -49,7 +48,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class _LoopCarried:
-    """A place that a loop changes: its name there, and the name that stands for it inside."""
+    """A loop-carried field or local, and the accumulator that represents it in the fold."""
 
     name: str
     is_field: bool
@@ -59,74 +58,90 @@ class _LoopCarried:
 
 @dataclass(frozen=True)
 class _ExitStatus:
-    """How a loop may go on: the names of the ways, of which the first is `running`."""
+    """The accumulator that records how an iteration exited; its first value is `running`."""
 
     type: EnumType
     inside: Local
     fails: tuple[str, ...]
 
-    def named(self, way: str) -> Expr:
-        """Give the way as a value."""
-        return Literal(Atom(self.type.name, way, self.type.members.index(way)), self.type)
+    def named(self, status_name: str) -> Expr:
+        return Literal(
+            Atom(self.type.name, status_name, self.type.members.index(status_name)), self.type
+        )
 
-    def has(self, way: str) -> bool:
-        """Tell whether a round may end so."""
-        return way in self.type.members
+    def has(self, status_name: str) -> bool:
+        """Return whether an iteration can exit with this status."""
+        return status_name in self.type.members
 
     def failed(self, why: str) -> str:
-        """Give the name of a failure: of several the later ones are numbered."""
+        """Return the status name for a failure message: `failed`, `failed_2`, ..."""
         return _failure(self.fails.index(why))
 
 
-def execute_loop(run: SymbolicExecutor, statement: For) -> None:
-    """Execute a loop."""
-    iterable = run.translate(statement.iterable)
-    done = effects(statement.body)
-    changed = [name for name in done.locals if name in run.locals]
-    changed += [name for name in statement.targets if name in run.locals and name not in changed]
-    ways_out = done.guards + len(done.fails)
-    if not (done.fields or changed or done.breaks or ways_out) and done.returned is not None:
-        found = _quantified(run, statement, iterable, Quantifier.ANY)
-        run.end_where(run.condition(found, statement.span), ExitKind.RETURN, done.returned)
+def execute_loop(executor: SymbolicExecutor, statement: For) -> None:
+    """Symbolically execute a `for` loop."""
+    iterable = executor.translate(statement.iterable)
+    body_effects = effects(statement.body)
+    changed = [name for name in body_effects.locals if name in executor.locals]
+    changed += [
+        name for name in statement.targets if name in executor.locals and name not in changed
+    ]
+    abort_count = body_effects.guards + len(body_effects.fails)
+    if (
+        not (body_effects.fields or changed or body_effects.breaks or abort_count)
+        and body_effects.returned is not None
+    ):
+        any_returns = _quantified(executor, statement, iterable, Quantifier.ANY)
+        executor.end_where(
+            executor.condition(any_returns, statement.span), ExitKind.RETURN, body_effects.returned
+        )
         return
-    if done.fields or changed or done.breaks or done.returns or ways_out > 1:
-        _general(run, statement, iterable, done, changed)
+    if (
+        body_effects.fields
+        or changed
+        or body_effects.breaks
+        or body_effects.returns
+        or abort_count > 1
+    ):
+        _general(executor, statement, iterable, body_effects, changed)
     else:
-        _execute_check_only_loop(run, statement, iterable, done)
+        _execute_check_only_loop(executor, statement, iterable, body_effects)
 
 
 def _execute_check_only_loop(
-    run: SymbolicExecutor, statement: For, iterable: Expr, done: Effects
+    executor: SymbolicExecutor, statement: For, iterable: Expr, body_effects: Effects
 ) -> None:
-    """Execute a loop that changes nothing: all rounds must pass, or none may fail.
+    """Execute a loop without writes as a quantifier over its guard or failure.
 
-    One that has neither is still evaluated, for the errors and choices in it.
+    A loop with neither is still evaluated, because it may contain errors and choices.
     """
-    if done.fails:
-        test = _quantified(run, statement, iterable, Quantifier.ANY)
-        run.refuse(test, done.fails[0], statement.span)
+    if body_effects.fails:
+        test = _quantified(executor, statement, iterable, Quantifier.ANY)
+        executor.refuse(test, body_effects.fails[0], statement.span)
     else:
-        test = _quantified(run, statement, iterable, Quantifier.ALL)
-        if done.guards:
-            run.require(test, statement.span)
+        test = _quantified(executor, statement, iterable, Quantifier.ALL)
+        if body_effects.guards:
+            executor.require(test, statement.span)
         else:
-            run.short(test, "evaluated", statement.span)
+            executor.short(test, "evaluated", statement.span)
 
 
 def _quantified(
-    run: SymbolicExecutor, statement: For, iterable: Expr, quantifier: Quantifier
+    executor: SymbolicExecutor, statement: For, iterable: Expr, quantifier: Quantifier
 ) -> Expr:
-    """Tell as an expression whether all rounds reach their end, or any one does not."""
-    through, out = (TRUE, FALSE) if quantifier is Quantifier.ALL else (FALSE, TRUE)
+    """Return a quantifier: `ALL` iterations complete, or `ANY` iteration exits early."""
+    on_completion, on_early_exit = (TRUE, FALSE) if quantifier is Quantifier.ALL else (FALSE, TRUE)
 
     def finish(
-        _fields: Environment, _locals: Environment, ending: ExitKind, _value: Expr | None
+        _fields: Environment, _locals: Environment, exit_kind: ExitKind, _value: Expr | None
     ) -> Expr:
-        return out if ending is ExitKind.RETURN else through
+        return on_early_exit if exit_kind is ExitKind.RETURN else on_completion
 
-    with run.names.scoped(statement.targets) as fresh:
-        inner = run.inner(
-            Continuations(finish, AbortResults(out, lambda _why: out)), run.fields, run.locals
+    with executor.names.scoped(statement.targets) as fresh:
+        inner = executor.inner(
+            Continuations(finish, AbortResults(on_early_exit, lambda _why: on_early_exit)),
+            executor.fields,
+            executor.locals,
         )
         targets = _bind_loop_variable(inner, statement, iterable, fresh)
         inner.block(statement.body)
@@ -135,31 +150,39 @@ def _quantified(
 
 
 def _general(
-    run: SymbolicExecutor, statement: For, iterable: Expr, done: Effects, changed: list[str]
+    executor: SymbolicExecutor,
+    statement: For,
+    iterable: Expr,
+    body_effects: Effects,
+    changed: list[str],
 ) -> None:
-    ways = _exit_kinds(done)
-    wishes = [*done.fields, *changed]
+    statuses = _exit_kinds(body_effects)
+    hints = [*body_effects.fields, *changed]
     with (
-        run.names.scoped(statement.targets) as fresh,
-        run.names.scoped(wishes) as inside,
-        run.names.scoped(["status"] if len(ways) > 1 else []) as status_name,
-        run.names.scoped([] if done.returns in {None, NONE} else ["result"]) as result_name,
+        executor.names.scoped(statement.targets) as fresh,
+        executor.names.scoped(hints) as accumulator_names,
+        executor.names.scoped(["status"] if len(statuses) > 1 else []) as status_name,
+        executor.names.scoped(
+            [] if body_effects.returns in {None, NONE} else ["result"]
+        ) as result_name,
     ):
-        type_ = EnumType("Status", ways)
-        going = _Loop(
-            run,
+        type_ = EnumType("Status", statuses)
+        builder = _Loop(
+            executor,
             statement,
-            _carried(run, done.fields, changed, inside),
-            _ExitStatus(type_, Local(status_name[0], type_), done.fails) if status_name else None,
-            Local(result_name[0], make_optional(done.returns)) if result_name else None,
+            _carried(executor, body_effects.fields, changed, accumulator_names),
+            _ExitStatus(type_, Local(status_name[0], type_), body_effects.fails)
+            if status_name
+            else None,
+            Local(result_name[0], make_optional(body_effects.returns)) if result_name else None,
         )
-        fold = going.fold(iterable, fresh)
-    going.go_on(fold, done.returns)
+        fold = builder.fold(iterable, fresh)
+    builder.go_on(fold, body_effects.returns)
 
 
 @dataclass(frozen=True)
 class _Loop:
-    """A loop that changes something, or that may end in several ways."""
+    """Translates a loop that writes variables, or has several kinds of exit, to a fold."""
 
     run: SymbolicExecutor
     statement: For
@@ -168,14 +191,14 @@ class _Loop:
     result: Local | None
 
     def fold(self, iterable: Expr, fresh: tuple[str, ...]) -> Fold:
-        """Give the loop as a value; `fresh` are the variables of its rounds."""
-        run, carried = self.run, self.carried
+        """Return the loop as a fold whose loop variables are named `fresh`."""
+        executor, carried = self.run, self.carried
         fields = {each.name: each.inside for each in carried if each.is_field}
         locals_ = {each.name: each.inside for each in carried if not each.is_field}
-        inner = run.inner(
+        inner = executor.inner(
             Continuations(self._finish, self._ends()),
-            {**run.fields, **fields},
-            {**run.locals, **locals_},
+            {**executor.fields, **fields},
+            {**executor.locals, **locals_},
         )
         targets = _bind_loop_variable(inner, self.statement, iterable, fresh)
         inner.block(self.statement.body)
@@ -200,101 +223,106 @@ class _Loop:
         )
 
     def _finish(
-        self, fields: Environment, locals_: Environment, ending: ExitKind, value: Expr | None
+        self, fields: Environment, locals_: Environment, exit_kind: ExitKind, value: Expr | None
     ) -> Expr:
-        places = [(fields if each.is_field else locals_)[each.name] for each in self.carried]
-        way = {ExitKind.BREAK: "left", ExitKind.RETURN: "returned"}.get(ending, "running")
-        return self._leaf(places, way, value)
+        values = [(fields if each.is_field else locals_)[each.name] for each in self.carried]
+        status_name = {ExitKind.BREAK: "left", ExitKind.RETURN: "returned"}.get(
+            exit_kind, "running"
+        )
+        return self._leaf(values, status_name, value)
 
     def _ends(self) -> AbortResults:
         unchanged: list[Expr] = [each.inside for each in self.carried]
 
         def failed(why: str) -> Expr:
-            way = "running" if self.status is None else self.status.failed(why)
-            return self._leaf(unchanged, way, None)
+            status_name = "running" if self.status is None else self.status.failed(why)
+            return self._leaf(unchanged, status_name, None)
 
         disabled = self.status is not None and self.status.has("disabled")
         return AbortResults(
             self._leaf(unchanged, "disabled" if disabled else "running", None), failed
         )
 
-    def _leaf(self, places: list[Expr], way: str, value: Expr | None) -> Expr:
-        """Give what a round ends with: the places as they are then, and how the loop goes on."""
-        items = list(places)
+    def _leaf(self, carried_values: list[Expr], status_name: str, value: Expr | None) -> Expr:
+        """Return an iteration's result tuple: the carried values, status and return value."""
+        items = list(carried_values)
         if self.status is not None:
-            items.append(self.status.named(way))
+            items.append(self.status.named(status_name))
         if self.result is not None:
             items.append(self.result if value is None else value)
         return MakeTuple(tuple(items), TupleType(tuple(item.type for item in items)))
 
     def go_on(self, fold: Fold, returns: Type | None) -> None:
-        """Take up the outcome of the loop after it."""
-        run, span = self.run, self.statement.span
+        """Apply the fold's results to the executor: new values, then any early exit."""
+        executor, span = self.run, self.statement.span
         items = self._outcome(fold)
-        for each, item in zip(self.carried, items, strict=False):
-            (run.fields if each.is_field else run.locals)[each.name] = item
+        for variable, item in zip(self.carried, items, strict=False):
+            (executor.fields if variable.is_field else executor.locals)[variable.name] = item
         if self.status is None:
             return
-        reached = items[len(self.carried)]
+        final_status = items[len(self.carried)]
         if self.status.has("disabled"):
             disabled = self.status.named("disabled")
-            run.require(Compare(Relation.NE, reached, disabled, span=span), span)
+            executor.require(Compare(Relation.NE, final_status, disabled, span=span), span)
         for why in self.status.fails:
             failed = self.status.named(self.status.failed(why))
-            run.refuse(Compare(Relation.EQ, reached, failed, span=span), why, span)
+            executor.refuse(Compare(Relation.EQ, final_status, failed, span=span), why, span)
         if returns is not None:
             value = None if self.result is None else items[-1]
             if value is not None and value.type != returns:
                 value = Narrow(value, returns, span=span)
-            returned = Compare(Relation.EQ, reached, self.status.named("returned"), span=span)
-            run.end_where(returned, ExitKind.RETURN, value)
+            returned = Compare(Relation.EQ, final_status, self.status.named("returned"), span=span)
+            executor.end_where(returned, ExitKind.RETURN, value)
 
     def _outcome(self, fold: Fold) -> list[Expr]:
-        """Give what each name of the loop is in the end."""
-        run, span = self.run, self.statement.span
-        pieces = folds_to_comprehensions(fold) if self.status is None else None
-        if pieces is not None:
-            pairs = zip(self.carried, pieces, strict=True)
-            return [run.short(piece, each.name, span) for each, piece in pairs]
+        """Return the final value of each accumulator."""
+        executor, span = self.run, self.statement.span
+        comprehensions = folds_to_comprehensions(fold) if self.status is None else None
+        if comprehensions is not None:
+            pairs = zip(self.carried, comprehensions, strict=True)
+            return [executor.short(comprehension, each.name, span) for each, comprehension in pairs]
         if len(fold.names) == 1:
-            wish = self.carried[0].name if self.carried else "status"
-            return [run.short(TupleItem(fold, 0, fold.type.items[0], span=span), wish, span)]
-        whole = run.short(fold, "loop", span)
+            hint = self.carried[0].name if self.carried else "status"
+            return [executor.short(TupleItem(fold, 0, fold.type.items[0], span=span), hint, span)]
+        results = executor.short(fold, "loop", span)
         types = enumerate(fold.type.items)
-        return [TupleItem(whole, number, type_, span=span) for number, type_ in types]
+        return [TupleItem(results, index, type_, span=span) for index, type_ in types]
 
 
 def _carried(
-    run: SymbolicExecutor, fields: Mapping[str, Type], changed: list[str], renamed: tuple[str, ...]
+    executor: SymbolicExecutor,
+    fields: Mapping[str, Type],
+    changed: list[str],
+    renamed: tuple[str, ...],
 ) -> list[_LoopCarried]:
-    found: list[_LoopCarried] = []
-    for number, name in enumerate((*fields, *changed)):
-        is_field = number < len(fields)
-        initial = (run.fields if is_field else run.locals)[name]
+    carried: list[_LoopCarried] = []
+    for index, name in enumerate((*fields, *changed)):
+        is_field = index < len(fields)
+        initial = (executor.fields if is_field else executor.locals)[name]
         type_ = INT if isinstance(initial.type, IntType) else initial.type
         if is_field:
             type_ = INT if isinstance(fields[name], IntType) else fields[name]
-        found.append(_LoopCarried(name, is_field, Local(renamed[number], type_), initial))
-    return found
+        carried.append(_LoopCarried(name, is_field, Local(renamed[index], type_), initial))
+    return carried
 
 
-def _exit_kinds(done: Effects) -> tuple[str, ...]:
-    """Give the ways in which a round may go on."""
-    ways = ["running"]
-    ways += ["left"] if done.breaks else []
-    ways += ["disabled"] if done.guards else []
-    ways += ["returned"] if done.returns else []
-    return (*ways, *map(_failure, range(len(done.fails))))
+def _exit_kinds(body_effects: Effects) -> tuple[str, ...]:
+    """Return the names of the statuses with which an iteration can exit."""
+    statuses = ["running"]
+    statuses += ["left"] if body_effects.breaks else []
+    statuses += ["disabled"] if body_effects.guards else []
+    statuses += ["returned"] if body_effects.returns else []
+    return (*statuses, *map(_failure, range(len(body_effects.fails))))
 
 
-def _failure(number: int) -> str:
-    return "failed" if number == 0 else f"failed_{number + 1}"
+def _failure(index: int) -> str:
+    return "failed" if index == 0 else f"failed_{index + 1}"
 
 
 def _bind_loop_variable(
     inner: SymbolicExecutor, statement: For, iterable: Expr, fresh: tuple[str, ...]
 ) -> tuple[str, ...]:
-    """Let the body's names for the round's element stand for `fresh`, which it gives."""
+    """Bind the loop's targets to the names `fresh` in `inner`, and return these names."""
     element = element_type(iterable.type)
     types = item_types(element) or () if statement.unpack else (element,)
     for name, new, type_ in zip(statement.targets, fresh, types, strict=True):

@@ -43,46 +43,46 @@ if TYPE_CHECKING:
 
 
 def folds_to_comprehensions(fold: Fold) -> tuple[Expr, ...] | None:
-    """Give what each of the names of `fold` is in the end, if one at least is a comprehension.
+    """Return each accumulator's final value, if at least one becomes a comprehension.
 
-    The others are folds of their own.  `None` where rounds depend on each other otherwise.
-    Requires: a fold without `until`, whose initial values are short.
+    The others become separate folds.  Returns `None` if none does or if they depend on each other.
+    Requires: the fold has no `until`, and its initial values are trivial.
     """
     if not isinstance(fold.step, MakeTuple) or (is_nondeterministic(fold) and len(fold.names) > 1):
         return None
-    pieces: list[Expr] = []
-    collected = False
-    for number, name in enumerate(fold.names):
-        item = fold.step.items[number]
+    results: list[Expr] = []
+    has_comprehension = False
+    for index, name in enumerate(fold.names):
+        item = fold.step.items[index]
         if any(use_count(item, other) for other in fold.names if other != name):
             return None
-        start = fold.initial[number]
-        found = _Accumulator(name, start, fold, fold.type.items[number]).collected(item)
-        collected = collected or found is not None
-        pieces.append(found or _project_accumulator(fold, number))
-    return tuple(pieces) if collected else None
+        start = fold.initial[index]
+        comprehension = _Accumulator(name, start, fold, fold.type.items[index]).collected(item)
+        has_comprehension = has_comprehension or comprehension is not None
+        results.append(comprehension or _project_accumulator(fold, index))
+    return tuple(results) if has_comprehension else None
 
 
-def _project_accumulator(fold: Fold, number: int) -> Expr:
-    """Give the fold of one name.
+def _project_accumulator(fold: Fold, index: int) -> Expr:
+    """Return a fold of only the accumulator at `index`.
 
-    Requires: its step reads no other name.
+    Requires: its step reads no other accumulator.
     """
-    step = fold.step.items[number] if isinstance(fold.step, MakeTuple) else fold.step
-    type_ = TupleType((fold.type.items[number],))
-    one = replace(
+    step = fold.step.items[index] if isinstance(fold.step, MakeTuple) else fold.step
+    type_ = TupleType((fold.type.items[index],))
+    projected = replace(
         fold,
-        names=(fold.names[number],),
-        initial=(fold.initial[number],),
+        names=(fold.names[index],),
+        initial=(fold.initial[index],),
         step=MakeTuple((step,), type_),
         type=type_,
     )
-    return TupleItem(one, 0, type_.items[0], span=fold.span)
+    return TupleItem(projected, 0, type_.items[0], span=fold.span)
 
 
 @dataclass(frozen=True, slots=True)
 class _Accumulator:
-    """One name of a fold: what it starts as, and its type."""
+    """One accumulator of a fold, with its initial value and type."""
 
     name: str
     start: Expr
@@ -90,8 +90,8 @@ class _Accumulator:
     type: Type
 
     def collected(self, item: Expr, conditions: tuple[Expr, ...] = ()) -> Expr | None:
-        """Give the comprehension for a name that each round changes to `item`."""
-        own = Local(self.name, self.type)
+        """Return the comprehension equivalent to updating to `item` each iteration, or `None`."""
+        accumulator = Local(self.name, self.type)
         match item:
             case Conditional(test, then, otherwise) if not use_count(test, self.name):
                 if self._is_own(otherwise):
@@ -100,7 +100,7 @@ class _Accumulator:
                     return self.collected(otherwise, (*conditions, negation(test)))
                 return None
             case Store(operand, key, value) if self._is_own(operand):
-                return self._map(key, value, conditions, own)
+                return self._map(key, value, conditions, accumulator)
             case SetBinary(SetOp.UNION, operand, added) if self._is_own(operand):
                 return self._set(added, conditions)
             case Concat(operand, ListLiteral((added,))) if self._is_own(operand):
@@ -115,7 +115,9 @@ class _Accumulator:
         targets = self.fold.targets
         return Generator(targets, self.fold.unpack, self.fold.iterable, conditions)
 
-    def _map(self, key: Expr, value: Expr, conditions: tuple[Expr, ...], own: Local) -> Expr | None:
+    def _map(
+        self, key: Expr, value: Expr, conditions: tuple[Expr, ...], accumulator: Local
+    ) -> Expr | None:
         if (
             not isinstance(self.type, MapType)
             or use_count(key, self.name)
@@ -123,17 +125,19 @@ class _Accumulator:
         ):
             return None
         iterable = self.fold.iterable
-        owns_key = isinstance(key, Local) and (key.name,) == self.fold.targets
-        if owns_key and isinstance(iterable, Domain | Keys):
-            # Each round has a key of its own, so under it stands what was there before the loop.
-            value = _reading(value, own, key, self.start)
+        key_is_loop_variable = isinstance(key, Local) and (key.name,) == self.fold.targets
+        if key_is_loop_variable and isinstance(iterable, Domain | Keys):
+            # Iterations have distinct keys, so each key still has its value from before the loop.
+            value = _reading(value, accumulator, key, self.start)
         if use_count(value, self.name):
             return None
         new = MapComprehension(
             key, value, (self._generator(conditions),), self.type, span=self.fold.span
         )
-        covers = owns_key and isinstance(iterable, Domain) and iterable.of == self.type.key
-        return new if covers and not conditions else Merge(self.start, new, self.type)
+        is_total = (
+            key_is_loop_variable and isinstance(iterable, Domain) and iterable.of == self.type.key
+        )
+        return new if is_total and not conditions else Merge(self.start, new, self.type)
 
     def _set(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
         if not isinstance(self.type, SetType) or use_count(added, self.name):
@@ -154,12 +158,12 @@ class _Accumulator:
         return Concat(self.start, new, type_, span=self.fold.span)
 
 
-def _reading(value: Expr, own: Local, key: Expr, start: Expr) -> Expr:
-    def rule(each: Expr) -> Expr:
-        match each:
-            case Lookup(Local(name), under) if name == own.name and under == key:
-                return replace(each, operand=start)
+def _reading(value: Expr, accumulator: Local, key: Expr, start: Expr) -> Expr:
+    def rule(expr: Expr) -> Expr:
+        match expr:
+            case Lookup(Local(name), lookup_key) if name == accumulator.name and lookup_key == key:
+                return replace(expr, operand=start)
             case _:
-                return each
+                return expr
 
     return rewrite(value, rule)

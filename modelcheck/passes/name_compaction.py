@@ -1,6 +1,6 @@
 """Alpha-rename generated names to close the gaps in their numeric suffixes.
 
-Distinct names stay distinct, so nothing comes to mean something else.
+The renaming is injective, so no name is captured.
 """
 
 from __future__ import annotations
@@ -19,27 +19,29 @@ if TYPE_CHECKING:
 
 
 def compact_step_names(
-    step: GuardedCommand, taken: Iterable[str], wishes: Callable[[str], str]
+    step: GuardedCommand, taken: Iterable[str], hint_for: Callable[[str], str]
 ) -> GuardedCommand:
-    """Give `step` with its own names as near as can be to their wishes; `taken` are in use."""
+    """Rename the names bound in `step` to be as close to their hints as `taken` allows."""
     roots = (*step.clauses, *(value for _, value in step.updates))
-    names = _new_names(roots, taken, wishes)
+    names = _new_names(roots, taken, hint_for)
     clauses = tuple(cast("Clause", _renamed(each, names)) for each in step.clauses)
     updates = tuple((name, cast("Expr", _renamed(value, names))) for name, value in step.updates)
     return replace(step, clauses=clauses, updates=updates)
 
 
-def compact_names(expr: Expr, taken: Iterable[str], wishes: Callable[[str], str]) -> Expr:
-    """Give `expr` with its own names as near as can be to their wishes; `taken` are in use."""
-    return cast("Expr", _renamed(expr, _new_names([expr], taken, wishes)))
+def compact_names(expr: Expr, taken: Iterable[str], hint_for: Callable[[str], str]) -> Expr:
+    """Rename the names bound in `expr` to be as close to their hints as `taken` allows."""
+    return cast("Expr", _renamed(expr, _new_names([expr], taken, hint_for)))
 
 
 def _new_names(
-    roots: Iterable[Node], taken: Iterable[str], wishes: Callable[[str], str]
+    roots: Iterable[Node], taken: Iterable[str], hint_for: Callable[[str], str]
 ) -> dict[str, str]:
-    fresh = NameSupply(taken)
-    found = dict.fromkeys(name for root in roots for node in walk(root) for name in _bound(node))
-    return {name: fresh.fresh(wishes(name)) for name in found}
+    supply = NameSupply(taken)
+    bound_names = dict.fromkeys(
+        name for root in roots for node in walk(root) for name in _bound(node)
+    )
+    return {name: supply.fresh(hint_for(name)) for name in bound_names}
 
 
 def _bound(node: Node) -> Iterator[str]:

@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 
 
 def normalise(module: Typed, *, keeps: bool = False) -> NormalModule:
-    """Give the normal form of `module`: the same states, steps, errors and claims.
+    """Return the normal form of `module`, with the same states, steps, errors and claims.
 
-    Helpers are unfolded; with `keeps`, calls stay where they can, as people read them.
-    Cost: linear in the size of the bodies with helpers unfolded.
+    Helpers are inlined; with `keep_calls`, calls are kept where possible, for readability.
+    Cost: linear in the size of the bodies after inlining.
     """
     fields = _reads(module)
     return NormalModule(
@@ -47,7 +47,7 @@ def normalise(module: Typed, *, keeps: bool = False) -> NormalModule:
 
 
 def function_as_expression(module: Typed, function: Function) -> Expr:
-    """Give what a helper, claim or condition of `module` returns, in which calls stay."""
+    """Return the result of a helper, claim or predicate as one expression, keeping calls."""
     return _value(function, _reads(module), keeps=True)
 
 
@@ -63,21 +63,22 @@ def _step(
 ) -> GuardedCommand:
     taken = [*(each.name for each in module.fields), *_names(function)]
     names = NameSupply(taken)
-    run = SymbolicExecutor(names, fields, _locals(function.parameters), keeps=keeps)
-    run.perform(function.body)
+    executor = SymbolicExecutor(names, fields, _locals(function.parameters), keeps=keeps)
+    executor.perform(function.body)
     changed = [
         each.name
         for each in module.fields
-        if each.name in run.fields and run.fields[each.name] != fields.get(each.name)
+        if each.name in executor.fields and executor.fields[each.name] != fields.get(each.name)
     ]
-    tidied = inline_lets(run.trail, [run.fields[name] for name in changed])
-    trail, values = fold_selects(*tidied)
-    found, optional = clauses(trail)
+    inlined = inline_lets(executor.trail, [executor.fields[name] for name in changed])
+    ops, values = fold_selects(*inlined)
+    step_clauses, conditional_names = clauses(ops)
     updates = [
-        (name, conform(value, optional)) for name, value in zip(changed, values, strict=True)
+        (name, conform(value, conditional_names))
+        for name, value in zip(changed, values, strict=True)
     ]
     step = GuardedCommand(
-        function.name, function.parameters, tuple(found), tuple(updates), span=function.span
+        function.name, function.parameters, tuple(step_clauses), tuple(updates), span=function.span
     )
     return compact_step_names(step, taken, names.wish)
 
@@ -95,10 +96,12 @@ def _claim(claim: Claim, fields: Mapping[str, Expr], *, keeps: bool) -> NormalCl
 def _value(function: Function, fields: Mapping[str, Expr], *, keeps: bool) -> Expr:
     taken = [*fields, *_names(function)]
     names = NameSupply(taken)
-    shape = value_continuations(function.result or BOOL)
-    run = SymbolicExecutor(names, fields, _locals(function.parameters), shape=shape, keeps=keeps)
-    run.block(function.body)
-    return compact_names(run.expression(), taken, names.wish)
+    continuations = value_continuations(function.result or BOOL)
+    executor = SymbolicExecutor(
+        names, fields, _locals(function.parameters), shape=continuations, keeps=keeps
+    )
+    executor.block(function.body)
+    return compact_names(executor.expression(), taken, names.wish)
 
 
 def _locals(parameters: tuple[Parameter, ...]) -> dict[str, Expr]:

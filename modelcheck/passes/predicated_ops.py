@@ -1,12 +1,12 @@
 """Predicated operations that symbolic execution emits: let, guard, failure and return.
 
-    Named("n", latest[r] + 1, path=(c,))     if c: n = latest[r] + 1
-    Checked(n < 3, path=(c,))                      require(n < 3)
-    Refused(m in seen, "twice", path=())     if m in seen: fail("twice")
-    Left(c, 0)                               if c: return 0
+    LetOp("n", latest[r] + 1, path=(c,))     if c: n = latest[r] + 1
+    GuardOp(n < 3, path=(c,))                      require(n < 3)
+    FailOp(m in seen, "twice", path=())      if m in seen: fail("twice")
+    ReturnOp(c, 0)                           if c: return 0
 
-A path is a tuple of conditions, from the outermost `if` inwards; a name of a path stands
-for a value only under it.
+A path condition lists the enclosing tests, outermost first.  A name bound under a path condition
+has a value only where that condition holds.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ PathCondition: TypeAlias = tuple[Expr, ...]
 
 @dataclass(frozen=True, slots=True)
 class LetOp:
-    """From here on `name` stands for `value`, which is evaluated here."""
+    """Evaluates `value` and binds it to `name`."""
 
     name: str
     value: Expr
@@ -41,7 +41,7 @@ class LetOp:
 
 @dataclass(frozen=True, slots=True)
 class GuardOp:
-    """Where `test` is false, the step is disabled."""
+    """Disables the step if `test` is false."""
 
     test: Expr
     path: PathCondition
@@ -50,7 +50,7 @@ class GuardOp:
 
 @dataclass(frozen=True, slots=True)
 class FailOp:
-    """Where `test` is true, the step is an evaluation error."""
+    """Raises an evaluation error if `test` is true."""
 
     test: Expr
     why: str
@@ -60,7 +60,7 @@ class FailOp:
 
 @dataclass(frozen=True, slots=True)
 class ReturnOp:
-    """Where `test` is true, the body ends here, with `value`."""
+    """Returns `value` from the body if `test` is true."""
 
     test: Expr
     value: Expr
@@ -71,91 +71,92 @@ class ReturnOp:
 PredicatedOp: TypeAlias = LetOp | GuardOp | FailOp | ReturnOp
 
 
-def clauses(trail: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]:
-    """Give the clauses of a step, and what its conditional names must be replaced by after them.
+def clauses(ops: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]:
+    """Return a step's clauses, and the substitution for names bound under a condition.
 
-    Requires: no `ReturnOp` in the trail.
+    Requires: `ops` contains no `ReturnOp`.
     """
-    found: list[Clause] = []
-    optional: dict[str, Expr] = {}
-    for mark in trail:
-        match mark:
+    result: list[Clause] = []
+    conditional_names: dict[str, Expr] = {}
+    for op in ops:
+        match op:
             case LetOp():
-                value, use = _named(mark, optional)
-                found.append(Bind(mark.name, value, span=mark.span))
+                value, use = _named(op, conditional_names)
+                result.append(Bind(op.name, value, span=op.span))
                 if use is not None:
-                    optional[mark.name] = use
+                    conditional_names[op.name] = use
             case GuardOp(test, path):
-                guard = conform(disjunction((*map(negation, path), test)), optional)
-                found.append(Guard(guard, span=mark.span))
+                guard = conform(disjunction((*map(negation, path), test)), conditional_names)
+                result.append(Guard(guard, span=op.span))
             case FailOp(test, why, path):
-                found.append(
-                    FailIf(conform(conjunction((*path, test)), optional), why, span=mark.span)
+                result.append(
+                    FailIf(
+                        conform(conjunction((*path, test)), conditional_names), why, span=op.span
+                    )
                 )
             case ReturnOp():
-                message = "a step does not end early"
+                message = "unexpected `ReturnOp` in a step"
                 raise TypeError(message)
             case _:
-                assert_never(mark)
-    return found, optional
+                assert_never(op)
+    return result, conditional_names
 
 
-def as_expression(trail: Sequence[PredicatedOp], result: Expr | None, ends: AbortResults) -> Expr:
-    """Give the trail as one expression around `result`.
+def as_expression(ops: Sequence[PredicatedOp], result: Expr | None, aborts: AbortResults) -> Expr:
+    """Return the operations as one expression that ends in `result`.
 
-    It is `None` where control never comes to the end of the trail: the last way out needs no
-    test then.
+    `result` is `None` if control never falls through; the last exit then needs no test.
     """
-    optional: dict[str, Expr] = {}
-    shown: list[tuple[PredicatedOp, Expr]] = []
-    for mark in trail:
-        match mark:
+    conditional_names: dict[str, Expr] = {}
+    lowered: list[tuple[PredicatedOp, Expr]] = []
+    for op in ops:
+        match op:
             case LetOp():
-                value, use = _named(mark, optional)
+                value, use = _named(op, conditional_names)
                 if use is not None:
-                    optional[mark.name] = use
+                    conditional_names[op.name] = use
             case GuardOp(test, path):
-                value = conform(disjunction((*map(negation, path), test)), optional)
+                value = conform(disjunction((*map(negation, path), test)), conditional_names)
             case FailOp(test, _, path) | ReturnOp(test, _, path):
-                value = conform(conjunction((*path, test)), optional)
+                value = conform(conjunction((*path, test)), conditional_names)
             case _:
-                assert_never(mark)
-        shown.append((mark, value))
-    body = None if result is None else conform(result, optional)
-    for mark, value in reversed(shown):
-        match mark:
+                assert_never(op)
+        lowered.append((op, value))
+    body = None if result is None else conform(result, conditional_names)
+    for op, value in reversed(lowered):
+        match op:
             case LetOp(name):
-                body = None if body is None else Let(name, value, body, body.type, span=mark.span)
+                body = None if body is None else Let(name, value, body, body.type, span=op.span)
                 continue
             case GuardOp():
-                early, goes = ends.disabled, negation(value)
+                exit_value, exit_test = aborts.disabled, negation(value)
             case FailOp(_, why):
-                early, goes = ends.failed(why), value
-            case ReturnOp(_, early):
-                goes = value
+                exit_value, exit_test = aborts.failed(why), value
+            case ReturnOp(_, exit_value):
+                exit_test = value
             case _:
-                assert_never(mark)
-        early = conform(early, optional)
-        if body is None and is_total(goes):
-            body = early
+                assert_never(op)
+        exit_value = conform(exit_value, conditional_names)
+        if body is None and is_total(exit_test):
+            body = exit_value
         else:
-            rest = ends.disabled if body is None else body
-            type_ = unbounded_join(early.type, rest.type)
-            body = Conditional(goes, early, rest, type_, span=mark.span)
-    return simplify(ends.disabled if body is None else body)
+            rest = aborts.disabled if body is None else body
+            type_ = unbounded_join(exit_value.type, rest.type)
+            body = Conditional(exit_test, exit_value, rest, type_, span=op.span)
+    return simplify(aborts.disabled if body is None else body)
 
 
-def _named(mark: LetOp, optional: dict[str, Expr]) -> tuple[Expr, Expr | None]:
-    """Give the value under its path, `None` elsewhere, and what uses of the name become."""
-    value = conform(mark.value, optional)
-    if not mark.path:
+def _named(op: LetOp, conditional_names: dict[str, Expr]) -> tuple[Expr, Expr | None]:
+    """Return the bound value (`None` off its path) and the replacement for uses, if any."""
+    value = conform(op.value, conditional_names)
+    if not op.path:
         return value, None
     type_ = make_optional(value.type)
-    test = conform(conjunction(mark.path), optional)
-    guarded = Conditional(test, value, Literal(None, NONE), type_, span=mark.span)
-    return guarded, Narrow(Local(mark.name, type_), value.type)
+    test = conform(conjunction(op.path), conditional_names)
+    guarded = Conditional(test, value, Literal(None, NONE), type_, span=op.span)
+    return guarded, Narrow(Local(op.name, type_), value.type)
 
 
-def conform(expr: Expr, optional: dict[str, Expr]) -> Expr:
-    """Give `expr` with the names of `optional` replaced by what they have become."""
-    return simplify(substitute(expr, optional)) if optional else simplify(expr)
+def conform(expr: Expr, conditional_names: dict[str, Expr]) -> Expr:
+    """Substitute the replacements of conditionally bound names into `expr`, and simplify."""
+    return simplify(substitute(expr, conditional_names)) if conditional_names else simplify(expr)

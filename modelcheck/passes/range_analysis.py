@@ -3,8 +3,8 @@
     latest[r] + 1   :  int   becomes   1..4
     items + [m]     :  list  becomes   at most one longer
 
-An interval analysis over typed bodies: what it gives for an expression has every value that
-the expression takes in any run.  Loops widen: a local that grows with every round has no bound.
+The analysis is flow-insensitive and over-approximates: the inferred type contains every value
+that the expression can take.  A local that keeps growing in a loop is widened to unbounded.
 """
 
 from __future__ import annotations
@@ -109,47 +109,47 @@ from modelcheck.ir.types import (
 )
 
 BoundsEnv: TypeAlias = Mapping[str, Type]
-"""The bounds of locals."""
+"""The bounded type of each local."""
 
 _WIDENING_THRESHOLD: Final = 4
-"""After so many rounds a local that still grows is given no bound."""
+"""The number of fixpoint iterations after which growing bounds are dropped."""
 
 
-def bounds_of(expr: Expr, names: BoundsEnv) -> Type:
-    """Give a type with every value that `expr` can have where locals have the types of `names`."""
-    return _RangeEvaluator(names).of(expr)
+def bounds_of(expr: Expr, env: BoundsEnv) -> Type:
+    """Return a type that contains every value of `expr`, given the bounds of locals."""
+    return _RangeEvaluator(env).of(expr)
 
 
 def bounds_of_locals(function: Function, parameters: BoundsEnv) -> dict[str, Type]:
-    """Give a type for each local of the body, parameters included, with every value it can have."""
-    names: dict[str, Type] = dict(parameters)
-    for round_ in range(_WIDENING_THRESHOLD * 2):
-        before = dict(names)
-        _statements(function.body, names)
-        if names == before:
-            return names
-        if round_ >= _WIDENING_THRESHOLD:
-            names = {
+    """Return the bounds of every local and parameter, by fixpoint iteration."""
+    env: dict[str, Type] = dict(parameters)
+    for iteration in range(_WIDENING_THRESHOLD * 2):
+        before = dict(env)
+        _statements(function.body, env)
+        if env == before:
+            return env
+        if iteration >= _WIDENING_THRESHOLD:
+            env = {
                 name: widen(before[name], type_) if name in before else type_
-                for name, type_ in names.items()
+                for name, type_ in env.items()
             }
-    return names
+    return env
 
 
 def bounds_of_result(function: Function, parameters: BoundsEnv) -> Type:
-    """Give a type with every value that the helper can return."""
-    names = bounds_of_locals(function, parameters)
-    return _returned(function.body, names)
+    """Return a type that contains every value that the function can return."""
+    env = bounds_of_locals(function, parameters)
+    return _returned(function.body, env)
 
 
 class _RangeEvaluator:
-    """The bounds of expressions where locals have given types."""
+    """Abstract evaluation of expressions over intervals."""
 
-    def __init__(self, names: BoundsEnv) -> None:
-        self.names = names
+    def __init__(self, env: BoundsEnv) -> None:
+        self.names = env
 
-    def of(self, expr: Expr) -> Type:  # noqa: PLR0915  # a case per node
-        """Give a type with every value that the expression can have."""
+    def of(self, expr: Expr) -> Type:  # noqa: PLR0915  # one case per node
+        """Return a type that contains every value of `expr`."""
         match expr:
             case Literal(value=value, type=type_) | Constant(value=value, type=type_):
                 return type_of_value(value, type_)
@@ -165,11 +165,14 @@ class _RangeEvaluator:
             case Size(operand=operand) | Total(operand=operand):
                 return IntType(0, self.count(operand))
             case CountOf(operand=operand):
-                held = self.of(operand)
-                return IntType(0, held.max_count if isinstance(held, BagType) else max_size(held))
+                container = self.of(operand)
+                return IntType(
+                    0,
+                    container.max_count if isinstance(container, BagType) else max_size(container),
+                )
             case IndexOf(operand=operand):
-                longest = max_size(self.of(operand))
-                return IntType(0, None if longest is None else max(0, longest - 1))
+                max_length = max_size(self.of(operand))
+                return IntType(0, None if max_length is None else max(0, max_length - 1))
             case Sum(operand=operand):
                 return self._sum(operand)
             case Conditional(then=then, otherwise=otherwise):
@@ -187,28 +190,30 @@ class _RangeEvaluator:
             case Attribute(operand=operand, name=name):
                 return _attribute(self.of(operand), name)
             case MakeRecord(values=values, type=record):
-                names = (each for each, _ in record.fields)
-                return replace(record, fields=tuple(zip(names, map(self.of, values), strict=True)))
+                field_names = (each for each, _ in record.fields)
+                return replace(
+                    record, fields=tuple(zip(field_names, map(self.of, values), strict=True))
+                )
             case Lookup(operand=operand):
-                held = self.of(operand)
-                return held.value if isinstance(held, MapType) else NEVER
+                container = self.of(operand)
+                return container.value if isinstance(container, MapType) else NEVER
             case GetOr(operand=operand, default=default):
-                held = self.of(operand)
-                item = held.value if isinstance(held, MapType) else NEVER
+                container = self.of(operand)
+                item = container.value if isinstance(container, MapType) else NEVER
                 return interval_join(item, self.of(default))
             case Index(operand=operand):
                 return element_type(self.of(operand))
             case Call(function=function, arguments=arguments):
-                given = zip(function.parameters, arguments, strict=True)
-                types = {parameter.name: self.of(argument) for parameter, argument in given}
+                pairs = zip(function.parameters, arguments, strict=True)
+                types = {parameter.name: self.of(argument) for parameter, argument in pairs}
                 return bounds_of_result(function, types)
             case Let(name=name, value=value, body=body):
                 return _RangeEvaluator({**self.names, name: self.of(value)}).of(body)
             case MakeTuple(items=items):
                 return TupleType(tuple(map(self.of, items)))
             case TupleItem(operand=operand, index=index):
-                held = self.of(operand)
-                return held.items[index] if isinstance(held, TupleType) else NEVER
+                container = self.of(operand)
+                return container.items[index] if isinstance(container, TupleType) else NEVER
             # Collections
             case SetBinary(op=op, left=left, right=right, type=type_):
                 first, second = self.of(left), self.of(right)
@@ -257,12 +262,16 @@ class _RangeEvaluator:
             case Keys(operand=operand):
                 return IterableType(element_type(self.of(operand)), ordered=False)
             case MapValues(operand=operand):
-                held = self.of(operand)
-                item = held.value if isinstance(held, MapType) else NEVER
+                container = self.of(operand)
+                item = container.value if isinstance(container, MapType) else NEVER
                 return IterableType(item, ordered=False)
             case Items(operand=operand):
-                held = self.of(operand)
-                pair = (held.key, held.value) if isinstance(held, MapType) else (NEVER, NEVER)
+                container = self.of(operand)
+                pair = (
+                    (container.key, container.value)
+                    if isinstance(container, MapType)
+                    else (NEVER, NEVER)
+                )
                 return IterableType(TupleType(pair), ordered=False)
             case Range(start=start, stop=stop, step=step):
                 return IterableType(
@@ -270,7 +279,7 @@ class _RangeEvaluator:
                 )
             case Subsets(operand=operand):
                 return ListType(SetType(element_type(self.of(operand)), frozen=True))
-            # Truth, whose type says all; a sort as a whole; what passes make
+            # Nodes whose static type cannot be refined
             case Not() | And() | Or() | Compare() | Membership() | IsInstance() | Quantified():
                 return expr.type
             case CoverageProbe() | Domain() | Fold() | Happened() | Possible():
@@ -296,52 +305,57 @@ class _RangeEvaluator:
                 return INT
 
     def _sum(self, operand: Expr) -> Type:
-        element, rounds = _int(element_type(self.of(operand))), self.count(operand)
-        if rounds is None or element.low is None or element.high is None:
+        element, iterations = _int(element_type(self.of(operand))), self.count(operand)
+        if iterations is None or element.low is None or element.high is None:
             low = 0 if element.low is not None and element.low >= 0 else None
             return IntType(low, None)
-        return IntType(min(0, element.low * rounds), max(0, element.high * rounds))
+        return IntType(min(0, element.low * iterations), max(0, element.high * iterations))
 
     def _all(self, items: tuple[Expr, ...]) -> Type:
-        found: Type = NEVER
+        joined: Type = NEVER
         for item in items:
-            found = interval_join(found, self.of(item))
-        return found
+            joined = interval_join(joined, self.of(item))
+        return joined
 
     def _inside(self, generators: tuple[Generator, ...]) -> _RangeEvaluator:
-        names = dict(self.names)
+        env = dict(self.names)
         for each in generators:
-            element = element_type(_RangeEvaluator(names).of(each.iterable))
-            names.update(target_types(each.targets, element, unpack=each.unpack))
-        return _RangeEvaluator(names)
+            element = element_type(_RangeEvaluator(env).of(each.iterable))
+            env.update(target_types(each.targets, element, unpack=each.unpack))
+        return _RangeEvaluator(env)
 
     def _rounds(self, generators: tuple[Generator, ...]) -> int | None:
-        names = dict(self.names)
-        rounds: int | None = 1
+        env = dict(self.names)
+        iterations: int | None = 1
         for each in generators:
-            held = _RangeEvaluator(names).of(each.iterable)
-            count = _RangeEvaluator(names).count(each.iterable)
-            rounds = None if rounds is None or count is None else rounds * count
-            names.update(target_types(each.targets, element_type(held), unpack=each.unpack))
-        return rounds
+            container = _RangeEvaluator(env).of(each.iterable)
+            count = _RangeEvaluator(env).count(each.iterable)
+            iterations = None if iterations is None or count is None else iterations * count
+            env.update(target_types(each.targets, element_type(container), unpack=each.unpack))
+        return iterations
 
-    def _updated(self, held: Type, key: Expr, value: Expr) -> Type:
-        match held:
+    def _updated(self, container: Type, key: Expr, value: Expr) -> Type:
+        match container:
             case MapType():
-                wider = interval_join(held.key, self.of(key))
-                return MapType(wider, interval_join(held.value, self.of(value)), frozen=held.frozen)
+                wider = interval_join(container.key, self.of(key))
+                return MapType(
+                    wider, interval_join(container.value, self.of(value)), frozen=container.frozen
+                )
             case ListType():
-                return ListType(interval_join(held.element, self.of(value)), held.max_length)
+                return ListType(
+                    interval_join(container.element, self.of(value)), container.max_length
+                )
             case BagType():
                 high = _int(self.of(value)).high
                 return BagType(
-                    interval_join(held.element, self.of(key)), max_bound(held.max_count, high)
+                    interval_join(container.element, self.of(key)),
+                    max_bound(container.max_count, high),
                 )
             case _:
-                return held
+                return container
 
     def count(self, expr: Expr) -> int | None:
-        """Give how many elements iterating over the expression gives at most."""
+        """Return an upper bound on the number of elements of an iterable; `None` if unknown."""
         match expr:
             case Domain(of=of):
                 return cardinality(of)
@@ -360,28 +374,28 @@ class _RangeEvaluator:
                 return max_size(self.of(expr))
 
     def _converted(self, operand: Expr, type_: Type) -> Type:
-        held = self.of(operand)
+        container = self.of(operand)
         match type_:
             case SetType():
-                return SetType(element_type(held), frozen=type_.frozen)
+                return SetType(element_type(container), frozen=type_.frozen)
             case ListType():
-                return ListType(element_type(held), self.count(operand))
-            case MapType() if isinstance(held, MapType):
-                return MapType(held.key, held.value, frozen=type_.frozen)
-            case BagType() if isinstance(held, BagType):
-                return held
+                return ListType(element_type(container), self.count(operand))
+            case MapType() if isinstance(container, MapType):
+                return MapType(container.key, container.value, frozen=type_.frozen)
+            case BagType() if isinstance(container, BagType):
+                return container
             case BagType():
-                return BagType(element_type(held), self.count(operand))
+                return BagType(element_type(container), self.count(operand))
             case _:
-                return held
+                return container
 
 
-def _attribute(held: Type, name: str) -> Type:
-    found: Type = NEVER
-    for option in union_members(held):
+def _attribute(container: Type, name: str) -> Type:
+    joined: Type = NEVER
+    for option in union_members(container):
         if isinstance(option, RecordType):
-            found = interval_join(found, option.field_type(name) or NEVER)
-    return found
+            joined = interval_join(joined, option.field_type(name) or NEVER)
+    return joined
 
 
 def _int(type_: Type) -> IntType:
@@ -417,29 +431,29 @@ def _range(start: IntType, stop: IntType, step: IntType) -> IntType:
     return INT
 
 
-def _statements(body: tuple[Stmt, ...], names: dict[str, Type]) -> None:
+def _statements(body: tuple[Stmt, ...], env: dict[str, Type]) -> None:
     for statement in body:
         match statement:
             case Assign(place=LocalPlace(name=name), value=value):
-                names[name] = interval_join(names.get(name, NEVER), bounds_of(value, names))
+                env[name] = interval_join(env.get(name, NEVER), bounds_of(value, env))
             case Assign(place=KeyPlace() as place, value=value):
-                _join_item_store(place, bounds_of(value, names), names)
+                _join_item_store(place, bounds_of(value, env), env)
             case CallStmt(call=call, result=LocalPlace(name=name)):
-                names[name] = interval_join(names.get(name, NEVER), bounds_of(call, names))
+                env[name] = interval_join(env.get(name, NEVER), bounds_of(call, env))
             case If(then=then, otherwise=otherwise):
-                _statements(then, names)
-                _statements(otherwise, names)
+                _statements(then, env)
+                _statements(otherwise, env)
             case For(targets=targets, unpack=unpack, iterable=iterable, body=inner):
-                element = element_type(bounds_of(iterable, names))
+                element = element_type(bounds_of(iterable, env))
                 for name, type_ in target_types(targets, element, unpack=unpack).items():
-                    names[name] = interval_join(names.get(name, NEVER), type_)
-                _statements(inner, names)
+                    env[name] = interval_join(env.get(name, NEVER), type_)
+                _statements(inner, env)
             case _:
                 pass
 
 
-def _join_item_store(place: KeyPlace, value: Type, names: dict[str, Type]) -> None:
-    """Add to a local collection what is put under a key of it, at any depth."""
+def _join_item_store(place: KeyPlace, value: Type, env: dict[str, Type]) -> None:
+    """Join the key and value of a possibly nested item assignment into the local's type."""
     path: list[KeyPlace] = [place]
     while isinstance(path[-1].base, KeyPlace):
         path.append(path[-1].base)
@@ -447,33 +461,33 @@ def _join_item_store(place: KeyPlace, value: Type, names: dict[str, Type]) -> No
     if not isinstance(root, LocalPlace):
         return
 
-    def put(type_: Type, steps: list[KeyPlace]) -> Type:
+    def join_at_path(type_: Type, steps: list[KeyPlace]) -> Type:
         if not steps:
             return interval_join(type_, value)
         match type_:
             case MapType(key=key, value=item):
-                wider = interval_join(key, bounds_of(steps[-1].key, names))
-                return MapType(wider, put(item, steps[:-1]), frozen=type_.frozen)
+                wider = interval_join(key, bounds_of(steps[-1].key, env))
+                return MapType(wider, join_at_path(item, steps[:-1]), frozen=type_.frozen)
             case ListType(element=element):
-                return ListType(put(element, steps[:-1]), type_.max_length)
+                return ListType(join_at_path(element, steps[:-1]), type_.max_length)
             case _:
                 return type_
 
-    names[root.name] = put(names.get(root.name, root.type), path)
+    env[root.name] = join_at_path(env.get(root.name, root.type), path)
 
 
-def _returned(body: tuple[Stmt, ...], names: BoundsEnv) -> Type:
-    found: Type = NEVER
+def _returned(body: tuple[Stmt, ...], env: BoundsEnv) -> Type:
+    joined: Type = NEVER
     for statement in body:
         match statement:
             case Return(value=value) if value is not None:
-                found = interval_join(found, bounds_of(value, names))
+                joined = interval_join(joined, bounds_of(value, env))
             case If(then=then, otherwise=otherwise):
-                found = interval_join(
-                    found, interval_join(_returned(then, names), _returned(otherwise, names))
+                joined = interval_join(
+                    joined, interval_join(_returned(then, env), _returned(otherwise, env))
                 )
             case For(body=inner):
-                found = interval_join(found, _returned(inner, names))
+                joined = interval_join(joined, _returned(inner, env))
             case _:
                 pass
-    return found
+    return joined

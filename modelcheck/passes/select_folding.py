@@ -24,56 +24,56 @@ if TYPE_CHECKING:
 
 
 def fold_selects(
-    trail: Sequence[PredicatedOp], results: Sequence[Expr]
+    ops: Sequence[PredicatedOp], results: Sequence[Expr]
 ) -> tuple[list[PredicatedOp], list[Expr]]:
-    """Give the trail and results, of the same meaning."""
-    marks, ends = list(trail), list(results)
-    for at, mark in enumerate(marks):
-        if not isinstance(mark, LetOp) or not mark.path:
+    """Return equivalent operations and results, with the common else-values folded."""
+    rewritten, new_results = list(ops), list(results)
+    for index, op in enumerate(rewritten):
+        if not isinstance(op, LetOp) or not op.path:
             continue
-        later = [expr for each in marks[at + 1 :] for expr in exprs_of(each)] + ends
-        test = simplify(conjunction(mark.path))
-        other = _common_else_value(mark.name, test, later)
-        unknown = {each.name for each in marks[at:] if isinstance(each, LetOp)}
-        if other is None or not unknown.isdisjoint(locals_in(other)):
+        later = [expr for each in rewritten[index + 1 :] for expr in exprs_of(each)] + new_results
+        test = simplify(conjunction(op.path))
+        else_value = _common_else_value(op.name, test, later)
+        not_yet_bound = {each.name for each in rewritten[index:] if isinstance(each, LetOp)}
+        if else_value is None or not not_yet_bound.isdisjoint(locals_in(else_value)):
             continue
-        type_ = unbounded_join(mark.value.type, other.type)
-        whole = Conditional(test, mark.value, other, type_, span=mark.span)
-        taken = Local(mark.name, type_)
-        put = partial(_replaced, test, taken)
-        marks[at] = replace(mark, value=whole, path=())
-        marks[at + 1 :] = [map_exprs(each, put) for each in marks[at + 1 :]]
-        ends = [put(end) for end in ends]
-    return marks, ends
+        type_ = unbounded_join(op.value.type, else_value.type)
+        select = Conditional(test, op.value, else_value, type_, span=op.span)
+        replacement = Local(op.name, type_)
+        rewrite_uses = partial(_replaced, test, replacement)
+        rewritten[index] = replace(op, value=select, path=())
+        rewritten[index + 1 :] = [map_exprs(each, rewrite_uses) for each in rewritten[index + 1 :]]
+        new_results = [rewrite_uses(result) for result in new_results]
+    return rewritten, new_results
 
 
-def _common_else_value(name: str, test: Expr, places: Sequence[Expr]) -> Expr | None:
-    """Give what stands beside every use of `name`, if that is one short expression."""
-    found = [each for place in places for each in _around(name, test, place)]
-    total = sum(use_count(place, name) for place in places)
-    others = {each.otherwise for each in found}
-    if total == 0 or len(found) != total or len(others) != 1:
+def _common_else_value(name: str, test: Expr, exprs: Sequence[Expr]) -> Expr | None:
+    """Return `e` if every use of `name` is `name if test else e` for one trivial `e`."""
+    selects = [each for expr in exprs for each in _around(name, test, expr)]
+    total = sum(use_count(expr, name) for expr in exprs)
+    else_values = {each.otherwise for each in selects}
+    if total == 0 or len(selects) != total or len(else_values) != 1:
         return None
-    other = others.pop()
-    return other if is_trivial(other) else None
+    else_value = else_values.pop()
+    return else_value if is_trivial(else_value) else None
 
 
-def _replaced(test: Expr, taken: Local, place: Expr) -> Expr:
+def _replaced(test: Expr, replacement: Local, expr: Expr) -> Expr:
     def rule(each: Expr) -> Expr:
-        return taken if _occurs_in(each, taken.name, test) else each
+        return replacement if _occurs_in(each, replacement.name, test) else each
 
-    return rewrite(place, rule)
+    return rewrite(expr, rule)
 
 
-def _around(name: str, test: Expr, place: Expr) -> Iterator[Conditional]:
-    for each in walk(place):
+def _around(name: str, test: Expr, expr: Expr) -> Iterator[Conditional]:
+    for each in walk(expr):
         if isinstance(each, Conditional) and _occurs_in(each, name, test):
             yield each
 
 
-def _occurs_in(each: Expr, name: str, test: Expr) -> bool:
-    match each:
-        case Conditional(own, Local(own_name)):
-            return own_name == name and own == test
+def _occurs_in(expr: Expr, name: str, test: Expr) -> bool:
+    match expr:
+        case Conditional(select_test, Local(selected_name)):
+            return selected_name == name and select_test == test
         case _:
             return False

@@ -55,17 +55,17 @@ _NEGATED_RELATION = {
 
 
 def simplify(expr: Expr) -> Expr:
-    """Give a shorter expression that has the value, errors and choices of `expr` everywhere."""
+    """Return a simplified expression with the same value, errors and choices as `expr`."""
     return rewrite(expr, simplify_root)
 
 
 def simplify_root(expr: Expr) -> Expr:
-    """Simplify `expr`, whose operands are simple already."""
+    """Simplify the root of `expr`, whose operands are already simplified."""
     match expr:
         case Not(operand):
-            turned = negation(operand)
-            is_it = isinstance(turned, Not) and turned.operand is operand
-            return expr if is_it and turned.span == expr.span else turned
+            negated = negation(operand)
+            is_unchanged = isinstance(negated, Not) and negated.operand is operand
+            return expr if is_unchanged and negated.span == expr.span else negated
         case And():
             return conjunction(expr.operands, like=expr)
         case Or():
@@ -77,18 +77,18 @@ def simplify_root(expr: Expr) -> Expr:
         case Arith():
             return _fold_constants(expr)
         case TupleItem(MakeTuple(items), index):
-            others = (item for number, item in enumerate(items) if number != index)
+            others = (item for position, item in enumerate(items) if position != index)
             return items[index] if all(map(is_total, others)) else expr
         case Attribute(MakeRecord(values, type_), name):
             index = [each for each, _ in type_.fields].index(name)
-            others = (value for number, value in enumerate(values) if number != index)
+            others = (value for position, value in enumerate(values) if position != index)
             return values[index] if all(map(is_total, others)) else expr
-        case Lookup(Store(operand, under, value, MapType()), key):
-            same = under == key and is_trivial(operand) and is_trivial(key)
-            return value if same else expr
-        case Store(Store(operand, under, before, MapType()), key, after):
-            same = under == key and is_trivial(key) and is_total(before)
-            return replace(expr, operand=operand, value=after) if same else expr
+        case Lookup(Store(operand, stored_key, value, MapType()), key):
+            can_fold = stored_key == key and is_trivial(operand) and is_trivial(key)
+            return value if can_fold else expr
+        case Store(Store(operand, stored_key, before, MapType()), key, after):
+            can_fold = stored_key == key and is_trivial(key) and is_total(before)
+            return replace(expr, operand=operand, value=after) if can_fold else expr
         case Let(name, value, Local() as body) if body.name == name and body.type == value.type:
             return value
         case Let(name, value, body):
@@ -100,9 +100,9 @@ def simplify_root(expr: Expr) -> Expr:
 
 
 def negation(expr: Expr) -> Expr:
-    """Give `not expr`, without a `not` where a comparison can be turned around.
+    """Return `not expr`, negating a comparison's operator where possible.
 
-    Requires: `expr` is simple.
+    Requires: `expr` is simplified.
     """
     match expr:
         case Not(operand):
@@ -118,45 +118,45 @@ def negation(expr: Expr) -> Expr:
 
 
 def conjunction(operands: tuple[Expr, ...], *, like: And | None = None) -> Expr:
-    """Give the operands joined by `and`: nested ones flat, what is decided left out."""
-    kept: list[Expr] = []
+    """Return the flattened, constant-folded conjunction; `like` is reused if equal."""
+    conjuncts: list[Expr] = []
     for operand in operands:
         parts = operand.operands if isinstance(operand, And) else (operand,)
         for part in parts:
             if part == TRUE:
                 continue
-            kept.append(part)
+            conjuncts.append(part)
             if part == FALSE:
                 break
-        if kept and kept[-1] == FALSE:
+        if conjuncts and conjuncts[-1] == FALSE:
             break
-    if FALSE in kept and all(map(is_total, kept)):
+    if FALSE in conjuncts and all(map(is_total, conjuncts)):
         return FALSE
-    return _flatten_connective(And, kept, like, empty=TRUE)
+    return _flatten_connective(And, conjuncts, like, empty=TRUE)
 
 
 def disjunction(operands: tuple[Expr, ...], *, like: Or | None = None) -> Expr:
-    """Give the operands joined by `or`: nested ones flat, what is decided left out."""
-    kept: list[Expr] = []
+    """Return the flattened, constant-folded disjunction; `like` is reused if equal."""
+    disjuncts: list[Expr] = []
     for operand in operands:
         parts = operand.operands if isinstance(operand, Or) else (operand,)
         for part in parts:
             if part == FALSE:
                 continue
-            kept.append(part)
+            disjuncts.append(part)
             if part == TRUE:
                 break
-        if kept and kept[-1] == TRUE:
+        if disjuncts and disjuncts[-1] == TRUE:
             break
-    if TRUE in kept and all(map(is_total, kept)):
+    if TRUE in disjuncts and all(map(is_total, disjuncts)):
         return TRUE
-    return _flatten_connective(Or, kept, like, empty=FALSE)
+    return _flatten_connective(Or, disjuncts, like, empty=FALSE)
 
 
 def substitute(expr: Expr, values: dict[str, Expr]) -> Expr:
-    """Give `expr` with locals replaced.
+    """Replace locals in `expr`.
 
-    Requires: no variable that is bound inside of `expr` stands free in `values`.
+    Requires: no variable bound in `expr` is free in `values`; capture is not avoided.
     """
 
     def rule(each: Expr) -> Expr:
@@ -166,11 +166,13 @@ def substitute(expr: Expr, values: dict[str, Expr]) -> Expr:
 
 
 def _flatten_connective(
-    kind: type[And | Or], kept: list[Expr], like: And | Or | None, *, empty: Expr
+    connective: type[And | Or], operands: list[Expr], like: And | Or | None, *, empty: Expr
 ) -> Expr:
-    # A repeated operand says nothing new, unless it chooses anew.
+    # A repeated operand is redundant unless it makes a nondeterministic choice.
     distinct = [
-        each for at, each in enumerate(kept) if each not in kept[:at] or is_nondeterministic(each)
+        each
+        for index, each in enumerate(operands)
+        if each not in operands[:index] or is_nondeterministic(each)
     ]
     if not distinct:
         return empty
@@ -178,7 +180,7 @@ def _flatten_connective(
         return distinct[0]
     if like is not None and like.operands == tuple(distinct):
         return like
-    return kind(tuple(distinct), span=distinct[0].span if like is None else like.span)
+    return connective(tuple(distinct), span=distinct[0].span if like is None else like.span)
 
 
 def _conditional(expr: Conditional) -> Expr:
@@ -193,12 +195,15 @@ def _conditional(expr: Conditional) -> Expr:
         case _:
             pass
     match [then, otherwise]:
-        case Store(whole, key, one) as updated, Store(same, under, other):
-            if (whole, key) != (same, under) or not (is_trivial(whole) and is_trivial(key)):
+        case Store(base, key, then_value) as updated, Store(other_base, other_key, else_value):
+            if (base, key) != (other_base, other_key) or not (is_trivial(base) and is_trivial(key)):
                 return expr
-            type_ = unbounded_join(one.type, other.type)
+            type_ = unbounded_join(then_value.type, else_value.type)
             return replace(
-                updated, value=simplify_root(replace(expr, then=one, otherwise=other, type=type_))
+                updated,
+                value=simplify_root(
+                    replace(expr, then=then_value, otherwise=else_value, type=type_)
+                ),
             )
         case _:
             pass
@@ -276,6 +281,6 @@ def _arithmetic(op: ArithOp, left: int, right: int) -> int | None:
 
 
 def _is_totally_ordered(left: Expr, right: Expr) -> bool:
-    """Tell whether two values of these types are always comparable, one way or the other."""
+    """Return whether both operands have totally ordered types."""
     kinds = (IntType, BoolType, SortType, EnumType)
     return isinstance(left.type, kinds) and isinstance(right.type, kinds)

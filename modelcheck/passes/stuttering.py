@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
 
 def specialise_to_stutter(function: Function) -> Function:
-    """Give the body of a condition as it is where there is no step: it reads one state."""
+    """Rewrite a predicate for a position without a step, so that it reads one state."""
     return _StutterRewriter().function(function)
 
 
 def is_step_dependent(function: Function) -> bool:
-    """Tell whether a body asks about the step to a moment, or the state before."""
+    """Return whether a function depends on the incoming step or the pre-state."""
     for statement in function.body:
         for node in walk(statement):
             match node:
@@ -37,7 +37,7 @@ def is_step_dependent(function: Function) -> bool:
 
 
 def uses_action_predicates(function: Function) -> bool:
-    """Tell whether a body asks what an action does: then all fields of the state matter to it."""
+    """Return whether a function uses `happened` or `possible`, which read the whole state."""
     for statement in function.body:
         for node in walk(statement):
             match node:
@@ -51,7 +51,7 @@ def uses_action_predicates(function: Function) -> bool:
 
 
 def reads_state(node: Node) -> bool:
-    """Tell whether what an expression gives depends on the moment at which it is asked."""
+    """Return whether the value of `node` depends on the position in the trace."""
     for each in walk(node):
         match each:
             case FieldRead() | Happened() | Possible():
@@ -64,17 +64,17 @@ def reads_state(node: Node) -> bool:
 
 
 class _StutterRewriter:
-    """Rewrites bodies; a helper that is called twice becomes one again."""
+    """Rewrites functions with memoisation, so that shared helpers stay shared."""
 
     def __init__(self) -> None:
-        self._known: dict[int, tuple[Function, Function]] = {}
+        self._cache: dict[int, tuple[Function, Function]] = {}
 
     def function(self, function: Function) -> Function:
-        known = self._known.get(id(function))
-        if known is None:
+        cached = self._cache.get(id(function))
+        if cached is None:
             body = tuple(cast("Stmt", self._node(each)) for each in function.body)
-            known = self._known[id(function)] = function, replace(function, body=body)
-        return known[1]
+            cached = self._cache[id(function)] = function, replace(function, body=body)
+        return cached[1]
 
     def _node(self, node: Node) -> Node:
         changed = replace_children(node, self._node)
@@ -84,6 +84,6 @@ class _StutterRewriter:
             case Call(function=function):
                 return replace(changed, function=self.function(function), old=False)
             case Happened(span=span):
-                return Literal(False, BOOL, span=span)  # a value
+                return Literal(False, BOOL, span=span)
             case _:
                 return changed

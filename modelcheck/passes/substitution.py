@@ -1,7 +1,6 @@
 """Capture-avoiding substitution of a symbolic environment, with helper inlining.
 
-Variables of comprehensions keep the author's names, except where they would hide a name
-that is in use around them.
+Comprehension variables keep the user's names unless they would shadow a name in use.
 """
 
 from __future__ import annotations
@@ -36,10 +35,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Substitution:
-    """What stands for fields and locals at one point of a body.
+    """The symbolic values of fields and locals at one program point.
 
-    `unfold` gives the expression for a helper that is run on translated arguments;
-    `definitions` has the values of names that stand for containers.
+    `inline_call` turns a call and its substituted arguments into an expression.  `definitions` maps
+    let-bound containers to their `Store`, for store-to-load forwarding.
     """
 
     fields: Mapping[str, Expr]
@@ -51,7 +50,7 @@ class Substitution:
     renamed: Mapping[str, str] = field(default_factory=dict[str, str])
 
     def __call__(self, expr: Expr) -> Expr:
-        """Give `expr` with what it reads replaced, and simple."""
+        """Apply the substitution to `expr` and simplify."""
         match expr:
             case Local(name):
                 new = self.renamed.get(name)
@@ -76,7 +75,7 @@ class Substitution:
         pending: tuple[Generator, ...],
         done: tuple[Generator, ...],
     ) -> Expr:
-        """Translate the generators that are `pending`, and what they make; `done` are."""
+        """Substitute in the `pending` generators, then in the body; `done` are finished."""
         if not pending:
             inner = replace(expr, generators=())
             changed = replace_children(inner, lambda node: self(cast("Expr", node)))
@@ -87,16 +86,16 @@ class Substitution:
             inside = replace(
                 self, renamed={**self.renamed, **dict(zip(first.targets, fresh, strict=True))}
             )
-            one = replace(
+            generator = replace(
                 first,
                 targets=fresh,
                 iterable=iterable,
                 conditions=tuple(map(inside, first.conditions)),
             )
-            return inside.comprehension(expr, tuple(rest), (*done, one))
+            return inside.comprehension(expr, tuple(rest), (*done, generator))
 
     def _seen_through(self, expr: Expr) -> Expr:
-        """Give what was just written, where exactly that is read: `m` updated at `k`, at `k`."""
+        """Forward a stored value to a read of the same key: `{**m, k: v}[k]` is `v`."""
         match expr:
             case Lookup(Local(name), key) | Index(Local(name), key):
                 written = self.definitions.get(name)

@@ -1,10 +1,9 @@
 """Symbolic execution with state merging: express each variable over the pre-state.
 
-A run goes through the statements once, with an environment of short expressions, and
-leaves a trail of names, checks and failures.  Both branches of an `if` are taken, each
-under its condition; after them every place that differs is a conditional expression.  The
-body of a loop, and of a helper in the middle of an expression, is a run of its own that
-gives one expression.
+The executor makes one pass over the statements, keeps a trivial expression for each variable, and
+emits predicated lets, guards and failures.  Both branches of an `if` are executed under their path
+conditions, and variables that differ are merged with conditional expressions.  A loop body, or a
+helper called inside an expression, gets a nested executor that produces one expression.
 """
 
 from __future__ import annotations
@@ -76,7 +75,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class _SymbolicState:
-    """The environment at one point, and the condition to be there; no path: never there."""
+    """The environment and path condition at a program point; `path` is `None` if unreachable."""
 
     fields: Mapping[str, Expr]
     locals: Mapping[str, Expr]
@@ -85,7 +84,7 @@ class _SymbolicState:
 
 @dataclass
 class _InlineFrame:
-    """A helper that is being run in place: where the path was, and how it returned."""
+    """A helper being inlined: the path condition at the call, and the state at each return."""
 
     path: PathCondition
     returns: list[tuple[_SymbolicState, Expr]] = field(
@@ -94,7 +93,7 @@ class _InlineFrame:
 
 
 class SymbolicExecutor:
-    """The symbolic execution of one body; see the module."""
+    """Symbolically executes one body."""
 
     def __init__(
         self,
@@ -106,9 +105,9 @@ class SymbolicExecutor:
         old: bool = False,
         keeps: bool = False,
     ) -> None:
-        """Start with this environment; a run without a shape is that of a step.
+        """Start from the given environment; without `continuations`, the body is a step.
 
-        One that `keeps` helpers leaves the call of one where it can: see `passes/inline_policy.py`.
+        With `keep_calls`, calls are not inlined where `passes/inline_policy.py` allows it.
         """
         self.names = names
         self.fields = dict(fields)
@@ -117,65 +116,67 @@ class SymbolicExecutor:
         self.keeps = keeps
         self.path: PathCondition | None = ()
         self.trail: list[PredicatedOp] = []
-        self._shape = shape
-        self._ways_out: list[tuple[PathCondition, Expr]] = []
+        self._continuations = shape
+        self._exits: list[tuple[PathCondition, Expr]] = []
         self._frames: list[_InlineFrame] = []
         self._definitions: dict[str, Expr] = {}
 
-    # What is in the environment
+    # Environment
 
     def translate(self, expr: Expr) -> Expr:
-        """Give `expr` in terms of the state before the step, not evaluated yet."""
-        unfold = self._unfold
-        look = Substitution(
-            self.fields, self.locals, self.old, self.names, unfold, self._definitions
+        """Return `expr` in terms of the pre-state, without emitting its evaluation."""
+        inline_call = self._unfold
+        substitution = Substitution(
+            self.fields, self.locals, self.old, self.names, inline_call, self._definitions
         )
-        return look(expr)
+        return substitution(expr)
 
-    def short(self, expr: Expr, wish: str, span: Span = NO_SPAN) -> Expr:
-        """Give a short expression for what translated `expr` is at this point, evaluated here."""
+    def short(self, expr: Expr, hint: str, span: Span = NO_SPAN) -> Expr:
+        """Emit a let for the translated `expr`, unless it is trivial, and return its reference."""
         if is_trivial(expr) or self.path is None:
             return expr
-        name = self.names.fresh(wish)
+        name = self.names.fresh(hint)
         self.trail.append(LetOp(name, expr, self.path, span=span))
         if isinstance(expr, Store) and is_trivial(expr.value) and is_trivial(expr.key):
             self._definitions[name] = expr
         return Local(name, expr.type, span=expr.span)
 
     def inner(
-        self, shape: Continuations, fields: Mapping[str, Expr], locals_: Mapping[str, Expr]
+        self, continuations: Continuations, fields: Mapping[str, Expr], locals_: Mapping[str, Expr]
     ) -> SymbolicExecutor:
-        """Give a run of its own for a body that is to be one expression here."""
-        run = SymbolicExecutor(
-            self.names, fields, locals_, shape=shape, old=self.old, keeps=self.keeps
+        """Return an executor for a nested body that will become one expression."""
+        executor = SymbolicExecutor(
+            self.names, fields, locals_, shape=continuations, old=self.old, keeps=self.keeps
         )
-        run._definitions = self._definitions
-        return run
+        executor._definitions = self._definitions
+        return executor
 
     def expression(self) -> Expr:
-        """Give the whole run as one expression.
+        """Return everything executed so far as one expression.
 
-        Requires: a run with a shape.
+        Requires: the executor has continuations.
         """
-        shape = self._needed_shape()
-        ways = list(self._ways_out)
+        continuations = self._needed_shape()
+        exits = list(self._exits)
         if self.path is not None:
-            ways.append((self.path, shape.finish(self.fields, self.locals, ExitKind.THROUGH, None)))
-        if not ways:
-            trail, _ = inline_lets(self.trail, [])
-            return as_expression(trail, None, shape.ends)
-        result = ways[-1][1]
-        for path, value in reversed(ways[:-1]):
+            exits.append(
+                (self.path, continuations.finish(self.fields, self.locals, ExitKind.THROUGH, None))
+            )
+        if not exits:
+            ops, _ = inline_lets(self.trail, [])
+            return as_expression(ops, None, continuations.ends)
+        result = exits[-1][1]
+        for path, value in reversed(exits[:-1]):
             test = conjunction(path)
             type_ = unbounded_join(value.type, result.type)
             result = Conditional(test, value, result, type_, span=value.span)
-        trail, (result,) = inline_lets(self.trail, [result])
-        return as_expression(trail, result, shape.ends)
+        ops, (result,) = inline_lets(self.trail, [result])
+        return as_expression(ops, result, continuations.ends)
 
     # Statements
 
     def block(self, body: tuple[Stmt, ...]) -> None:
-        """Execute statements until control cannot go on."""
+        """Execute statements until the path becomes unreachable."""
         for statement in body:
             if self.path is None:
                 return
@@ -184,17 +185,17 @@ class SymbolicExecutor:
     def _statement(self, statement: Stmt, path: PathCondition) -> None:
         match statement:
             case Assign(place, value):
-                given = self._value(value)
+                translated = self._value(value)
                 if self.path is not None:
-                    self.store(place, given, statement.span)
+                    self.store(place, translated, statement.span)
             case Require(test):
                 self.require(self._value(test), statement.span)
             case Fail(why):
                 self.trail.append(FailOp(TRUE, why, path, span=statement.span))
                 self.path = None
             case If(test, then, otherwise):
-                decided = self.translate(test)
-                self._branch(self.condition(decided, test.span), then, otherwise)
+                translated_test = self.translate(test)
+                self._branch(self.condition(translated_test, test.span), then, otherwise)
             case For():
                 execute_loop(self, statement)
             case Break():
@@ -202,8 +203,11 @@ class SymbolicExecutor:
             case Continue():
                 self.end(ExitKind.CONTINUE, None)
             case Return(value):
-                given = None if value is None else self._value(value)
-                self.end(ExitKind.RETURN, given and self.short(given, "result", given.span))
+                translated = None if value is None else self._value(value)
+                self.end(
+                    ExitKind.RETURN,
+                    translated and self.short(translated, "result", translated.span),
+                )
             case CallStmt(call, place):
                 result = self._perform(call)
                 if place is not None and self.path is not None:
@@ -212,13 +216,13 @@ class SymbolicExecutor:
                 assert_never(statement)
 
     def _value(self, value: Expr) -> Expr:
-        """Give a statement's expression; a helper with guards is run in place."""
+        """Translate a statement's operand, inlining a helper that may disable or fail."""
         if isinstance(value, Call) and may_disable_or_fail(value.function):
             return self._perform(value)
         return self.translate(value)
 
     def require(self, test: Expr, span: Span) -> None:
-        """Disable the step where the translated `test` is false."""
+        """Emit a guard on the translated `test`."""
         if self.path is None or test == TRUE:
             return
         if is_nondeterministic(test):
@@ -228,37 +232,39 @@ class SymbolicExecutor:
             self.path = None
 
     def refuse(self, test: Expr, why: str, span: Span) -> None:
-        """Make the step an evaluation error where the translated `test` is true."""
+        """Emit an evaluation error for when the translated `test` is true."""
         if self.path is not None:
             self.trail.append(FailOp(test, why, self.path, span=span))
 
     def condition(self, test: Expr, span: Span) -> Expr:
-        """Give translated `test`, evaluated here, short enough to be repeated."""
+        """Return the translated `test`, let-bound if it is too large to duplicate."""
         return test if is_small(test) else self.short(test, "test", span)
 
-    def end(self, ending: ExitKind, value: Expr | None) -> None:
-        """Leave the body here: the helper that runs in place, else the whole run."""
+    def end(self, exit_kind: ExitKind, value: Expr | None) -> None:
+        """Exit the helper being inlined or, if there is none, the whole body."""
         if self.path is None:
             return
         if self._frames:
-            given = Literal(None, NONE) if value is None else value
-            self._frames[-1].returns.append((self._moment(), given))
+            returned = Literal(None, NONE) if value is None else value
+            self._frames[-1].returns.append((self._moment(), returned))
         else:
-            shape = self._needed_shape()
-            self._ways_out.append(
-                (self.path, shape.finish(self.fields, self.locals, ending, value))
+            continuations = self._needed_shape()
+            self._exits.append(
+                (self.path, continuations.finish(self.fields, self.locals, exit_kind, value))
             )
         self.path = None
 
-    def end_where(self, test: Expr, ending: ExitKind, value: Expr | None) -> None:
-        """Leave the body where the short `test` is true."""
+    def end_where(self, test: Expr, exit_kind: ExitKind, value: Expr | None) -> None:
+        """Exit the body if `test`, which must be duplicable, is true."""
         before = self._moment()
         if self._is_plain():
-            shape = self._needed_shape()
-            self.trail.append(ReturnOp(test, shape.finish(self.fields, self.locals, ending, value)))
+            continuations = self._needed_shape()
+            self.trail.append(
+                ReturnOp(test, continuations.finish(self.fields, self.locals, exit_kind, value))
+            )
             return
         self._enter(before, test)
-        self.end(ending, value)
+        self.end(exit_kind, value)
         self._enter(before, negation(test))
 
     def store(self, place: Place, value: Expr, span: Span) -> None:
@@ -268,25 +274,27 @@ class SymbolicExecutor:
         while isinstance(root, KeyPlace):
             keys.insert(0, (root.key, root.base))
             root = root.base
-        wish = root.name
+        hint = root.name
         if keys:
             value = self.short(value, _key_name_hint(root.name, keys[-1][0]), span)
         containers: list[tuple[Expr, Expr]] = []
-        whole = self._held(root)
-        for number, (key, base) in enumerate(keys):
-            below = whole if number == 0 else self._element(containers[-1], base.type)
+        root_value = self._held(root)
+        for depth, (key, base) in enumerate(keys):
+            container = root_value if depth == 0 else self._element(containers[-1], base.type)
             translated = self.translate(key)
             if is_nondeterministic(translated):
-                below = self.short(below, wish)
-            under = translated if is_small(translated) else self.short(translated, "key", key.span)
-            containers.append((below, under))
-        for below, under in reversed(containers):
-            type_ = below.type
+                container = self.short(container, hint)
+            subscript = (
+                translated if is_small(translated) else self.short(translated, "key", key.span)
+            )
+            containers.append((container, subscript))
+        for container, subscript in reversed(containers):
+            type_ = container.type
             if not isinstance(type_, MapType | ListType | BagType):
-                message = f"{wish} has no keys"
+                message = f"{hint} is not subscriptable"
                 raise TypeError(message)
-            value = self.short(Store(below, under, value, type_, span=span), wish, span)
-        value = self.short(value, wish, span)
+            value = self.short(Store(container, subscript, value, type_, span=span), hint, span)
+        value = self.short(value, hint, span)
         match root:
             case FieldPlace(name):
                 self.fields[name] = value
@@ -305,13 +313,13 @@ class SymbolicExecutor:
                 assert_never(root)
 
     def _element(self, container: tuple[Expr, Expr], type_: Type) -> Expr:
-        below, key = container
-        written = self._definitions.get(below.name) if isinstance(below, Local) else None
+        base, key = container
+        written = self._definitions.get(base.name) if isinstance(base, Local) else None
         if isinstance(written, Store) and written.key == key:
             return written.value
-        if isinstance(below.type, ListType):
-            return Index(below, key, type_)
-        return simplify_root(Lookup(below, key, type_))
+        if isinstance(base.type, ListType):
+            return Index(base, key, type_)
+        return simplify_root(Lookup(base, key, type_))
 
     # Branches
 
@@ -340,20 +348,20 @@ class SymbolicExecutor:
             self._join(test, before, first, self._moment())
 
     def _is_plain(self) -> bool:
-        """Tell whether a way out here can simply end the expression that this run becomes."""
-        return self._shape is not None and not self._frames and not self.path
+        """Return whether an exit here can be emitted as a top-level `ReturnOp`."""
+        return self._continuations is not None and not self._frames and not self.path
 
     def _apart(self, body: tuple[Stmt, ...]) -> Expr:
-        run = self.inner(self._needed_shape(), self.fields, self.locals)
-        run.block(body)
-        return run.expression()
+        executor = self.inner(self._needed_shape(), self.fields, self.locals)
+        executor.block(body)
+        return executor.expression()
 
     def _moment(self) -> _SymbolicState:
         return _SymbolicState(dict(self.fields), dict(self.locals), self.path)
 
-    def _enter(self, moment: _SymbolicState, test: Expr | None) -> None:
-        self.fields, self.locals = dict(moment.fields), dict(moment.locals)
-        path = moment.path
+    def _enter(self, state: _SymbolicState, test: Expr | None) -> None:
+        self.fields, self.locals = dict(state.fields), dict(state.locals)
+        path = state.path
         self.path = path if path is None or test is None else (*path, test)
 
     def _join(
@@ -365,32 +373,34 @@ class SymbolicExecutor:
         depth = len(before.path)
         self.path = before.path
         if len(first.path) != depth + 1 or len(second.path) != depth + 1:
-            ways = (conjunction(first.path[depth:]), conjunction(second.path[depth:]))
-            goes_on = self.condition(disjunction(ways), NO_SPAN)
-            self.path = (*before.path, goes_on)
+            branch_paths = (conjunction(first.path[depth:]), conjunction(second.path[depth:]))
+            falls_through = self.condition(disjunction(branch_paths), NO_SPAN)
+            self.path = (*before.path, falls_through)
         self.fields = self._either(test, first.fields, second.fields)
         self.locals = self._either(test, first.locals, second.locals)
 
     def _either(
         self, test: Expr, then: Mapping[str, Expr], otherwise: Mapping[str, Expr]
     ) -> dict[str, Expr]:
-        """Give, for all places, what holds under `test` or else the other."""
+        """Merge two environments, selecting on `test` where they differ."""
         merged: dict[str, Expr] = {}
         for name in dict.fromkeys((*then, *otherwise)):
-            one, other = then.get(name), otherwise.get(name)
-            if one is None or other is None:
-                continue  # a local that only one branch has is read nowhere after
-            if one == other:
-                merged[name] = one
+            then_value, else_value = then.get(name), otherwise.get(name)
+            if then_value is None or else_value is None:
+                continue  # a local defined in one branch only is dead afterwards
+            if then_value == else_value:
+                merged[name] = then_value
             else:
-                value = Conditional(test, one, other, unbounded_join(one.type, other.type))
+                value = Conditional(
+                    test, then_value, else_value, unbounded_join(then_value.type, else_value.type)
+                )
                 merged[name] = self.short(simplify_root(value), name)
         return merged
 
     # Helpers
 
     def _perform(self, call: Call) -> Expr:
-        """Run a helper here; give what it returns."""
+        """Execute a call inline and return its result."""
         if self.path is None:
             return Literal(None, NONE)
         arguments = self._arguments(call)
@@ -407,7 +417,7 @@ class SymbolicExecutor:
         return result
 
     def perform(self, body: tuple[Stmt, ...]) -> Expr:
-        """Run a whole body here, in which `return` leads to its end; give what it returns."""
+        """Execute a function body inline, merging its returns, and return its result."""
         if self.path is None:
             return Literal(None, NONE)
         frame = _InlineFrame(self.path)
@@ -420,15 +430,15 @@ class SymbolicExecutor:
         return self._returned(frame)
 
     def _arguments(self, call: Call) -> dict[str, Expr]:
-        given: dict[str, Expr] = {}
+        bindings: dict[str, Expr] = {}
         for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
-            given[parameter.name] = self.short(
+            bindings[parameter.name] = self.short(
                 self.translate(argument), parameter.name, argument.span
             )
-        return given
+        return bindings
 
     def _returned(self, frame: _InlineFrame) -> Expr:
-        """Join the ways in which a helper has ended; all of them come back to the caller."""
+        """Merge the states at all returns of an inlined helper, and return its result."""
         if not frame.returns:
             self.path = None
             return Literal(None, NONE)
@@ -436,46 +446,46 @@ class SymbolicExecutor:
         self.path = frame.path
         depth = len(frame.path)
         fields = last.fields
-        for moment, value in reversed(others):
-            test = self.condition(conjunction((moment.path or ())[depth:]), NO_SPAN)
-            fields = self._either(test, moment.fields, fields)
+        for state, value in reversed(others):
+            test = self.condition(conjunction((state.path or ())[depth:]), NO_SPAN)
+            fields = self._either(test, state.fields, fields)
             if value != result:
-                both = Conditional(test, value, result, unbounded_join(value.type, result.type))
-                result = self.short(simplify_root(both), "result")
+                merged = Conditional(test, value, result, unbounded_join(value.type, result.type))
+                result = self.short(simplify_root(merged), "result")
         self.fields = dict(fields)
         return result
 
     def _unfold(self, call: Call, arguments: tuple[Expr, ...]) -> Expr:
-        """Give the expression for a helper in the middle of an expression."""
+        """Return the expression for a call that occurs inside an expression."""
         if self.keeps and can_keep_call(call.function, {} if call.old else self.fields):
             return replace(call, arguments=arguments, old=self.old or call.old)
-        named: list[tuple[str, Expr]] = []
-        given: dict[str, Expr] = {}
+        lets: list[tuple[str, Expr]] = []
+        bindings: dict[str, Expr] = {}
         for parameter, argument in zip(call.function.parameters, arguments, strict=True):
             if is_trivial(argument):
-                given[parameter.name] = argument
+                bindings[parameter.name] = argument
             else:
                 name = self.names.fresh(parameter.name)
-                named.append((name, argument))
-                given[parameter.name] = Local(name, argument.type, span=argument.span)
-        shape = value_continuations(call.type)
-        run = self.inner(shape, {} if call.old else self.fields, given)
-        run.old = self.old or call.old
-        run.block(call.function.body)
-        result = run.expression()
-        for name, value in reversed(named):
+                lets.append((name, argument))
+                bindings[parameter.name] = Local(name, argument.type, span=argument.span)
+        continuations = value_continuations(call.type)
+        executor = self.inner(continuations, {} if call.old else self.fields, bindings)
+        executor.old = self.old or call.old
+        executor.block(call.function.body)
+        result = executor.expression()
+        for name, value in reversed(lets):
             result = Let(name, value, result, result.type, span=call.span)
         return simplify(result)
 
     def _needed_shape(self) -> Continuations:
-        if self._shape is None:
-            message = "a step is not one expression"
+        if self._continuations is None:
+            message = "cannot convert a step to an expression: the executor has no continuations"
             raise TypeError(message)
-        return self._shape
+        return self._continuations
 
 
 def _is_require_false(body: tuple[Stmt, ...]) -> bool:
-    """Tell whether the body is `require(False)`: `if x is None: require(False)` is a guard."""
+    """Return whether the body is `require(False)`, which makes its `if` a guard."""
     match body:
         case (Require(Literal(False)),):
             return True

@@ -1,9 +1,9 @@
 """Read/write-set analysis: find actions whose writes no other action reads.
 
-    clock():  self.tick = not self.tick        unheeded, if no other action reads `tick`
-    expire(): self.expired = True              heeded, where another one requires `self.expired`
+    clock():  self.tick = not self.tick        unobserved, if no other action reads `tick`
+    expire(): self.expired = True              observed, if another action requires `self.expired`
 
-Without such an action, everything else could happen just the same.
+Removing an unobserved action does not affect what the other actions can do.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ if TYPE_CHECKING:
 
 
 def unobserved_actions(module: Module) -> frozenset[int]:
-    """Give the places of these actions among those of `module`."""
+    """Return the indexes in `module.actions` of the unobserved actions."""
     reads = [set(read_set(action.function)) for action in module.actions]
     writes = [set(effects(action.function.body).fields) for action in module.actions]
     return frozenset(
-        at
-        for at, written in enumerate(writes)
-        if not any(written & read for other, read in enumerate(reads) if other != at)
+        index
+        for index, written in enumerate(writes)
+        if not any(written & read for other, read in enumerate(reads) if other != index)
     )
 
 
 def read_set(function: Function) -> Iterator[str]:
-    """Give the fields that a body reads, by its helpers too."""
+    """Yield the fields that a function reads, directly or through helpers."""
     domains = (each.domain for each in function.parameters if each.domain is not None)
     for node in (*domains, *function.body):
         yield from _in(node)

@@ -1,7 +1,7 @@
 """Cone-of-influence analysis: find ghost fields that no claim depends on.
 
 pressed: Ghost[int]      read by `@invariant never_twice`: it is needed
-presses: Ghost[int]      read by nothing but its own changes
+presses: Ghost[int]      read by nothing but its own updates
 """
 
 from __future__ import annotations
@@ -17,30 +17,35 @@ if TYPE_CHECKING:
 
 
 def unused_ghosts(module: Module) -> tuple[str, ...]:
-    """Give the ghosts of the spec's own file that no claim, constraint or mapping depends on.
+    """Return the ghosts of the spec's own file that no claim, constraint or mapping needs.
 
-    None where it matters which steps there are, as a step may change a ghost alone: to claims about
-    whole runs, and where a claim asks what an action does.
+    A step may change only a ghost, so nothing is reported if the existence of steps matters: with
+    temporal claims, fairness, `happened` or `possible`.
     """
     ghosts = [each for each in module.fields if each.ghost and each.span.path == module.path]
-    judging = module.evaluated_claims().values()
-    if not ghosts or module.temporal or module.fair or any(map(uses_action_predicates, judging)):
+    claim_functions = module.evaluated_claims().values()
+    if (
+        not ghosts
+        or module.temporal
+        or module.fair
+        or any(map(uses_action_predicates, claim_functions))
+    ):
         return ()
-    needed = {name for function in judging for name in read_set(function)}
-    # What is read where a field is written may decide about what is written.
-    writing = [
+    needed = {name for function in claim_functions for name in read_set(function)}
+    # Anything that a body reads may influence what it writes.
+    write_read_sets = [
         (set(effects(body.body).fields), set(read_set(body)))
         for body in (module.init, *(each.function for each in module.actions))
     ]
-    owned = {each.name for each in module.fields if each.ghost}
+    ghost_names = {each.name for each in module.fields if each.ghost}
     while True:
-        more = {
+        newly_needed = {
             name
-            for written, read in writing
-            if written & needed & owned
+            for written, read in write_read_sets
+            if written & needed & ghost_names
             for name in read
             if name not in needed
         }
-        if not more:
+        if not newly_needed:
             return tuple(each.name for each in ghosts if each.name not in needed)
-        needed |= more
+        needed |= newly_needed

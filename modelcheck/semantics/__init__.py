@@ -1,1 +1,1 @@
-"""What the IR means: evaluation, runs, verdicts."""
+"""The semantics of the IR: the interpreter, LTL, traces and result types."""

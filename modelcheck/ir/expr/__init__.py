@@ -1,7 +1,7 @@
-"""Expressions of the IR: frozen nodes that carry their type and, outside equality, their span.
+"""IR expressions: frozen nodes with a type and a source span, which equality ignores.
 
-An expression has no effect; what it gives depends on the state, the locals and, under
-`OneOf`, the choices of the run.  Operands are evaluated from left to right.
+Expressions have no side effects.  Their value depends on the state, the locals and, for `OneOf`, a
+nondeterministic choice.  Operands are evaluated from left to right.
 """
 
 from __future__ import annotations

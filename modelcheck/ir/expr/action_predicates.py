@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Happened:
-    """`action`, with these first arguments, leads from the state before to this one.
+    """True if `action` leads from the previous state to the current one.
 
-    Without an action, some step led here.
+    `arguments` are a prefix of the action's arguments.  If `action` is `None`, any step matches.
     """
 
     action: str | None
@@ -27,10 +27,10 @@ class Happened:
 
 @dataclass(frozen=True, slots=True)
 class Possible:
-    """`action`, with these first arguments, leads from here to a different state.
+    """True if `action` is enabled and would change the state.
 
-    With `old`, from the state before the step that is looked at: so passes write what a helper
-    asks that is called on it.
+    `arguments` are a prefix of the action's arguments.  With `old`, it is evaluated in the
+    pre-state; passes set this when they inline a helper that was called on the pre-state.
     """
 
     action: str

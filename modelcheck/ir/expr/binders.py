@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Generator:
-    """`for targets in iterable if condition ...`; several targets take a tuple or record apart."""
+    """`for targets in iterable if conditions`; with `unpack`, each element is destructured."""
 
     targets: tuple[str, ...]
     unpack: bool
@@ -48,7 +48,7 @@ class SetComprehension:
 
 @dataclass(frozen=True, slots=True)
 class ListComprehension:
-    """A list comprehension, or a generator that another expression takes in."""
+    """A list comprehension, or a generator expression that another expression consumes."""
 
     element: Expr
     generators: tuple[Generator, ...]
@@ -58,7 +58,7 @@ class ListComprehension:
 
 @dataclass(frozen=True, slots=True)
 class MapComprehension:
-    """A dict comprehension; of several with one key the last counts."""
+    """A dict comprehension; for duplicate keys the last value wins."""
 
     key: Expr
     value: Expr
@@ -69,7 +69,7 @@ class MapComprehension:
 
 @dataclass(frozen=True, slots=True)
 class Quantified:
-    """`all(body for ...)` or `any(body for ...)`: stops at the first that decides."""
+    """`all(body for ...)` or `any(body for ...)`, with short-circuit evaluation."""
 
     quantifier: Quantifier
     body: Expr
@@ -89,7 +89,7 @@ class Sum:
 
 @dataclass(frozen=True, slots=True)
 class MinMax:
-    """`min(operand)` or `max(operand)`; of nothing, the default or an evaluation error."""
+    """`min(operand)` or `max(operand)`; if it is empty, `default` or an evaluation error."""
 
     extremum: Extremum
     operand: Expr
@@ -100,7 +100,7 @@ class MinMax:
 
 @dataclass(frozen=True, slots=True)
 class UniqueElement:
-    """The only element of `operand`; of nothing, the default or an evaluation error."""
+    """The only element of `operand`; if it is empty, `default` or an evaluation error."""
 
     operand: Expr
     default: Expr | None
@@ -110,7 +110,7 @@ class UniqueElement:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A helper, run on these arguments; `old` runs it on the state before the step."""
+    """A call of a helper function; with `old`, it is evaluated in the pre-state."""
 
     function: Function
     arguments: tuple[Expr, ...]
@@ -121,7 +121,7 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class OneOf:
-    """A choice of one of `options`, in canonical order; of nothing, the step is disabled."""
+    """Nondeterministic choice, in canonical order; empty `options` disable the step."""
 
     options: Expr
     type: Type
@@ -130,7 +130,7 @@ class OneOf:
 
 @dataclass(frozen=True, slots=True)
 class Subsets:
-    """The subsets of `operand` with `minimum` to `maximum` members (no bound: all of them)."""
+    """The subsets of `operand` with `minimum` to `maximum` members (`None`: no upper bound)."""
 
     operand: Expr
     minimum: Expr
@@ -141,7 +141,7 @@ class Subsets:
 
 @dataclass(frozen=True, slots=True)
 class Let:
-    """`body`, in which `name` stands for `value`; made by passes, never written."""
+    """`let name = value in body`.  Only passes create this node."""
 
     name: str
     value: Expr
@@ -152,11 +152,11 @@ class Let:
 
 @dataclass(frozen=True, slots=True)
 class Fold:
-    """A loop as a value: what `names` are in the end, as a tuple.
+    """A loop as an expression: the tuple of the final values of the accumulators `names`.
 
-    They start as `initial`, and become the items of `step` for every element of `iterable`
-    bound to `targets`, taken apart if `unpack`; where `until` is given, the loop ends before a
-    round in which it holds.  Made by passes, never written.
+    The accumulators start as `initial`.  Each iteration binds an element of `iterable` to `targets`
+    (destructured if `unpack`) and assigns them the items of `step`.  The loop exits before an
+    iteration in which `until` holds.  Only passes create this node.
     """
 
     names: tuple[str, ...]

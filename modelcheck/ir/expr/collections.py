@@ -46,7 +46,7 @@ class BagBinary:
 
 @dataclass(frozen=True, slots=True)
 class Merge:
-    """`left | right` on maps: where both have a key, the value of `right`."""
+    """`left | right` on maps; for duplicate keys `right` wins."""
 
     left: Expr
     right: Expr
@@ -66,7 +66,7 @@ class Concat:
 
 @dataclass(frozen=True, slots=True)
 class Size:
-    """`len(operand)`: of a set, map, list or stream."""
+    """`len(operand)` of a set, map, list or iterable."""
 
     operand: Expr
     type: IntType = INT
@@ -105,7 +105,7 @@ class GetOr:
 
 @dataclass(frozen=True, slots=True)
 class Index:
-    """`operand[index]` of a list, negative from the end; outside it is an evaluation error."""
+    """`operand[index]` of a list, as in Python; an index out of range is an evaluation error."""
 
     operand: Expr
     index: Expr
@@ -115,7 +115,7 @@ class Index:
 
 @dataclass(frozen=True, slots=True)
 class Slice:
-    """`operand[start:stop]` of a list, as Python clips it."""
+    """`operand[start:stop]` of a list, with the bounds clamped as in Python."""
 
     operand: Expr
     start: Expr | None
@@ -126,7 +126,7 @@ class Slice:
 
 @dataclass(frozen=True, slots=True)
 class CountOf:
-    """How often `element` is in a list or a bag: `bag[element]`, `items.count(element)`."""
+    """The multiplicity of `element` in a bag or list: `bag[element]`, `items.count(element)`."""
 
     operand: Expr
     element: Expr
@@ -136,7 +136,7 @@ class CountOf:
 
 @dataclass(frozen=True, slots=True)
 class IndexOf:
-    """`operand.index(element)`; not there is an evaluation error."""
+    """`operand.index(element)`; a missing element is an evaluation error."""
 
     operand: Expr
     element: Expr
@@ -146,7 +146,7 @@ class IndexOf:
 
 @dataclass(frozen=True, slots=True)
 class SetLiteral:
-    """`{a, b}`; empty it is `set()`."""
+    """`{a, b}`, or `set()`."""
 
     elements: tuple[Expr, ...]
     type: SetType
@@ -164,7 +164,7 @@ class ListLiteral:
 
 @dataclass(frozen=True, slots=True)
 class MapLiteral:
-    """`{k: v}`; of several with one key the last counts."""
+    """`{k: v}`; for duplicate keys the last value wins."""
 
     items: tuple[tuple[Expr, Expr], ...]
     type: MapType
@@ -173,7 +173,7 @@ class MapLiteral:
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """`operand.keys()`, or the map itself where it is iterated."""
+    """`operand.keys()`, or direct iteration over a map."""
 
     operand: Expr
     type: IterableType
@@ -191,7 +191,7 @@ class MapValues:
 
 @dataclass(frozen=True, slots=True)
 class Items:
-    """`operand.items()`: pairs of a key and its value."""
+    """`operand.items()`."""
 
     operand: Expr
     type: IterableType
@@ -211,7 +211,7 @@ class Range:
 
 @dataclass(frozen=True, slots=True)
 class Sorted:
-    """`sorted(operand)`; the last first if `descending`."""
+    """`sorted(operand, reverse=descending)`."""
 
     operand: Expr
     descending: bool
@@ -239,7 +239,7 @@ class Convert:
 
 @dataclass(frozen=True, slots=True)
 class Store:
-    """The map, list or bag that has `value` under `key`, and is otherwise `operand`."""
+    """Functional update: a copy of the map, list or bag `operand` with `value` at `key`."""
 
     operand: Expr
     key: Expr
@@ -250,7 +250,7 @@ class Store:
 
 @dataclass(frozen=True, slots=True)
 class Removed:
-    """`operand` without a member, key or index that must be there (else: evaluation error)."""
+    """A copy of `operand` without a member, key or index; a missing one is an evaluation error."""
 
     operand: Expr
     key: Expr

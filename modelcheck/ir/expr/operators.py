@@ -6,10 +6,10 @@ from enum import Enum
 
 
 class Relation(Enum):
-    """Comparisons.
+    """Comparison operators.
 
-    The order is that of integers, ordered sorts, records field by field, lists item by item,
-    and inclusion on sets.
+    Integers and ordered sorts have their natural order, records and lists are ordered
+    lexicographically, and sets by inclusion.
     """
 
     EQ = "=="
@@ -40,9 +40,9 @@ class SetOp(Enum):
 
 
 class BagOp(Enum):
-    """Operations on two bags, as `Counter` defines them.
+    """Binary operations on bags, with the semantics of `Counter`.
 
-    Only positive counts remain, but for `update`: there what has fallen below zero stays.
+    All except `update` drop non-positive counts; `update` keeps negative ones.
     """
 
     SUM = "+"
@@ -53,7 +53,7 @@ class BagOp(Enum):
 
 
 class Quantifier(Enum):
-    """`all` and `any`, both of which stop at the first element that decides."""
+    """`all` and `any`, both short-circuiting."""
 
     ALL = "all"
     ANY = "any"

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Literal:
-    """A value that the source writes out."""
+    """A literal value."""
 
     value: Value
     type: Type
@@ -36,9 +36,10 @@ class Literal:
 
 @dataclass(frozen=True, slots=True)
 class Constant:
-    """A module constant by its name, with its value under the parameters.
+    """A reference to a module constant, with its value in this model.
 
-    What a component was given has the name that it has in the file `given_in`.
+    If the constant was passed to a component's constructor, `name` is its name in the file
+    `given_in`.
     """
 
     name: str
@@ -49,13 +50,13 @@ class Constant:
 
     @property
     def path(self) -> str:
-        """The file that has a constant of this name."""
+        """The file in which `name` is defined."""
         return self.given_in or self.span.path
 
 
 @dataclass(frozen=True, slots=True)
 class FieldRead:
-    """The field `name` of the state; `old` is the state before the step that is looked at."""
+    """A read of the state field `name`; with `old`, from the pre-state."""
 
     name: str
     old: bool
@@ -65,7 +66,7 @@ class FieldRead:
 
 @dataclass(frozen=True, slots=True)
 class Local:
-    """A parameter, a local name or a comprehension's variable."""
+    """A parameter, local variable or comprehension variable."""
 
     name: str
     type: Type
@@ -83,7 +84,7 @@ class Domain:
 
 @dataclass(frozen=True, slots=True)
 class MakeRecord:
-    """A record, its fields in order."""
+    """A record constructor call, with values in field order."""
 
     values: tuple[Expr, ...]
     type: RecordType
@@ -111,7 +112,7 @@ class Not:
 
 @dataclass(frozen=True, slots=True)
 class And:
-    """`a and b and ...`: stops at the first that is false; at least two operands."""
+    """Short-circuiting conjunction of at least two operands."""
 
     operands: tuple[Expr, ...]
     type: BoolType = BOOL
@@ -120,7 +121,7 @@ class And:
 
 @dataclass(frozen=True, slots=True)
 class Or:
-    """`a or b or ...`: stops at the first that is true; at least two operands."""
+    """Short-circuiting disjunction of at least two operands."""
 
     operands: tuple[Expr, ...]
     type: BoolType = BOOL
@@ -140,7 +141,7 @@ class Conditional:
 
 @dataclass(frozen=True, slots=True)
 class Compare:
-    """`left op right`; there is no chaining, the front end unfolds `a < b < c`."""
+    """`left op right`.  The front end expands chains such as `a < b < c`."""
 
     op: Relation
     left: Expr
@@ -151,7 +152,7 @@ class Compare:
 
 @dataclass(frozen=True, slots=True)
 class Membership:
-    """`element in container`: a set, map (its keys), list, bag or stream."""
+    """`element in container`, for a set, map (its keys), list, bag or iterable."""
 
     element: Expr
     container: Expr
@@ -161,7 +162,7 @@ class Membership:
 
 @dataclass(frozen=True, slots=True)
 class IsInstance:
-    """The operand is of one of `options`."""
+    """`isinstance(operand, options)`."""
 
     operand: Expr
     options: tuple[Type, ...]
@@ -171,7 +172,7 @@ class IsInstance:
 
 @dataclass(frozen=True, slots=True)
 class Narrow:
-    """The operand, known by its context to be of the narrower `type`; no effect on the value."""
+    """A cast to a narrower `type` that the context guarantees; the value is unchanged."""
 
     operand: Expr
     type: Type
@@ -180,7 +181,7 @@ class Narrow:
 
 @dataclass(frozen=True, slots=True)
 class CoverageProbe:
-    """`operand`, where it is seen that it is asked: made by passes, never written."""
+    """Evaluates `operand` and records a hit of probe `number`.  Only passes create this node."""
 
     operand: Expr
     number: int
@@ -210,7 +211,7 @@ class Negate:
 
 @dataclass(frozen=True, slots=True)
 class MakeTuple:
-    """Several values at once, as `Fold` steps take them."""
+    """A tuple, as produced by the step of a `Fold`."""
 
     items: tuple[Expr, ...]
     type: TupleType

@@ -1,7 +1,7 @@
 """Wadler's pretty-printing combinators and layout algorithm.
 
-After Wadler's "A prettier printer" (2003): a group stands on one line if it fits, and
-otherwise breaks at every one of its own line ends.
+See Wadler, "A prettier printer" (2003): a group is laid out flat if it fits, and otherwise all its
+direct line breaks are taken.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from typing import TypeAlias
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A place where a line may end; `flat` stands there if it does not."""
+    """An optional line break, rendered as `flat` if it is not taken."""
 
     flat: str = " "
 
 
 @dataclass(frozen=True, slots=True)
 class Nest:
-    """Lines that end inside of `inner` go on `by` columns further in."""
+    """Indents the line breaks in `inner` by `by` more columns."""
 
     by: int
     inner: Doc
@@ -27,7 +27,7 @@ class Nest:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """On one line if that fits, else with all of its own line ends taken."""
+    """Laid out flat if it fits, else with all its direct line breaks taken."""
 
     inner: Doc
 
@@ -39,7 +39,7 @@ SOFTLINE = Line("")
 
 
 def join(parts: list[Doc], separator: Doc) -> Doc:
-    """Give the parts with `separator` between them."""
+    """Return `parts` interleaved with `separator`."""
     docs: list[Doc] = []
     for index, part in enumerate(parts):
         docs += [separator, part] if index else [part]
@@ -47,14 +47,14 @@ def join(parts: list[Doc], separator: Doc) -> Doc:
 
 
 def bracket(left: str, inner: Doc, right: str) -> Doc:
-    """Give `inner` in brackets, on lines of its own and further in where it does not fit."""
+    """Return `inner` in brackets, indented on its own lines if it does not fit."""
     return Group((left, Nest(4, (SOFTLINE, inner)), SOFTLINE, right))
 
 
 def render(doc: Doc, width: int, column: int = 0) -> list[str]:
-    """Give the lines of `doc`, none wider than `width` where that is possible.
+    """Lay out `doc` as lines of at most `width` columns, where possible.
 
-    `column` is where the first line begins; the others are indented relative to it.
+    The first line starts at `column`; the others are indented relative to it.
     """
     lines = [""]
     used = column
@@ -83,7 +83,7 @@ def render(doc: Doc, width: int, column: int = 0) -> list[str]:
 
 
 def render_flat(doc: Doc) -> str:
-    """Give `doc` on one line."""
+    """Render `doc` on one line."""
     match doc:
         case str():
             return doc
@@ -100,7 +100,7 @@ def _flat_width(doc: Doc) -> int:
 
 
 def _tail(pending: list[tuple[int, bool, Doc]]) -> int:
-    """Give the width of what must follow on the same line: closing brackets and commas."""
+    """Return the width of the pending text before the next break, such as closing brackets."""
     width = 0
     for _, broken, doc in reversed(pending):
         part, ended = _until_line(doc, broken=broken)

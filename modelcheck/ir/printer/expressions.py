@@ -1,8 +1,8 @@
 """Pretty-print IR expressions in Python-like syntax.
 
 Fields print bare (`holdback[r][m].agreed`), the state before a step as `old(self).view`.
-What only passes make reads so: `let n = len(a) in n + 1` is a `Let`; `{**f, k: v}` and
-`updated(f, i, v)` are an `Store`, `removed(f, k)` a `Removed`; and
+Nodes that only passes create: `let n = len(a) in n + 1` is a `Let`; `{**f, k: v}` and
+`updated(f, i, v)` are a `Store`, `removed(f, k)` a `Removed`; and
 
     fold n = 0 over p in Process until n == 2 with n + 1
 
@@ -89,17 +89,17 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class NameContext:
-    """What the printer knows of the names around: which loop a local holds the results of."""
+    """Maps each local that holds a fold's result to the names of the fold's accumulators."""
 
     loops: Mapping[str, tuple[str, ...]]
 
     def within(self, name: str, value: Expr) -> NameContext:
-        """Give what is known where `name` stands for `value`."""
+        """Return the context after binding `name` to `value`."""
         names = fold_result_names(value)
         return self if names is None else NameContext({**self.loops, name: names})
 
     def item(self, operand: Expr, index: int) -> str:
-        """Give the author's name of the item, or its index."""
+        """Return the selector for a tuple item: the user's variable name, else the index."""
         while isinstance(operand, Narrow):
             operand = operand.operand
         names = self.loops.get(operand.name) if isinstance(operand, Local) else None
@@ -110,24 +110,24 @@ EMPTY_CONTEXT = NameContext({})
 
 
 def fold_result_names(value: Expr) -> tuple[str, ...] | None:
-    """Give the names of a loop's results, if `value` is one, perhaps under a condition."""
+    """Return the accumulator names if `value` is a fold, possibly under conditionals."""
     while isinstance(value, Conditional):
         value = value.then
     return value.names if isinstance(value, Fold) else None
 
 
 def show_expr(expr: Expr) -> str:
-    """Give `expr` on one line."""
+    """Format `expr` on one line."""
     return render_flat(expr_doc(expr))
 
 
 def expr_doc(expr: Expr, naming: NameContext = EMPTY_CONTEXT) -> Doc:
-    """Give `expr` as a document that a printer may break."""
+    """Return `expr` as a breakable document."""
     return _Printer(naming).at(expr, Precedence.LET)
 
 
 def comprehension_doc(element: Doc, generators: tuple[Generator, ...]) -> Doc:
-    """Give `element for ... in ... if ...`, of an element that is printed already."""
+    """Return `element for ... in ... if ...` for an already formatted element."""
     return _Printer(EMPTY_CONTEXT).clauses(element, generators)
 
 
@@ -136,12 +136,11 @@ class _Printer:
     naming: NameContext
 
     def at(self, expr: Expr, level: Precedence) -> Doc:
-        """Give `expr`, in parentheses where it is looser than `level`."""
+        """Format `expr`, in parentheses if it binds less tightly than `level`."""
         doc = self.text(expr)
         return bracket("(", doc, ")") if precedence_of(expr) < level else doc
 
-    def text(self, expr: Expr) -> Doc:  # noqa: PLR0915  # a case per node
-        """Give `expr` without parentheses around it."""
+    def text(self, expr: Expr) -> Doc:  # noqa: PLR0915  # one case per node
         match expr:
             case Narrow(operand) | CoverageProbe(operand):
                 return self.text(operand)
@@ -183,7 +182,7 @@ class _Printer:
                 return self.infix(expr, left, "+", right)
             case Negate(operand):
                 return ("-", self.at(operand, Precedence.NEGATE))
-            # Names and parts
+            # Names, fields and subscripts
             case Literal():
                 return _literal(expr)
             case Constant(name) | Local(name):
@@ -250,8 +249,8 @@ class _Printer:
                 return _set_text(self.comprehension(element, generators), type_, empty=False)
             case ListComprehension(element, generators, type_):
                 inner = self.comprehension(element, generators)
-                stream = isinstance(type_, IterableType)
-                return bracket("(", inner, ")") if stream else bracket("[", inner, "]")
+                is_generator = isinstance(type_, IterableType)
+                return bracket("(", inner, ")") if is_generator else bracket("[", inner, "]")
             case MapComprehension(key, value, generators, type_):
                 inner = self.clauses(self.pair(key, value), generators)
                 return _map_text(bracket("{", inner, "}"), type_)
@@ -262,7 +261,7 @@ class _Printer:
                     return self.call("updated", (operand, key, value))
                 inner = ("**", self.at(operand, Precedence.UNION), ",", LINE, self.pair(key, value))
                 return _map_text(bracket("{", inner, "}"), type_)
-            # Calls of functions
+            # Function calls
             case Size(operand):
                 return self.call("len", (operand,))
             case Sum(operand):
@@ -289,21 +288,20 @@ class _Printer:
             case Call(function, arguments, old):
                 return self.call(f"old(self).{function.name}" if old else function.name, arguments)
             case Happened(action, arguments) | Possible(action, arguments):
-                word = "happened" if isinstance(expr, Happened) else "possible"
+                callee = "happened" if isinstance(expr, Happened) else "possible"
                 is_old = isinstance(expr, Possible) and expr.old
                 first = [] if action is None else [f"old(self).{action}" if is_old else action]
-                given = [self.at(each, Precedence.CONDITIONAL) for each in arguments]
-                return bracket(f"{word}(", join([*first, *given], (",", LINE)), ")")
+                argument_docs = [self.at(each, Precedence.CONDITIONAL) for each in arguments]
+                return bracket(f"{callee}(", join([*first, *argument_docs], (",", LINE)), ")")
             case Subsets(operand, minimum, maximum):
                 if minimum == maximum:
                     return self.over("subsets", operand, size=minimum)
-                least = None if _is_integer(minimum, 0) else minimum
-                return self.over("subsets", operand, min=least, max=maximum)
+                lower_bound = None if _is_integer(minimum, 0) else minimum
+                return self.over("subsets", operand, min=lower_bound, max=maximum)
             case _:
                 assert_never(expr)
 
     def fold(self, expr: Fold) -> Doc:
-        """Give a loop as a value."""
         pairs = zip(expr.names, expr.initial, strict=True)
         start = [(f"{name} = ", self.at(value, Precedence.CONDITIONAL)) for name, value in pairs]
         until = expr.until
@@ -324,41 +322,48 @@ class _Printer:
         )
 
     def step(self, step: Expr) -> Doc:
-        """Give what the carried names become, without the brackets of the tuple."""
+        """Format the new values of a fold's accumulators, without tuple parentheses."""
         if isinstance(step, MakeTuple):
             return Nest(5, self.listed(step.items))
         return Nest(5, self.at(step, Precedence.LET))
 
-    def chain(self, operands: tuple[Expr, ...], word: str, level: Precedence) -> Doc:
-        """Give operands with a word between them, at the start of a line where it breaks."""
+    def chain(self, operands: tuple[Expr, ...], operator: str, level: Precedence) -> Doc:
+        """Join operands with `and` or `or`, breaking before the operator."""
         parts = [self.at(operand, level) for operand in operands]
-        return Group(join(parts, (LINE, f"{word} ")))
+        return Group(join(parts, (LINE, f"{operator} ")))
 
-    def infix(self, expr: Expr, left: Expr, word: str, right: Expr) -> Doc:
-        """Give a binary operation that associates to the left; comparisons do not at all."""
+    def infix(self, expr: Expr, left: Expr, operator: str, right: Expr) -> Doc:
+        """Format a left-associative operation; comparisons are non-associative."""
         level = precedence_of(expr)
-        first = Precedence(level + 1) if level is Precedence.COMPARE else level
-        parts = (self.at(left, first), LINE, f"{word} ", self.at(right, Precedence(level + 1)))
+        left_level = Precedence(level + 1) if level is Precedence.COMPARE else level
+        parts = (
+            self.at(left, left_level),
+            LINE,
+            f"{operator} ",
+            self.at(right, Precedence(level + 1)),
+        )
         return Group(parts)
 
     def call(self, name: str, arguments: Iterable[Expr]) -> Doc:
-        """Give a call with positional arguments."""
-        listed = list(arguments)
-        return bracket(f"{name}(", self.listed(listed), ")") if listed else f"{name}()"
+        argument_list = list(arguments)
+        return (
+            bracket(f"{name}(", self.listed(argument_list), ")") if argument_list else f"{name}()"
+        )
 
     def method(self, operand: Expr, name: str, *arguments: Expr) -> Doc:
-        """Give the call of a method."""
         return (self.at(operand, Precedence.ATOM), f".{name}(", self.listed(arguments), ")")
 
     def over(self, name: str, operand: Expr, **named: Expr | None) -> Doc:
-        """Give a call over something iterated; a generator alone needs no brackets of its own."""
-        given = [(key, value) for key, value in named.items() if value is not None]
-        words = [(f"{key}=", self.at(value, Precedence.CONDITIONAL)) for key, value in given]
-        first = self.argument(operand, alone=not words)
-        return bracket(f"{name}(", join([first, *words], (",", LINE)), ")")
+        """Format a call on an iterable; a sole generator argument needs no parentheses."""
+        keywords = [(key, value) for key, value in named.items() if value is not None]
+        keyword_docs = [
+            (f"{key}=", self.at(value, Precedence.CONDITIONAL)) for key, value in keywords
+        ]
+        first = self.argument(operand, alone=not keyword_docs)
+        return bracket(f"{name}(", join([first, *keyword_docs], (",", LINE)), ")")
 
     def argument(self, operand: Expr, *, alone: bool) -> Doc:
-        """Give an argument, a generator without its brackets if it is the only one."""
+        """Format an argument, omitting a generator's parentheses if it is `alone`."""
         match operand:
             case ListComprehension(element, generators, IterableType()) if alone:
                 return self.comprehension(element, generators)
@@ -366,24 +371,21 @@ class _Printer:
                 return self.at(operand, Precedence.CONDITIONAL)
 
     def listed(self, exprs: Iterable[Expr]) -> Doc:
-        """Give expressions with commas between them."""
         return join([self.at(expr, Precedence.CONDITIONAL) for expr in exprs], (",", LINE))
 
     def pair(self, key: Expr, value: Expr) -> Doc:
-        """Give `key: value`."""
         return (self.at(key, Precedence.CONDITIONAL), ": ", self.at(value, Precedence.CONDITIONAL))
 
     def comprehension(self, element: Expr, generators: tuple[Generator, ...]) -> Doc:
-        """Give `element for ... if ...`."""
         return self.clauses(self.at(element, Precedence.CONDITIONAL), generators)
 
     def clauses(self, element: Doc, generators: tuple[Generator, ...]) -> Doc:
-        """Give `element for ... if ...` of a printed element."""
+        """Format `element for ... if ...` for an already formatted element."""
         parts: list[Doc] = [element]
-        for each in generators:
-            names = f"for {format_targets(each.targets, unpack=each.unpack)} in "
-            parts += [LINE, (names, self.at(each.iterable, Precedence.OR))]
-            for condition in each.conditions:
+        for generator in generators:
+            names = f"for {format_targets(generator.targets, unpack=generator.unpack)} in "
+            parts += [LINE, (names, self.at(generator.iterable, Precedence.OR))]
+            for condition in generator.conditions:
                 parts += [LINE, ("if ", self.at(condition, Precedence.OR))]
         return Group(tuple(parts))
 
@@ -393,14 +395,14 @@ def _is_integer(expr: Expr, value: int) -> bool:
 
 
 def _relation(expr: Compare, op: Relation) -> str:
-    """Give the operator; comparisons with `None` read `is None`, as people write them."""
+    """Return the operator's text, using `is` and `is not` for `None`."""
     if isinstance(expr.right, Literal) and expr.right.value is None:
         return {Relation.EQ: "is", Relation.NE: "is not"}.get(op, op.value)
     return op.value
 
 
 def format_targets(targets: tuple[str, ...], *, unpack: bool) -> str:
-    """Give the variables of a loop; one that takes a value apart has a comma: `for x, in`."""
+    """Format loop targets; a single unpacking target gets a comma: `for x, in`."""
     return f"{targets[0]}," if unpack and len(targets) == 1 else ", ".join(targets)
 
 

@@ -29,19 +29,19 @@ _CONNECTIVES = {Quantifier.ALL: "all_of", Quantifier.ANY: "any_of"}
 
 
 def temporal_lines(claim: Temporal) -> list[str]:
-    """Give a claim with its head, the first line of its docstring, and its formula."""
+    """Format a claim's signature, docstring summary and formula."""
     head = (f"temporal {claim.name}(", parameters_doc(claim.parameters), ")")
     doc = [f"  {line}" for line in claim.doc.strip().splitlines()[:1]]
     return [*render(head, WIDTH), *doc, *formula_lines(claim)]
 
 
 def formula_lines(claim: Temporal) -> list[str]:
-    """Give the formula of a claim, without its head."""
+    """Format a claim's formula without its signature."""
     return [f"  {line}" for line in render(formula_doc(claim.formula), WIDTH, column=2)]
 
 
 def formula_doc(formula: Formula) -> Doc:
-    """Give a formula in the words of the language."""
+    """Format a formula in the syntax of `modelcheck.lang`."""
     match formula:
         case StatePredicate(condition=condition):
             return expr_doc(condition)
@@ -51,19 +51,19 @@ def formula_doc(formula: Formula) -> Doc:
             parts = join([formula_doc(first), formula_doc(then)], (",", LINE))
             return bracket("implies(", parts, ")")
         case Junction(quantifier=quantifier, of=parts):
-            listed = join([formula_doc(each) for each in parts], (",", LINE))
-            return bracket(f"{_CONNECTIVES[quantifier]}(", listed, ")")
+            operands = join([formula_doc(each) for each in parts], (",", LINE))
+            return bracket(f"{_CONNECTIVES[quantifier]}(", operands, ")")
         case QuantifiedFormula(quantifier=quantifier, generators=generators, of=of):
             inner = comprehension_doc(formula_doc(of), generators)
             return bracket(f"{_CONNECTIVES[quantifier]}(", inner, ")")
         case FormulaCall(parameters=parameters, arguments=arguments, of=of):
-            given: list[Doc] = [
+            bindings: list[Doc] = [
                 (f"{each.name} = ", expr_doc(value))
                 for each, value in zip(parameters, arguments, strict=True)
                 if not (isinstance(value, Local) and value.name == each.name)
             ]
-            if not given:
+            if not bindings:
                 return formula_doc(of)
-            return Group((formula_doc(of), LINE, "where ", join(given, ", ")))
+            return Group((formula_doc(of), LINE, "where ", join(bindings, ", ")))
         case _:
             assert_never(formula)

@@ -43,11 +43,11 @@ if TYPE_CHECKING:
 
 WIDTH = 100
 _KEYWORD_WIDTH = 6
-"""The width of the column of `when`, `let`, `fail`, `then` and `holds`."""
+"""The width of the keyword column: `when`, `let`, `fail`, `then`, `holds`."""
 
 
 def show_typed(module: Typed) -> str:
-    """Give the spec with its bodies as written, in-place changes as assignments."""
+    """Format the typed IR, with in-place mutations shown as assignments."""
     blocks = [_header(module), function_lines("init", module.init)]
     blocks += [function_lines(_action_title(each), each.function) for each in module.actions]
     blocks += [function_lines(_claim_title(each), each.function) for each in module.claims]
@@ -66,7 +66,7 @@ def show_typed(module: Typed) -> str:
 
 
 def show_normal(normal: NormalModule) -> str:
-    """Give the spec with its steps as guarded parallel assignments, its claims as expressions."""
+    """Format the normal form: actions as guarded commands, claims as expressions."""
     module = normal.module
     blocks = [_header(module), _step(normal.init, "init", module.init)]
     for action, step in zip(module.actions, normal.actions, strict=True):
@@ -77,29 +77,29 @@ def show_normal(normal: NormalModule) -> str:
 
 
 def show_step(step: GuardedCommand) -> str:
-    """Give one step in normal form, without a title."""
+    """Format a guarded command without its signature."""
     return "\n".join(_step_lines(step))
 
 
 def show_normal_claim(claim: NormalClaim) -> str:
-    """Give one claim in normal form, without a title."""
+    """Format a normal-form claim without its signature."""
     return "\n".join(_condition_lines(claim))
 
 
 def show_mapping(refinement: Refinement) -> str:
-    """Give the mapping of a spec as it is written, without its docstring."""
+    """Format a refinement mapping without its docstring."""
     return "\n".join(_mapping(refinement, replace(refinement.function, doc="")))
 
 
 def show_temporal(claim: Temporal) -> str:
-    """Give the formula of a claim as it is written, and the helpers that it asks."""
+    """Format a claim's formula and the helpers that it calls."""
     return _with_helpers(formula_lines(claim), claim.bodies)
 
 
-def show_fairness(steps: FairnessConstraint) -> str:
-    """Give a set of steps as it is written, without its docstring, and the helpers that it asks."""
-    function = replace(steps.function, doc="")
-    return _with_helpers(function_lines(f"{steps.kind}ly fair", function), (function,))
+def show_fairness(constraint: FairnessConstraint) -> str:
+    """Format a fairness constraint, without its docstring, and the helpers that it calls."""
+    function = replace(constraint.function, doc="")
+    return _with_helpers(function_lines(f"{constraint.kind}ly fair", function), (function,))
 
 
 def _with_helpers(lines: list[str], bodies: Iterable[Function]) -> str:
@@ -112,7 +112,7 @@ def _mapping(refinement: Refinement, function: Function) -> list[str]:
 
 
 def show_signature(name: str, parameters: tuple[Parameter, ...]) -> str:
-    """Give a name with its parameters and their types, on one line."""
+    """Format a name and its typed parameters on one line."""
     return render_flat((name, "(", parameters_doc(parameters), ")"))
 
 
@@ -123,8 +123,10 @@ def _text(blocks: list[list[str]]) -> str:
 def _header(module: Module) -> list[str]:
     lines = [f"spec {module.name}", *_indented(_first_line(module.doc))]
     if module.parameters:
-        given = ", ".join(f"{name} = {format_value(value)}" for name, value in module.parameters)
-        lines += render(f"  parameters  {given}", WIDTH)
+        assignments = ", ".join(
+            f"{name} = {format_value(value)}" for name, value in module.parameters
+        )
+        lines += render(f"  parameters  {assignments}", WIDTH)
     rows = [_named_row(each) for each in module.named]
     sizes = {each.type.name for each in module.named if isinstance(each.type, SortType)}
     rows += [
@@ -136,13 +138,13 @@ def _header(module: Module) -> list[str]:
         ("ghost" if each.ghost else "field", each.name, show_type(each.type))
         for each in module.fields
     ]
-    wide = max((len(name) for _, name, _ in rows), default=0)
-    table = [f"  {kind:<8}  {name:<{wide}}  {text}" for kind, name, text in rows]
+    name_width = max((len(name) for _, name, _ in rows), default=0)
+    table = [f"  {kind:<8}  {name:<{name_width}}  {text}" for kind, name, text in rows]
     return [*lines, "", *table] if table else lines
 
 
-def _named_row(named: TypeDeclaration) -> tuple[str, str, str]:
-    match named.type:
+def _named_row(declaration: TypeDeclaration) -> tuple[str, str, str]:
+    match declaration.type:
         case SortType(name, size, symmetric):
             elements = "1 element" if size == 1 else f"{size} elements"
             return "sort", name, f"{elements}, {'symmetric' if symmetric else 'ordered'}"
@@ -155,7 +157,7 @@ def _named_row(named: TypeDeclaration) -> tuple[str, str, str]:
                 ", ".join(f"{each}: {show_type(type_)}" for each, type_ in fields),
             )
         case _:
-            assert_never(named.type)
+            assert_never(declaration.type)
 
 
 def _action_title(action: Action) -> str:
@@ -210,15 +212,15 @@ def _step_lines(step: GuardedCommand) -> list[str]:
 
 
 def _table(rows: list[tuple[str, Doc]]) -> list[str]:
-    """Give rows under their words; of equal words in a row only the first is shown."""
+    """Lay out `(keyword, doc)` rows, omitting a keyword that repeats the previous one."""
     lines: list[str] = []
-    before = ""
-    for word, doc in rows:
-        shown = "" if word == before else word
+    previous = ""
+    for keyword, doc in rows:
+        label = "" if keyword == previous else keyword
         first, *others = render(doc, WIDTH, column=2 + _KEYWORD_WIDTH)
-        lines.append(f"  {shown:<{_KEYWORD_WIDTH}}{first}")
+        lines.append(f"  {label:<{_KEYWORD_WIDTH}}{first}")
         lines += [" " * (2 + _KEYWORD_WIDTH) + line for line in others]
-        before = word
+        previous = keyword
     return lines
 
 

@@ -32,7 +32,7 @@ from modelcheck.ir.expr import (
 
 
 class Precedence(IntEnum):
-    """Python's table of precedence, the loosest first."""
+    """Python's operator precedence levels, lowest first."""
 
     LET = 0
     CONDITIONAL = 1
@@ -65,7 +65,7 @@ _BAG_LEVELS: Final = {
 
 
 def precedence_of(expr: Expr) -> Precedence:
-    """Give how tightly `expr` holds together: what is not an operator needs no parentheses."""
+    """Return how tightly `expr` binds; anything but an operator is an atom."""
     match expr:
         case Narrow(operand) | CoverageProbe(operand):
             return precedence_of(operand)

@@ -36,32 +36,32 @@ _INDENT = 2
 
 
 def parameters_doc(parameters: Iterable[Parameter]) -> Doc:
-    """Give parameters with their types, one of a bounded record as `m: Vote in network`."""
+    """Format typed parameters; one with a domain reads `m: Vote in network`."""
     parts: list[Doc] = []
-    for each in parameters:
-        within: Doc = () if each.domain is None else (" in ", expr_doc(each.domain))
-        parts.append((f"{each.name}: {show_type(each.type)}", within))
+    for parameter in parameters:
+        domain: Doc = () if parameter.domain is None else (" in ", expr_doc(parameter.domain))
+        parts.append((f"{parameter.name}: {show_type(parameter.type)}", domain))
     return join(parts, ", ")
 
 
 def function_lines(title: str, function: Function) -> list[str]:
-    """Give a body with its head, the first line of its docstring, and its statements."""
+    """Format a function's signature, docstring summary and body."""
     result = "" if function.result is None else f" -> {show_type(function.result)}"
     head = (f"{title} {function.name}(", parameters_doc(function.parameters), f"){result}")
     doc = [f"  {line}" for line in function.doc.strip().splitlines()[:1]]
-    known = {each.name for each in function.parameters}
-    return [*render(head, WIDTH), *doc, *_StatementPrinter(known).block(function.body, 2)]
+    declared = {each.name for each in function.parameters}
+    return [*render(head, WIDTH), *doc, *_StatementPrinter(declared).block(function.body, 2)]
 
 
 def transitive_callees(bodies: Iterable[Function]) -> list[Function]:
-    """Give the helpers that `bodies` run, also through others, in the order of first use."""
-    found: list[Function] = []
+    """Return the helpers that `bodies` call, directly or not, in order of first use."""
+    callees: list[Function] = []
     for body in bodies:
         for helper in _calls(body):
-            if helper not in found:
-                found.append(helper)
-                found += [each for each in transitive_callees([helper]) if each not in found]
-    return found
+            if helper not in callees:
+                callees.append(helper)
+                callees += [each for each in transitive_callees([helper]) if each not in callees]
+    return callees
 
 
 def _calls(function: Function) -> Iterator[Function]:
@@ -72,18 +72,16 @@ def _calls(function: Function) -> Iterator[Function]:
 
 
 class _StatementPrinter:
-    """Prints statements; knows which locals have been written, to type the first of each."""
+    """Prints statements, annotating each local with its type at its first assignment."""
 
-    def __init__(self, known: set[str]) -> None:
-        self._known = known
+    def __init__(self, declared: set[str]) -> None:
+        self._declared = declared
 
     def block(self, body: tuple[Stmt, ...], indent: int) -> list[str]:
-        """Give the lines of `body`."""
         lines = [line for statement in body for line in self.statement(statement, indent)]
         return lines or [" " * indent + "pass"]
 
     def statement(self, statement: Stmt, indent: int) -> list[str]:
-        """Give the lines of one statement."""
         match statement:
             case Assign(place, value):
                 return self.line((self.place(place), " = ", expr_doc(value)), indent)
@@ -98,7 +96,7 @@ class _StatementPrinter:
                     lines += [" " * indent + "else:", *self.block(otherwise, indent + _INDENT)]
                 return lines
             case For(targets, unpack, iterable, body):
-                self._known |= set(targets)
+                self._declared |= set(targets)
                 names = format_targets(targets, unpack=unpack)
                 head = self.line((f"for {names} in ", expr_doc(iterable), ":"), indent)
                 return head + self.block(body, indent + _INDENT)
@@ -107,8 +105,8 @@ class _StatementPrinter:
             case Continue():
                 return self.line("continue", indent)
             case Return(value):
-                given: Doc = () if value is None else (" ", Nest(_INDENT, expr_doc(value)))
-                return self.line(("return", given), indent)
+                value_doc: Doc = () if value is None else (" ", Nest(_INDENT, expr_doc(value)))
+                return self.line(("return", value_doc), indent)
             case CallStmt(call, result):
                 place_doc: Doc = () if result is None else (self.place(result), " = ")
                 return self.line((place_doc, expr_doc(call)), indent)
@@ -116,18 +114,17 @@ class _StatementPrinter:
                 assert_never(statement)
 
     def line(self, doc: Doc, indent: int) -> list[str]:
-        """Give `doc`, laid out and indented."""
         return [" " * indent + line for line in render(doc, WIDTH, column=indent)]
 
     def place(self, place: Place) -> Doc:
-        """Give what is assigned to; a local's type where it is first written."""
+        """Format an assignment target, with its type if it declares a local."""
         match place:
             case FieldPlace(name):
                 return name
-            case LocalPlace(name) if name in self._known:
+            case LocalPlace(name) if name in self._declared:
                 return name
             case LocalPlace(name, type_):
-                self._known.add(name)
+                self._declared.add(name)
                 return f"{name}: {show_type(type_)}"
             case KeyPlace(base, key):
                 return (self.place(base), "[", expr_doc(key), "]")

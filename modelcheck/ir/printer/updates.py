@@ -17,18 +17,18 @@ if TYPE_CHECKING:
 
 
 def update_docs(name: str, value: Expr, naming: NameContext = EMPTY_CONTEXT) -> list[Doc]:
-    """Give a line per changed key of the field `name`, or one for all of it.
+    """Format the update of field `name`: one line per changed key, or one for the field.
 
-    Lines of one field apply from top to bottom; all they read is the state before, but for
-    `name'`, which is what the lines above have made of the field.
+    The lines apply from top to bottom.  They read the pre-state, except that `name'` is the field's
+    value after the preceding lines.
     """
-    whole = FieldRead(name, old=False, type=value.type)
-    lines = _lines(whole, value, f"{name}'", naming)
+    field_read = FieldRead(name, old=False, type=value.type)
+    lines = _lines(field_read, value, f"{name}'", naming)
     return lines or [(f"{name}' = ", expr_doc(value, naming))]
 
 
 def _lines(before: Expr, after: Expr, place: str, naming: NameContext) -> list[Doc] | None:
-    """Give the lines that turn `before` into `after`, under conditions where it has some."""
+    """Return the possibly conditional assignments that turn `before` into `after`."""
     if not isinstance(after, Conditional):
         return _keyed_updates(before, after, place, naming)
     if _same(before, after.otherwise):
@@ -36,10 +36,10 @@ def _lines(before: Expr, after: Expr, place: str, naming: NameContext) -> list[D
     first = _lines(before, after.otherwise, place, naming)
     if first is None or isinstance(after.otherwise, Conditional):
         return None
-    made = FieldRead(place, old=False, type=after.type)
-    then = _assignment_line(after.then, after.otherwise, made)
-    last = _lines(made, replace(after, then=then, otherwise=made), place, naming)
-    # Of several lines, those below would read what those above have made.
+    updated = FieldRead(place, old=False, type=after.type)
+    then = _assignment_line(after.then, after.otherwise, updated)
+    last = _lines(updated, replace(after, then=then, otherwise=updated), place, naming)
+    # With several lines, later ones would read what earlier ones have written.
     return None if last is None or len(last) > 1 else [*first, *last]
 
 
@@ -64,17 +64,17 @@ def _assignment_line(expr: Expr, old: Expr, new: Expr) -> Expr:
 
 
 def _keyed_updates(before: Expr, after: Expr, place: Doc, naming: NameContext) -> list[Doc] | None:
-    """Give the lines that turn `before` into `after`; `None` unless they differ under keys only."""
+    """Return the assignments from `before` to `after`, or `None` unless all are keyed."""
     match after:
         case Store(operand, key, value):
             first = _earlier(before, operand, place, naming)
             if first is None:
                 return None
-            below = (place, "[", expr_doc(key, naming), "]")
+            subscripted = (place, "[", expr_doc(key, naming), "]")
             inner = None
             if _same(before, operand):
-                inner = _nested_updates(before, key, value, below, naming)
-            return [*first, *(inner or [(below, " = ", expr_doc(value, naming))])]
+                inner = _nested_updates(before, key, value, subscripted, naming)
+            return [*first, *(inner or [(subscripted, " = ", expr_doc(value, naming))])]
         case Removed(operand, key) if isinstance(operand.type, MapType):
             first = _earlier(before, operand, place, naming)
             if first is None:
@@ -108,14 +108,14 @@ def _innermost(value: Expr) -> Expr:
 
 
 def _reads(inner: Lookup | Index, before: Expr, key: Expr) -> bool:
-    operand, under = (
+    operand, subscript = (
         (inner.operand, inner.key) if isinstance(inner, Lookup) else (inner.operand, inner.index)
     )
-    return _same(before, operand) and under == key
+    return _same(before, operand) and subscript == key
 
 
 def _same(left: Expr, right: Expr) -> bool:
-    """Tell whether both are the same place; the type of the left one may not be known."""
+    """Return whether both denote the same place, ignoring the types of field reads."""
     if isinstance(left, FieldRead) and isinstance(right, FieldRead):
         return left.name == right.name and left.old == right.old
     return left == right

@@ -18,12 +18,12 @@ from modelcheck.ir.types import (
 
 
 def union_members(type_: Type) -> tuple[Type, ...]:
-    """Give the options of a union, or the type itself as the only one."""
+    """Return the members of a union; any other type is its own sole member."""
     return type_.options if isinstance(type_, UnionType) else (type_,)
 
 
 def try_element_type(type_: Type) -> Type | None:
-    """Give the type of the elements that iterating gives; `None` if it cannot be iterated."""
+    """Return the type that iteration yields, or `None` if the type is not iterable."""
     match type_:
         case IterableType(element) | ListType(element) | SetType(element) | BagType(element):
             return element
@@ -34,12 +34,12 @@ def try_element_type(type_: Type) -> Type | None:
 
 
 def element_type(type_: Type) -> Type:
-    """Give the type of the elements that iterating gives; `NEVER` if it cannot be iterated."""
+    """Return the type that iteration yields, or `NEVER` if the type is not iterable."""
     return try_element_type(type_) or NEVER
 
 
 def item_types(type_: Type) -> tuple[Type, ...] | None:
-    """Give the types that unpacking a tuple or record gives; `None` if it cannot be unpacked."""
+    """Return the item types of a tuple or record, or `None` if it cannot be unpacked."""
     match type_:
         case TupleType(items):
             return items
@@ -50,15 +50,15 @@ def item_types(type_: Type) -> tuple[Type, ...] | None:
 
 
 def target_types(targets: tuple[str, ...], element: Type, *, unpack: bool) -> dict[str, Type]:
-    """Give the types of the variables that a round binds to an element, or to its parts."""
-    parts = item_types(element) if unpack else None
-    if parts is not None:
-        return dict(zip(targets, parts, strict=True))
+    """Return the types of loop targets that are bound to, or unpacked from, `element`."""
+    items = item_types(element) if unpack else None
+    if items is not None:
+        return dict(zip(targets, items, strict=True))
     return dict.fromkeys(targets, NEVER if unpack else element)
 
 
 def is_partial_type(type_: Type) -> bool:
-    """Tell whether nothing has said yet what the elements of an empty display are."""
+    """Return whether the element type of an empty collection literal is still unknown."""
     match type_:
         case NeverType():
             return True

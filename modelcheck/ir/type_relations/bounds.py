@@ -24,7 +24,7 @@ from modelcheck.ir.values import is_tuple
 
 
 def erase_bounds(type_: Type) -> Type:
-    """Give the type of a local that holds values of `type_`: bounds are those of fields."""
+    """Return `type_` without bounds, as for a local: only state fields are bounded."""
     match type_:
         case IntType():
             return INT
@@ -38,14 +38,14 @@ def erase_bounds(type_: Type) -> Type:
             return replace(type_, key=erase_bounds(key), value=erase_bounds(value))
         case UnionType(options=options):
             return UnionType(tuple(erase_bounds(option) for option in options))
-        case RecordType(name, fields) if is_tuple(name):  # a named one has the bounds of its class
+        case RecordType(name, fields) if is_tuple(name):  # named records keep their bounds
             return tuple_type(tuple(erase_bounds(each) for _, each in fields))
         case _:
             return type_
 
 
 def widen(before: Type, after: Type) -> Type:
-    """Give `after` without the bounds that differ from those of `before`."""
+    """Return `after` without the bounds that differ from those of `before`."""
     if before == after:
         return after
     match before, after:
@@ -55,30 +55,30 @@ def widen(before: Type, after: Type) -> Type:
         case SetType(), SetType():
             return SetType(widen(before.element, after.element), frozen=after.frozen)
         case ListType(), ListType():
-            kept = after.max_length if before.max_length == after.max_length else None
-            return ListType(widen(before.element, after.element), kept)
+            max_length = after.max_length if before.max_length == after.max_length else None
+            return ListType(widen(before.element, after.element), max_length)
         case MapType(), MapType():
             key = widen(before.key, after.key)
             return MapType(key, widen(before.value, after.value), frozen=after.frozen)
         case BagType(), BagType():
-            most = after.max_count if before.max_count == after.max_count else None
-            return BagType(widen(before.element, after.element), most)
+            max_count = after.max_count if before.max_count == after.max_count else None
+            return BagType(widen(before.element, after.element), max_count)
         case _:
             return after
 
 
-def narrowed(held: Type, type_: Type) -> Type:
-    """Give the part of a type whose values are of `type_`, which has no bounds of its own."""
-    kept = [
-        option
-        for option in union_members(held)
-        if any(same_erased_type(option, wanted) for wanted in union_members(type_))
+def narrowed(declared: Type, target: Type) -> Type:
+    """Return the members of `declared` that match the unbounded type `target`."""
+    matching = [
+        member
+        for member in union_members(declared)
+        if any(same_erased_type(member, wanted) for wanted in union_members(target))
     ]
-    return kept[0] if len(kept) == 1 else UnionType(tuple(kept)) if kept else type_
+    return matching[0] if len(matching) == 1 else UnionType(tuple(matching)) if matching else target
 
 
 def same_erased_type(left: Type, right: Type) -> bool:
-    """Tell whether two options of unions differ in bounds only."""
+    """Return whether two union members differ at most in their bounds."""
     if isinstance(left, RecordType) and isinstance(right, RecordType):
         return left.name == right.name
     return left == right or (
@@ -88,16 +88,16 @@ def same_erased_type(left: Type, right: Type) -> bool:
 
 
 def max_size(type_: Type) -> int | None:
-    """Give how many elements a value of the type can have; `None` for any number."""
+    """Return the maximum number of elements in a value of the type; `None` if unbounded."""
     match type_:
-        case ListType(max_length=longest):
-            return longest
+        case ListType(max_length=max_length):
+            return max_length
         case SetType(element=element) | MapType(key=element):
             count = cardinality(element) if not isinstance(element, NeverType) else 0
             return None if count >= SATURATION_LIMIT else count
         case BagType(element=element, max_count=count):
-            held = max_size(SetType(element))
-            return None if held is None or count is None else held * count
+            distinct = max_size(SetType(element))
+            return None if distinct is None or count is None else distinct * count
         case IterableType(element=element):
             return None
         case _:
@@ -105,10 +105,10 @@ def max_size(type_: Type) -> int | None:
 
 
 def max_bound(left: int | None, right: int | None) -> int | None:
-    """Give the larger of two bounds; `None` is no bound."""
+    """Return the larger of two bounds; `None` means unbounded."""
     return None if left is None or right is None else max(left, right)
 
 
 def add_bounds(left: int | None, right: int | None) -> int | None:
-    """Give the sum of two bounds; `None` is no bound."""
+    """Return the sum of two bounds; `None` means unbounded."""
     return None if left is None or right is None else left + right

@@ -22,45 +22,49 @@ from modelcheck.ir.types import (
 
 
 def is_assignable(source: Type, target: Type) -> bool:
-    """Tell whether a value of `source` may stand where `target` is expected.
+    """Return whether a value of type `source` may be used where `target` is expected.
 
-    Bounds do not count: a value that leaves them is an error of the run that leads there.
+    Bounds are ignored: an out-of-bounds value is an evaluation error at run time.
     """
-    # NOTE(pairs-in-lists): of a tuple, pyright works out which pairs of kinds are left after each
-    # `case`, which can take seconds; of a list it does not.
+    # NOTE(pairs-in-lists): when matching a tuple, pyright narrows the remaining pairs of classes
+    # after each `case`, which can take seconds; with a list it does not.
     match [source, target]:
         case NeverType(), _:
             return True
         case UnionType(options), _:
-            return all(is_assignable(option, target) for option in options)
+            return all(is_assignable(member, target) for member in options)
         case _, UnionType(options):
-            return any(is_assignable(source, option) for option in options)
+            return any(is_assignable(source, member) for member in options)
         case IntType(), IntType():
             return True
-        case SetType() as mine, SetType() as theirs:
-            return mine.frozen == theirs.frozen and is_assignable(mine.element, theirs.element)
-        case MapType() as mine, MapType() as theirs:
-            return (
-                mine.frozen == theirs.frozen
-                and is_assignable(mine.key, theirs.key)
-                and is_assignable(mine.value, theirs.value)
+        case SetType() as source_arg, SetType() as target_arg:
+            return source_arg.frozen == target_arg.frozen and is_assignable(
+                source_arg.element, target_arg.element
             )
-        case ListType(element=mine), ListType(element=theirs):
-            return is_assignable(mine, theirs)
-        case BagType(element=mine), BagType(element=theirs):
-            return is_assignable(mine, theirs)
-        case IterableType(element=mine), IterableType(element=theirs):
-            return is_assignable(mine, theirs)
+        case MapType() as source_arg, MapType() as target_arg:
+            return (
+                source_arg.frozen == target_arg.frozen
+                and is_assignable(source_arg.key, target_arg.key)
+                and is_assignable(source_arg.value, target_arg.value)
+            )
+        case ListType(element=source_arg), ListType(element=target_arg):
+            return is_assignable(source_arg, target_arg)
+        case BagType(element=source_arg), BagType(element=target_arg):
+            return is_assignable(source_arg, target_arg)
+        case IterableType(element=source_arg), IterableType(element=target_arg):
+            return is_assignable(source_arg, target_arg)
         case TupleType(items), TupleType(others):
             return len(items) == len(others) and all(map(is_assignable, items, others))
-        case RecordType(name, mine), RecordType(other, theirs) if name == other:
-            return all(is_assignable(a, b) for (_, a), (_, b) in zip(mine, theirs, strict=True))
+        case RecordType(name, source_arg), RecordType(other, target_arg) if name == other:
+            return all(
+                is_assignable(a, b) for (_, a), (_, b) in zip(source_arg, target_arg, strict=True)
+            )
         case _:
             return source == target
 
 
 def is_comparable(left: Type, right: Type) -> bool:
-    """Tell whether `left == right` could be true for some values."""
+    """Return whether `left == right` can be true for some values."""
     if isinstance(left, UnionType) or isinstance(right, UnionType):
         pairs = ((a, b) for a in union_members(left) for b in union_members(right))
         return any(is_comparable(a, b) for a, b in pairs)
@@ -76,30 +80,30 @@ def is_comparable(left: Type, right: Type) -> bool:
     return is_assignable(left, right) or is_assignable(right, left) or NEVER in {left, right}
 
 
-def is_consistent(one: Type, other: Type) -> bool:
-    """Tell whether some value could be of both types; bounds are left out."""
-    match [one, other]:
+def is_consistent(left: Type, right: Type) -> bool:
+    """Return whether some value could have both types, ignoring bounds."""
+    match [left, right]:
         case (NeverType(), _) | (_, NeverType()):
             return True
         case UnionType(options), _:
-            return any(is_consistent(option, other) for option in options)
+            return any(is_consistent(member, right) for member in options)
         case _, UnionType(options):
-            return any(is_consistent(one, option) for option in options)
-        case (EnumType(mine), EnumType(theirs)) | (SortType(mine), SortType(theirs)):
-            return mine == theirs
-        case RecordType(name, fields), RecordType(name_too, others):
+            return any(is_consistent(left, member) for member in options)
+        case (EnumType(left_arg), EnumType(right_arg)) | (SortType(left_arg), SortType(right_arg)):
+            return left_arg == right_arg
+        case RecordType(name, fields), RecordType(other_name, others):
             pairs = zip(fields, others, strict=False)
-            return name == name_too and all(is_consistent(a, b) for (_, a), (_, b) in pairs)
+            return name == other_name and all(is_consistent(a, b) for (_, a), (_, b) in pairs)
         case (
-            (SetType(mine), SetType(theirs))
-            | (ListType(mine), ListType(theirs))
-            | (BagType(mine), BagType(theirs))
-            | (IterableType(mine), IterableType(theirs))
+            (SetType(left_arg), SetType(right_arg))
+            | (ListType(left_arg), ListType(right_arg))
+            | (BagType(left_arg), BagType(right_arg))
+            | (IterableType(left_arg), IterableType(right_arg))
         ):
-            return is_consistent(mine, theirs)
-        case MapType(my_key, mine), MapType(their_key, theirs):
-            return is_consistent(my_key, their_key) and is_consistent(mine, theirs)
-        case TupleType(mine), TupleType(theirs):
-            return len(mine) == len(theirs) and all(map(is_consistent, mine, theirs))
+            return is_consistent(left_arg, right_arg)
+        case MapType(left_key, left_arg), MapType(right_key, right_arg):
+            return is_consistent(left_key, right_key) and is_consistent(left_arg, right_arg)
+        case TupleType(left_arg), TupleType(right_arg):
+            return len(left_arg) == len(right_arg) and all(map(is_consistent, left_arg, right_arg))
         case _:
-            return type(one) is type(other)
+            return type(left) is type(right)

@@ -1,7 +1,7 @@
 """Joins (least upper bounds) of types, with three treatments of integer bounds.
 
                      0..3 and 2..5   list[0..3] and list[2..5]
-`interval_join`               0..5            list[0..5]
+`interval_join`      0..5            list[0..5]
 `assignable_join`    0..5            list[2..5]
 `unbounded_join`     int             list[int]
 """
@@ -31,7 +31,7 @@ from modelcheck.ir.types import (
 
 
 def interval_join(left: Type, right: Type) -> Type:
-    """Give the narrowest type that has the values of both, bounds included."""
+    """Return the least type that contains both, with the hull of their bounds."""
     match left, right:
         case (NeverType(), other) | (other, NeverType()):
             return other
@@ -51,8 +51,8 @@ def interval_join(left: Type, right: Type) -> Type:
                 frozen=left.frozen,
             )
         case BagType(), BagType():
-            most = max_bound(left.max_count, right.max_count)
-            return BagType(interval_join(left.element, right.element), most)
+            max_count = max_bound(left.max_count, right.max_count)
+            return BagType(interval_join(left.element, right.element), max_count)
         case RecordType(), RecordType() if left.name == right.name:
             pairs = zip(left.fields, right.fields, strict=True)
             return replace(
@@ -61,28 +61,28 @@ def interval_join(left: Type, right: Type) -> Type:
         case TupleType(), TupleType():
             return TupleType(tuple(map(interval_join, left.items, right.items)))
         case IterableType(), IterableType():
-            both = left.ordered and right.ordered
-            return IterableType(interval_join(left.element, right.element), ordered=both)
+            is_ordered = left.ordered and right.ordered
+            return IterableType(interval_join(left.element, right.element), ordered=is_ordered)
         case _:
             return left if left == right else _union(left, right)
 
 
 def _union(left: Type, right: Type) -> Type:
-    options: list[Type] = []
-    for option in (*union_members(left), *union_members(right)):
-        for index, other in enumerate(options):
-            if same_erased_type(option, other):
-                options[index] = interval_join(option, other)
+    members: list[Type] = []
+    for member in (*union_members(left), *union_members(right)):
+        for index, other in enumerate(members):
+            if same_erased_type(member, other):
+                members[index] = interval_join(member, other)
                 break
         else:
-            options.append(option)
-    return options[0] if len(options) == 1 else UnionType(tuple(options))
+            members.append(member)
+    return members[0] if len(members) == 1 else UnionType(tuple(members))
 
 
 def assignable_join(left: Type, right: Type) -> Type:
-    """Give a type that both are assignable to, one of the two if possible.
+    """Return a type that both are assignable to, preferably one of the two.
 
-    Bounds count for integers themselves, not for those in containers.
+    Bounds are joined for top-level integers but not inside containers.
     """
     if isinstance(left, IntType) and isinstance(right, IntType):
         return interval_join(left, right)
@@ -93,31 +93,31 @@ def assignable_join(left: Type, right: Type) -> Type:
     return UnionType(tuple(dict.fromkeys((*union_members(left), *union_members(right)))))
 
 
-def unbounded_join(one: Type, other: Type) -> Type:
-    """Give a type that has the values of both; bounds that differ are left out."""
-    if one == other:
-        return one
-    match one, other:
+def unbounded_join(first: Type, second: Type) -> Type:
+    """Return a type that contains both, dropping bounds that differ."""
+    if first == second:
+        return first
+    match first, second:
         case NeverType(), _:
-            return other
+            return second
         case _, NeverType():
-            return one
+            return first
         case IntType(), IntType():
             return INT
         case SetType(left), SetType(right):
-            return SetType(unbounded_join(left, right), one.frozen)
+            return SetType(unbounded_join(left, right), first.frozen)
         case ListType(left), ListType(right):
             return ListType(unbounded_join(left, right))
         case BagType(left), BagType(right):
             return BagType(unbounded_join(left, right))
         case MapType(), MapType():
-            key = unbounded_join(one.key, other.key)
-            return MapType(key, unbounded_join(one.value, other.value), one.frozen)
+            key = unbounded_join(first.key, second.key)
+            return MapType(key, unbounded_join(first.value, second.value), first.frozen)
         case _:
-            options = tuple(dict.fromkeys((*union_members(one), *union_members(other))))
+            options = tuple(dict.fromkeys((*union_members(first), *union_members(second))))
             return options[0] if len(options) == 1 else UnionType(options)
 
 
 def make_optional(type_: Type | None) -> Type:
-    """Give `type_ | None`."""
+    """Return `type_ | None`."""
     return NONE if type_ is None else unbounded_join(type_, NONE)

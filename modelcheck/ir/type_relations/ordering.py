@@ -22,7 +22,7 @@ from modelcheck.ir.types import (
 
 
 def supports_less_than(type_: Type) -> bool:
-    """Tell whether `<` means something between values of the type, if only inclusion."""
+    """Return whether `<` is defined on the type, if only as a partial order on sets."""
     match type_:
         case IntType() | BoolType() | SetType() | NeverType():
             return True
@@ -41,9 +41,9 @@ def supports_less_than(type_: Type) -> bool:
 
 
 def unorderable_component(type_: Type) -> Type | None:
-    """Give the part that keeps a spec from putting values of the type in a row; `None` if none.
+    """Return the component that prevents a total order on the type, or `None`.
 
-    Stricter than `supports_less_than`: sets and unions are in no row.
+    Stricter than `supports_less_than`: sets and unions are not totally ordered.
     """
     match type_:
         case IntType() | BoolType() | NeverType():
@@ -53,8 +53,8 @@ def unorderable_component(type_: Type) -> Type | None:
         case RecordType(ordered=False):
             return type_
         case RecordType(fields=fields):
-            parts = (unorderable_component(part) for _, part in fields)
-            return next((part for part in parts if part is not None), None)
+            components = (unorderable_component(component) for _, component in fields)
+            return next((component for component in components if component is not None), None)
         case ListType(element):
             return unorderable_component(element)
         case _:
@@ -62,9 +62,9 @@ def unorderable_component(type_: Type) -> Type | None:
 
 
 def has_iteration_order(type_: Type) -> bool:
-    """Tell whether the elements of such a value come in an order that means something.
+    """Return whether values of the type have a defined iteration order.
 
-    Where the value comes from is not looked at: `modelcheck.ir.iteration_order` does that.
+    This looks only at the type; `modelcheck.ir.iteration_order` also looks at the expression.
     """
     match type_:
         case ListType():

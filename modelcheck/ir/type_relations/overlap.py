@@ -1,8 +1,8 @@
 """Decide whether two types overlap under CPython equality.
 
-NOTE(records-are-tuples): `NamedTuple`s compare as tuples, whatever their names.  In a set of
-`Request | Reply` two records of different classes could be taken for each other; so a union
-may only have types that no value can be in two of.
+NOTE(records-are-tuples): `NamedTuple`s compare as tuples, regardless of their class.  In a set of
+`Request | Reply`, records of different classes could be equal, so the members of a union must be
+disjoint.
 """
 
 from __future__ import annotations
@@ -25,22 +25,25 @@ from modelcheck.ir.types import (
 
 
 def may_compare_equal(left: Type, right: Type) -> bool:
-    """Tell whether some value of `left` equals some value of `right` in CPython."""
+    """Return whether some value of `left` equals some value of `right` in CPython."""
     match [left, right]:
         case (UnionType(options), other) | (other, UnionType(options)):
             return any(may_compare_equal(option, other) for option in options)
-        case RecordType() as one, RecordType() as other if one.by_class or other.by_class:
-            return one.name == other.name
-        case RecordType(fields=mine), RecordType(fields=theirs):
-            return len(mine) == len(theirs) and all(
-                may_compare_equal(a, b) for (_, a), (_, b) in zip(mine, theirs, strict=True)
+        case RecordType() as left_record, RecordType() as other if (
+            left_record.by_class or other.by_class
+        ):
+            return left_record.name == other.name
+        case RecordType(fields=left_fields), RecordType(fields=right_fields):
+            return len(left_fields) == len(right_fields) and all(
+                may_compare_equal(a, b)
+                for (_, a), (_, b) in zip(left_fields, right_fields, strict=True)
             )
         case (IntType() as number, BoolType()) | (BoolType(), IntType() as number):
             return _has(number, 0) or _has(number, 1)
         case IntType(low, high), IntType(other_low, other_high):
             return not (_below(high, other_low) or _below(other_high, low))
         case (SetType(), SetType()) | (MapType(), MapType()) | (ListType(), ListType()):
-            return True  # the empty one, if nothing else
+            return True  # the empty collections are equal
         case _:
             return left == right
 
@@ -54,9 +57,9 @@ def _below(high: int | None, low: int | None) -> bool:
 
 
 def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
-    """Give two types of a union in `type_` that values do not tell apart; `None` if there are none.
+    """Return two overlapping members of a union within `type_`, or `None`.
 
-    Two types of integers are no such pair: what is in both is the same value.
+    Two integer types do not count: a value in both is the same value.
     """
     match type_:
         case UnionType(options):
@@ -76,21 +79,21 @@ def _is_confused(left: Type, right: Type) -> bool:
 
 
 def is_overlapping(left: Type, right: Type) -> bool:
-    """Tell whether a union must not have both: some values are equal, or of both classes."""
+    """Return whether the types share equal values or instances, and so cannot form a union."""
     match [left, right]:
         case (IntType(), BoolType()) | (BoolType(), IntType()):
-            return True  # `isinstance(True, int)`, whatever the bounds
+            return True  # `isinstance(True, int)`, regardless of bounds
         case _:
             return may_compare_equal(left, right)
 
 
 def overlapping_operands(left: Type, right: Type) -> tuple[Type, Type] | None:
-    """Give two types, one of each side, whose values CPython takes for each other; else `None`.
+    """Return two distinct types, one from each side, whose values can be equal, or `None`.
 
-    Values that are compared need no type in common to be equal: `S(1) == T(1)`, and `1 == True`.
+    In CPython, values of unrelated types can be equal: `S(1) == T(1)` and `1 == True`.
     """
     pairs = product(union_members(left), union_members(right))
-    return next((found for pair in pairs if (found := _confused_pair(*pair)) is not None), None)
+    return next((overlap for pair in pairs if (overlap := _confused_pair(*pair)) is not None), None)
 
 
 def _confused_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
@@ -99,18 +102,18 @@ def _confused_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
             return (left, right) if may_compare_equal(left, right) else None
         case RecordType(name=name), RecordType(name=other) if name != other:
             return (left, right) if may_compare_equal(left, right) else None
-        case RecordType(fields=mine), RecordType(fields=theirs):
-            inner = ((a, b) for (_, a), (_, b) in zip(mine, theirs, strict=False))
+        case RecordType(fields=left_arg), RecordType(fields=right_arg):
+            inner = ((a, b) for (_, a), (_, b) in zip(left_arg, right_arg, strict=False))
         case (
-            (SetType(mine), SetType(theirs))
-            | (ListType(mine), ListType(theirs))
-            | (BagType(mine), BagType(theirs))
+            (SetType(left_arg), SetType(right_arg))
+            | (ListType(left_arg), ListType(right_arg))
+            | (BagType(left_arg), BagType(right_arg))
         ):
-            inner = iter([(mine, theirs)])
-        case MapType(my_key, mine), MapType(their_key, theirs):
-            inner = iter([(my_key, their_key), (mine, theirs)])
+            inner = iter([(left_arg, right_arg)])
+        case MapType(left_key, left_arg), MapType(right_key, right_arg):
+            inner = iter([(left_key, right_key), (left_arg, right_arg)])
         case _:
             return None
     return next(
-        (found for pair in inner if (found := overlapping_operands(*pair)) is not None), None
+        (overlap for pair in inner if (overlap := overlapping_operands(*pair)) is not None), None
     )

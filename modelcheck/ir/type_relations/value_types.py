@@ -10,32 +10,32 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 
 
 def type_of_value(value: Value, declared: Type) -> Type:
-    """Give the narrowest type that has a value; `declared` tells what its empty parts hold."""
+    """Return the narrowest type of `value`; `declared` supplies what the value leaves open."""
     match value:
         case bool():
             return BOOL
         case int():
             return IntType(value, value)
         case tuple() if isinstance(declared, ListType):
-            found: Type = NEVER
+            element_type: Type = NEVER
             for item in value:
-                found = interval_join(found, type_of_value(item, declared.element))
-            return ListType(found, len(value))
+                element_type = interval_join(element_type, type_of_value(item, declared.element))
+            return ListType(element_type, len(value))
         case frozenset() if isinstance(declared, SetType):
-            found = NEVER
+            element_type = NEVER
             for member in value:
-                found = interval_join(found, type_of_value(member, declared.element))
-            return SetType(found, frozen=declared.frozen)
+                element_type = interval_join(element_type, type_of_value(member, declared.element))
+            return SetType(element_type, frozen=declared.frozen)
         case MapValue(items=items) if isinstance(declared, MapType):
-            key: Type = NEVER
-            inner: Type = NEVER
-            for name, under in items:
-                key = interval_join(key, type_of_value(name, declared.key))
-                inner = interval_join(inner, type_of_value(under, declared.value))
-            return MapType(key, inner, frozen=declared.frozen)
+            key_type: Type = NEVER
+            value_type: Type = NEVER
+            for item_key, item_value in items:
+                key_type = interval_join(key_type, type_of_value(item_key, declared.key))
+                value_type = interval_join(value_type, type_of_value(item_value, declared.value))
+            return MapType(key_type, value_type, frozen=declared.frozen)
         case Record(values=values) if isinstance(declared, RecordType):
-            parts = zip(declared.fields, values, strict=True)
-            narrowed = tuple((each, type_of_value(v, t)) for (each, t), v in parts)
+            pairs = zip(declared.fields, values, strict=True)
+            narrowed = tuple((each, type_of_value(v, t)) for (each, t), v in pairs)
             return replace(declared, fields=narrowed)
         case Atom() | BagValue() | None | tuple() | frozenset() | MapValue() | Record():
             return declared
