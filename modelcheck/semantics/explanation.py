@@ -1,9 +1,9 @@
 """Explain a claim's truth value as a tree of responsible subexpressions and witnesses.
 
-`all(x in s and f(x) for x in P)` is false because for `x = P2` the helper `f` is false, and
-that because of the comparison inside it.  Only what is responsible is named: of an `and`
-the conjunct that is false, of an `or` all of them.  What is true is explained in the same
-way, since `not` needs it.  Expressions carry their spans; showing them is the report's part.
+For example, `all(x in s and f(x) for x in P)` is false because the helper `f` is false for `x =
+P2`, which in turn is due to a comparison inside it.  Only responsible parts appear: the false
+conjunct of an `and`, all disjuncts of an `or`.  Truth is explained dually, as `not` requires.
+Formatting is left to the report.
 """
 
 from __future__ import annotations
@@ -45,15 +45,15 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, State
 
 FEW = 3
-"""How many elements `Elements` shows."""
+"""The maximum number of examples in `Elements.shown`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fact:
-    """`expr` is `held`, as one sees from `values`.
+    """A leaf: `expr` has the value `truth`, as `values` show.
 
-    They are both sides of a comparison, the element and the container of `in`, or the value
-    of `expr` itself; none where `expr` is written out.
+    `values` are the operands of a comparison or of `in`, or else the value of `expr` itself; they
+    are empty for a literal.
     """
 
     expr: Expr
@@ -63,7 +63,7 @@ class Fact:
 
 @dataclass(frozen=True, slots=True)
 class AllOperands:
-    """An `or` is false, or an `and` true, because all of `parts` are."""
+    """An `or` is false, or an `and` is true, because all its operands are."""
 
     expr: Expr
     held: bool
@@ -72,7 +72,7 @@ class AllOperands:
 
 @dataclass(frozen=True, slots=True)
 class Witness:
-    """`expr` is `held` because of one element: `body` is so where `names` have these values."""
+    """One element decides `expr`: `body` explains the result under the binding `names`."""
 
     expr: Expr
     held: bool
@@ -82,7 +82,7 @@ class Witness:
 
 @dataclass(frozen=True, slots=True)
 class Element:
-    """What `why` is about where `names` have these values."""
+    """The explanation for one binding of a quantifier's variables."""
 
     names: Binding
     why: Explanation
@@ -90,10 +90,10 @@ class Element:
 
 @dataclass(frozen=True, slots=True)
 class Elements:
-    """An `any` is false, or an `all` true, because every element says so.
+    """An `any` is false, or an `all` is true, because every element agrees.
 
-    `shown` are the first few; `more` further ones say the same.  Where the conditions let no
-    element through, the elements they hold back are shown, with the condition that is false.
+    `shown` are the first few and `more` counts the rest.  If the filters reject every element, the
+    rejected ones are shown with the filter that is false.
     """
 
     expr: Expr
@@ -104,9 +104,9 @@ class Elements:
 
 @dataclass(frozen=True, slots=True)
 class Branch:
-    """`tests` led to `expr`, which is `held` because of `taken`, if it is not written out.
+    """`tests` selected the result `expr`, which `taken` explains unless it is a literal.
 
-    Of a conditional expression, or of a body with `if` statements that return.
+    Used for conditional expressions and for `if` statements that return.
     """
 
     expr: Expr
@@ -117,7 +117,7 @@ class Branch:
 
 @dataclass(frozen=True, slots=True)
 class CallExplanation:
-    """The helper that `expr` calls gives `held` for these arguments because of `body`."""
+    """The helper call `expr` returns `truth` for `arguments`, as `body` explains."""
 
     expr: Call
     held: bool
@@ -129,10 +129,10 @@ Explanation: TypeAlias = Fact | AllOperands | Witness | Elements | Branch | Call
 
 
 def explain_expr(expr: Expr, env: Env) -> Explanation:
-    """Say why the boolean `expr` is true, or false, in `env`.
+    """Explain why the Boolean `expr` is true or false in `env`.
 
-    Of a negation it is the operand that is explained: what it says may be about the opposite.
-    Requires: `expr` has a value in `env`, and there is no choice in it that decides.
+    For a negation the operand is explained, so the result may have the opposite truth value.
+    Requires: `expr` evaluates without error and does not depend on a choice.
     """
     match expr:
         case Not(operand) | Narrow(operand):
@@ -141,9 +141,9 @@ def explain_expr(expr: Expr, env: Env) -> Explanation:
             return _connected(expr, operands, env)
         case Conditional(test, then, otherwise):
             taken = then if evaluate_bool(test, env) else otherwise
-            held = evaluate_bool(taken, env)
+            truth = evaluate_bool(taken, env)
             reason = None if isinstance(taken, Literal) else explain_expr(taken, env)
-            return Branch(taken, held, (explain_expr(test, env),), reason)
+            return Branch(taken, truth, (explain_expr(test, env),), reason)
         case Quantified():
             return _quantified(expr, env)
         case Call():
@@ -157,49 +157,54 @@ def explain_expr(expr: Expr, env: Env) -> Explanation:
 def _fact(expr: Expr, env: Env) -> Fact:
     match expr:
         case Literal():
-            named: tuple[Expr, ...] = ()
+            operands: tuple[Expr, ...] = ()
         case Compare(_, left, right):
-            named = (left, right)
+            operands = (left, right)
         case Membership(element, container):
-            named = (element, container)
+            operands = (element, container)
         case IsInstance(operand):
-            named = (operand,)
+            operands = (operand,)
         case _:
-            named = (expr,)
+            operands = (expr,)
     return Fact(
-        expr, evaluate_bool(expr, env), tuple((each, evaluate(each, env)) for each in named)
+        expr, evaluate_bool(expr, env), tuple((each, evaluate(each, env)) for each in operands)
     )
 
 
 def _connected(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Explanation:
-    decides = isinstance(expr, Or)
+    deciding_value = isinstance(expr, Or)
     for operand in operands:
-        if evaluate_bool(operand, env) is decides:
+        if evaluate_bool(operand, env) is deciding_value:
             return explain_expr(operand, env)
-    return AllOperands(expr, not decides, tuple(explain_expr(operand, env) for operand in operands))
+    return AllOperands(
+        expr, not deciding_value, tuple(explain_expr(operand, env) for operand in operands)
+    )
 
 
 def _quantified(expr: Quantified, env: Env) -> Explanation:
-    decides = expr.quantifier is Quantifier.ANY
+    deciding_value = expr.quantifier is Quantifier.ANY
     names = tuple(name for each in expr.generators for name in each.targets)
-    through: list[Env] = []
+    accepted: list[Env] = []
     rejected: list[tuple[Env, Expr]] = []
     for inner, condition in _tries(expr.generators, env):
         if condition is not None:
             rejected.append((inner, condition))
-        elif evaluate_bool(expr.body, inner) is decides:
-            return Witness(expr, decides, _values(names, inner), explain_expr(expr.body, inner))
+        elif evaluate_bool(expr.body, inner) is deciding_value:
+            return Witness(
+                expr, deciding_value, _values(names, inner), explain_expr(expr.body, inner)
+            )
         else:
-            through.append(inner)
-    every = [(inner, expr.body) for inner in through] or rejected
+            accepted.append(inner)
+    examples = [(inner, expr.body) for inner in accepted] or rejected
     shown = tuple(
-        Element(_values(names, at), explain_expr(clause, at)) for at, clause in every[:FEW]
+        Element(_values(names, example_env), explain_expr(clause, example_env))
+        for example_env, clause in examples[:FEW]
     )
-    return Elements(expr, not decides, shown, len(every) - len(shown))
+    return Elements(expr, not deciding_value, shown, len(examples) - len(shown))
 
 
 def _tries(generators: tuple[Generator, ...], env: Env) -> Iterator[tuple[Env, Expr | None]]:
-    """Give every round of a comprehension, and the condition that ends it early, if one does."""
+    """Yield each iteration's environment, with the filter that rejects it, if any."""
     first, *others = generators
     for element in iterate(first.iterable, env):
         inner = env.bound(first.targets, element, unpack=first.unpack)
@@ -211,23 +216,23 @@ def _tries(generators: tuple[Generator, ...], env: Env) -> Iterator[tuple[Env, E
 
 
 def _values(names: tuple[str, ...], env: Env) -> Binding:
-    """Give the values of those names that have one."""
+    """Return the values of those `names` that are bound in `env`."""
     return tuple((name, env.locals[name]) for name in names if name in env.locals)
 
 
 def explain_claim(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None = None
 ) -> Explanation:
-    """Say why `claim` is true, or false, of `state`, after the step from `old` if over steps.
+    """Explain why `claim` is true or false in `state`; `old` is a step's pre-state.
 
-    Requires: the claim has a value there; raises as `claim_holds` does otherwise.
+    Raises: whatever `claim_holds` raises.
     """
     return _why_body(claim.function, claim_env(module, binding, state, old))
 
 
 @dataclass(frozen=True, slots=True)
 class Raising:
-    """`expr` raises where `names` have these values, since its operands have `values`."""
+    """The operation `expr` raises under the binding `names`, for the operands `values`."""
 
     expr: Expr
     names: Binding
@@ -237,9 +242,9 @@ class Raising:
 def explain_error(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None = None
 ) -> Raising | None:
-    """Say which operation of `claim` raises; takes what `explain_claim` does.
+    """Explain which operation of `claim` raises; the arguments are as for `explain_claim`.
 
-    `None` where nothing raises, or it is not an operation that does: a `fail`, say.
+    Returns `None` if nothing raises or the error is not an operation's, such as a `fail`.
     """
     try:
         claim_holds(module, claim, binding, state, old)
@@ -254,7 +259,7 @@ def _raising(expr: Expr, env: Env) -> Raising:
     for operand in filter(is_expr, children(expr)):
         try:
             values.append((operand, evaluate(operand, env)))
-        except EvaluationError:  # it stands inside of a comprehension
+        except EvaluationError:  # it uses a comprehension variable
             continue
     return Raising(expr, names, tuple(values))
 
@@ -267,7 +272,7 @@ def _inside(call: Call, env: Env) -> Explanation:
 
 
 def _why_body(function: Function, env: Env) -> Explanation:
-    """Say why the body of a claim or helper returns true, or false."""
+    """Explain the Boolean result of a claim's or helper's body."""
     _, tests, end = _walk(function.body, env)
     if not isinstance(end, _Return):
         message = f"{function.name} ends without a value"
@@ -280,22 +285,22 @@ def _why_body(function: Function, env: Env) -> Explanation:
 
 @dataclass(frozen=True, slots=True)
 class _Test:
-    """A test of an `if` that returns somewhere.
+    """The test of an `if` that contains a `return`.
 
-    `otherwise` is the branch that was not taken; `None` where the body returned in the other.
+    `otherwise` is the branch not taken, or `None` if the body returned in the taken one.
     """
 
     why: Explanation
     otherwise: tuple[Stmt, ...] | None
 
     def decides(self, *, held: bool) -> bool:
-        """Tell whether the body might not have returned `held` if the test were otherwise."""
+        """Return whether the other outcome of the test might have changed the result."""
         return self.otherwise is None or _may_return(self.otherwise, not held)
 
 
 @dataclass(frozen=True, slots=True)
 class _Return:
-    """The body returned `expr`; `taken` is `None` where that is written out."""
+    """The body returned `expr`; `taken` explains it, and is `None` for a literal."""
 
     expr: Expr
     held: bool
@@ -306,7 +311,7 @@ _Walked: TypeAlias = tuple[Env, tuple[_Test, ...], "Completion | _Return"]
 
 
 def _walk(body: tuple[Stmt, ...], env: Env) -> _Walked:
-    """Execute `body`, and give with its end the tests that led there."""
+    """Execute `body`; return the environment, the tests on the path and how it ended."""
     tests: tuple[_Test, ...] = ()
     for statement in body:
         env, more, end = _walk_statement(statement, env)
@@ -322,11 +327,11 @@ def _walk_statement(statement: Stmt, env: Env) -> _Walked:
             reason = None if isinstance(value, Literal) else explain_expr(value, env)
             return env, (), _Return(value, evaluate_bool(value, env), reason)
         case If(test, then, otherwise) if _may_return((statement,), None):
-            taken, left = (then, otherwise) if evaluate_bool(test, env) else (otherwise, then)
+            taken, untaken = (then, otherwise) if evaluate_bool(test, env) else (otherwise, then)
             reason = explain_expr(test, env)
             env, tests, end = _walk(taken, env)
-            here = _Test(reason, None if isinstance(end, _Return) else left)
-            return env, (here, *tests), end
+            branch_test = _Test(reason, None if isinstance(end, _Return) else untaken)
+            return env, (branch_test, *tests), end
         case For() if _may_return((statement,), None):
             return _walk_loop(statement, env)
         case _:
@@ -353,20 +358,20 @@ def _witness(reason: Explanation, names: Binding) -> Explanation:
     return Witness(reason.expr, reason.held, names, reason)
 
 
-def _may_return(body: tuple[Stmt, ...], wanted: bool | None) -> bool:  # a value
-    """Tell whether `body` has a `return` that may give `wanted`, or with `None` any at all."""
+def _may_return(body: tuple[Stmt, ...], wanted: bool | None) -> bool:  # a value, not a flag
+    """Return whether `body` may return `wanted`; `None` matches any return."""
     for statement in body:
         match statement:
             case Return(Literal(value)):
-                found = wanted is None or value is wanted
+                may_return = wanted is None or value is wanted
             case Return():
-                found = True
+                may_return = True
             case If(_, then, otherwise):
-                found = _may_return(then, wanted) or _may_return(otherwise, wanted)
+                may_return = _may_return(then, wanted) or _may_return(otherwise, wanted)
             case For(body=inner):
-                found = _may_return(inner, wanted)
+                may_return = _may_return(inner, wanted)
             case _:
-                found = False
-        if found:
+                may_return = False
+        if may_return:
             return True
     return False

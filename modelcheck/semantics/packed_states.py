@@ -6,17 +6,17 @@ from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 BitSlice: TypeAlias = int
-"""A bit for each state, the first state's lowest."""
+"""One bit per state; the first state is the least significant bit."""
 
 _TABLES: Final = tuple(bytes(b"01"[byte >> bit & 1] for byte in range(256)) for bit in range(8))
 
 
 @dataclass(frozen=True, slots=True)
 class BitField:
-    """Where a number stands in a packed state: `width` bits from bit `offset` on, less `low`.
+    """The location of an integer in a packed state: `width` bits at `offset`, biased by `low`.
 
-    It is there where each of the `options`, another cell, has one of these bits; elsewhere it is
-    `low`.  With `numbers`, bits of n stand for the number at n.
+    `options` are pairs of a tag field and its accepted values; unless all match, the integer reads
+    as `low`.  If `numbers` is given, the stored bits are an index into it.
     """
 
     offset: int
@@ -28,9 +28,9 @@ class BitField:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PackedStates:
-    """So many states, packed one behind the other; `is_complete` if no run reaches another.
+    """`size` packed states in one buffer; `is_complete` if these are all reachable states.
 
-    `cells` says what each stands for: the numbers of its fields in the order of `leaves`.
+    `cells` locates each integer leaf of the state, in the order of `leaves`.
     """
 
     size: int
@@ -41,10 +41,10 @@ class PackedStates:
 
     @property
     def all_ones(self) -> BitSlice:
-        """The column of what is true of every state."""
+        """The bit slice that is true for every state."""
         return (1 << self.size) - 1
 
     def column(self, bit: int) -> BitSlice:
-        """Give one bit of every state.  Cost: linear in the states, some nanoseconds each."""
-        some = self.packed[bit // 8 :: self.bytes_each]
-        return int(some.translate(_TABLES[bit % 8])[::-1] or b"0", 2)
+        """Return one bit of every state.  Cost: linear, a few nanoseconds per state."""
+        byte_column = self.packed[bit // 8 :: self.bytes_each]
+        return int(byte_column.translate(_TABLES[bit % 8])[::-1] or b"0", 2)

@@ -9,18 +9,18 @@ from typing import Final, TypeAlias
 from modelcheck.ir.values import Value
 
 State: TypeAlias = tuple["Value", ...]
-"""A value per field, in the order of the module's fields."""
+"""One value per field, in the module's field order."""
 
 Binding: TypeAlias = tuple[tuple[str, "Value"], ...]
-"""A value per parameter, in the order of the parameters."""
+"""A name and value per parameter, in parameter order."""
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A step and the state it leads to; the first of a trace is the initial state.
+    """A step and its post-state.  The first step of a trace is the initial state.
 
-    `action` is `None` for the first.  `state` is `None` where the step did not complete:
-    `error` then says why.  A state that leaves a bound is kept beside its `error`.
+    `action` is `None` for an initial state.  If the step did not complete, `state` is `None` and
+    `error` says why.  An out-of-bounds state is kept along with its `error`.
     """
 
     action: str | None
@@ -31,12 +31,12 @@ class Step:
 
 
 NO_INITIAL_STATE: Final = Step(None, (), (), None, "@init gives no initial state")
-"""What stands for the outcome of `@init` where a guard in it is false whatever is chosen."""
+"""The outcome of an `@init` whose guards are false for every choice."""
 
 
 @dataclass(frozen=True, slots=True)
 class Trace:
-    """A run: its initial state and the steps after it."""
+    """An initial state and the steps that follow it."""
 
     steps: tuple[Step, ...]
 
@@ -47,22 +47,22 @@ class Trace:
 
 
 def state_diff(
-    names: Iterable[str], one: State, other: State
+    names: Iterable[str], left: State, right: State
 ) -> tuple[tuple[str, Value, Value], ...]:
-    """Give the fields in which two states differ, with the value in each.
+    """Return `(name, left value, right value)` for each field in which two states differ.
 
-    Requires: `names` are the fields' names, and both states have a value for each.
+    Requires: both states have a value for each of `names`.
     """
-    rows = zip(names, one, other, strict=True)
+    rows = zip(names, left, right, strict=True)
     return tuple(row for row in rows if row[1] != row[2])
 
 
 @dataclass(frozen=True, slots=True)
 class ProjectedStep:
-    """A step that another class took, to be taken by this one; the first is an initial state.
+    """A step of another spec class, to be replayed in this one.
 
-    `fields` has those of the state after it that both classes have.  `is_error` says that the other
-    class raised.
+    `fields` is the post-state restricted to the fields that both classes have.  `is_error` means
+    that the other class raised.  The first step of a trace is an initial state.
     """
 
     action: str | None

@@ -1,1 +1,1 @@
-"""Source text: spans, findings and how they are shown, and the exceptions that carry them."""
+"""Source text, spans, diagnostics and their rendering, and the exceptions that carry them."""

@@ -11,38 +11,38 @@ if TYPE_CHECKING:
 
 _BOMS: Final = (
     (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF32_LE, "utf-32-le"),  # before UTF-16, whose mark it begins with
+    (codecs.BOM_UTF32_LE, "utf-32-le"),  # before UTF-16, whose BOM is a prefix of this
     (codecs.BOM_UTF32_BE, "utf-32-be"),
     (codecs.BOM_UTF16_LE, "utf-16-le"),
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 
 _MAX_FILE_BYTES: Final = 256 << 20
-"""How many bytes of a file are read: more than any manifest, report or certificate has."""
+"""The read limit; larger than any real manifest, report or certificate."""
 
 
 def read_text(path: Path) -> str:
-    r"""Give the text of the file at `path`, as `decode_text` does.
+    """Read a file and decode it with `decode_text`.
 
-    Raises: `OSError` when it cannot be read, `ValueError` when it is not text, or endless.
+    Raises: `OSError` if it cannot be read; `ValueError` if it is not text or is too large.
     """
     with path.open("rb") as file:
         data = file.read(_MAX_FILE_BYTES + 1)
-    if len(data) > _MAX_FILE_BYTES:  # as a device may be, that never ends
+    if len(data) > _MAX_FILE_BYTES:  # e.g. an endless device
         message = "it is larger than any such file is"
         raise ValueError(message)
     return decode_text(data)
 
 
 def decode_text(data: bytes) -> str:
-    r"""Give the text of a file in UTF-8, or in what its byte-order mark says.
+    r"""Decode `data` according to its byte-order mark, or else as UTF-8.
 
-    Ends of lines are `\n`, whatever system wrote them.
-    Raises: `ValueError` for other bytes; the text says what they are, and what to do.
+    Line endings are normalised to `\n`.
+    Raises: `ValueError` with a message for the user if `data` is not text.
     """
-    mark, encoding = _encoding_of(data)
+    bom, encoding = _encoding_of(data)
     try:
-        text = data.decode(encoding).removeprefix(mark.decode(encoding))
+        text = data.decode(encoding).removeprefix(bom.decode(encoding))
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         message = (
@@ -57,10 +57,10 @@ def decode_text(data: bytes) -> str:
 
 def encode_like(text: str, old: bytes) -> bytes:
     """Return `text` with the encoding, byte-order mark and commonest line ending of `old`."""
-    mark, encoding = _encoding_of(old)
+    bom, encoding = _encoding_of(old)
     endings = re.findall(r"\r\n|\r|\n", old.decode(encoding, "replace"))
     newline = max(("\n", "\r\n", "\r"), key=endings.count)
-    return mark + text.replace("\n", newline).encode(encoding)
+    return bom + text.replace("\n", newline).encode(encoding)
 
 
 def _encoding_of(data: bytes) -> tuple[bytes, str]:

@@ -9,14 +9,14 @@ from modelcheck.source.quoting import escape_controls, format_template
 from modelcheck.source.span import NO_SPAN, Span
 
 
-# NOTE(made-late): Python takes a good half of a millisecond to make a frozen dataclass, there are
-# two hundred kinds of findings, and most runs find nothing.
+# NOTE(made-late): creating a frozen dataclass takes over half a millisecond, there are about 200
+# diagnostic classes, and most invocations instantiate none.
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 class _LazyDataclass:
-    """A subclass becomes a frozen dataclass when its first instance is made."""
+    """A subclass becomes a frozen dataclass when it is first instantiated."""
 
     def __new__(cls, *_: object, **__: object) -> Self:
-        """Give an instance, whose `__init__` the class has by then."""
+        """Apply `dataclass` to the class, if necessary, before `__init__` runs."""
         if "__dataclass_fields__" not in vars(cls):
             dataclass(frozen=True)(cls)
         return super().__new__(cls)
@@ -24,26 +24,26 @@ class _LazyDataclass:
 
 @dataclass(frozen=True)
 class Diagnostic(_LazyDataclass):
-    """One finding.  Subclasses say what was found, once, as templates over their fields."""
+    """An error or warning.  Subclasses define their text as templates over their fields."""
 
     code: ClassVar[str]
     severity: ClassVar[str] = "error"
-    """`error` or `warning`; a warning changes no verdict and no exit code."""
+    """`error` or `warning`; a warning affects neither verdicts nor the exit code."""
     says: ClassVar[str]
-    """One sentence on what is wrong; `{name}` stands for the field `name`."""
+    """The message template, one sentence; `{name}` expands to the field `name`."""
     advises: ClassVar[str]
-    """One sentence on what to write instead; `{name!t}` is a field as a shell takes it."""
+    """The help template, one sentence; `{name!t}` expands to a shell-quoted field."""
 
     span: Span = field(default=NO_SPAN, kw_only=True)
 
     @property
     def message(self) -> str:
-        """What is wrong, in the user's words, on one line."""
+        """The formatted one-line message."""
         return escape_controls(self.says.format(**self._words()))
 
     @property
     def help(self) -> str:
-        """What to write instead, on one line."""
+        """The formatted one-line suggestion."""
         return escape_controls(format_template(self.advises, self._words()))
 
     def _words(self) -> dict[str, object]:
@@ -51,25 +51,25 @@ class Diagnostic(_LazyDataclass):
 
 
 class ModelcheckError(Exception):
-    """The common base of the three exceptions that carry findings."""
+    """The base class of exceptions that carry diagnostics."""
 
     def __init__(self, *diagnostics: Diagnostic) -> None:
-        """Carry `diagnostics`; at least one."""
+        """Wrap one or more diagnostics."""
         super().__init__(*diagnostics)
         self.diagnostics = diagnostics
 
     def __str__(self) -> str:
-        """Give the messages, one a line."""
+        """Return the messages, one per line."""
         return "\n".join(each.message for each in self.diagnostics)
 
 
 class SpecError(ModelcheckError):
-    """The spec is wrong: exit code 150."""
+    """The spec is invalid: exit code 150."""
 
 
 class ConfigError(ModelcheckError):
-    """A flag, a parameter or a file that the call names is wrong: exit code 2."""
+    """A flag, parameter or file on the command line is invalid: exit code 2."""
 
 
 class InternalError(Exception):
-    """The checker is wrong: exit code 255, with a traceback and how to report it."""
+    """A bug in the checker: exit code 255, with a traceback and reporting instructions."""

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 def text_at(source: SourceFile, span: Span) -> str:
-    """Give the text that stands at a place."""
+    """Return the source text of `span`."""
     first, *others = source.lines[span.line - 1 : span.end_line]
     if not others:
         return first[span.column - 1 : span.end_column - 1]
@@ -17,13 +17,13 @@ def text_at(source: SourceFile, span: Span) -> str:
 
 
 def diff_lines(source: SourceFile, span: Span, text: str) -> tuple[list[str], list[str]]:
-    """Give the lines that `span` is in, as they are and with `text` in its place."""
+    """Return the lines that `span` touches, before and after replacing it with `text`."""
     lines = list(source.lines[span.line - 1 : span.end_line])
     before, after = lines[0][: span.column - 1], lines[-1][span.end_column - 1 :]
     return lines, f"{before}{text}{after}".split("\n")
 
 
 def apply_edit(source: SourceFile, span: Span, text: str) -> str:
-    """Give the whole text with `text` in place of what is at `span`."""
+    """Return the file's contents with `span` replaced by `text`."""
     _, lines = diff_lines(source, span, text)
     return "\n".join([*source.lines[: span.line - 1], *lines, *source.lines[span.end_line :]])

@@ -6,7 +6,7 @@ from enum import IntEnum
 
 
 class ExitCode(IntEnum):
-    """The exit codes; TLC's numbers where the meaning is TLC's.  The worst comes first."""
+    """Exit codes, most severe first."""
 
     BUG = 255
     REJECTED = 150

@@ -23,10 +23,10 @@ def render(
     sources: Mapping[str, SourceFile],
     width: int | None = None,
 ) -> str:
-    """Give the findings as text, in the order of their places.
+    """Render diagnostics as text, sorted by location.
 
-    `sources` maps the paths of spans to their files; a finding in another file, or one
-    without a place, is shown without a source line.  With a `width`, help has lines of it.
+    `sources` maps paths to files; a diagnostic in another file, or without a location, has no
+    source excerpt.  If `width` is given, help text is wrapped to it.
     """
     ordered = sorted(diagnostics, key=lambda each: (each.span, each.code, each.message))
     return "\n\n".join(
@@ -44,38 +44,38 @@ def _render_diagnostic(diagnostic: Diagnostic, source: SourceFile | None, width:
     elif span.path:
         rows.append(f" --> {escape_controls(span.path)}")
     if span.line and source is not None:
-        before, under = _columns(source.line(span.line), span)
+        caret_start, caret_width = _columns(source.line(span.line), span)
         rows += [
             f"{gutter} |",
             f"{span.line} | {_expand_tabs(source.line(span.line))}".rstrip(),
-            f"{gutter} | {' ' * before}{'^' * max(under, 1)}",
+            f"{gutter} | {' ' * caret_start}{'^' * max(caret_width, 1)}",
         ]
     if diagnostic.help:
-        lead = f"{gutter} = help: "
-        rows.append(_wrapped(diagnostic.help, lead, width) if width else lead + diagnostic.help)
+        prefix = f"{gutter} = help: "
+        rows.append(_wrapped(diagnostic.help, prefix, width) if width else prefix + diagnostic.help)
     return "\n".join(rows)
 
 
-def _wrapped(text: str, lead: str, width: int) -> str:
+def _wrapped(text: str, prefix: str, width: int) -> str:
     return textwrap.fill(
         text,
         width,
-        initial_indent=lead,
-        subsequent_indent=" " * len(lead),
+        initial_indent=prefix,
+        subsequent_indent=" " * len(prefix),
         break_long_words=False,
         break_on_hyphens=False,
     )
 
 
 def _columns(line: str, span: Span) -> tuple[int, int]:
-    """Give how many terminal cells stand before the span, and how many under its first line."""
+    """Return the terminal columns before the span, and the width of its first line."""
     end = span.end_column - 1 if span.end_line == span.line else len(line.rstrip())
     start = _display_width(line[: span.column - 1])
     return start, _display_width(line[:end]) - start
 
 
 def _expand_tabs(line: str) -> str:
-    """Replace tabs by spaces, up to stops of four cells, as the carets below count them."""
+    """Expand tabs to four-column stops, consistently with the caret positions."""
     text = ""
     for character in line:
         text += " " * (_TAB - _display_width(text) % _TAB) if character == "\t" else character

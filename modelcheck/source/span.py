@@ -13,7 +13,7 @@ _WORD: Final = re.compile(r"\w+")
 
 @dataclass(frozen=True, slots=True, order=True)
 class Span:
-    """A stretch of a file: lines and columns count characters from 1, the end is exclusive."""
+    """A source range.  Lines and character columns are 1-based; the end is exclusive."""
 
     path: str
     line: int
@@ -22,43 +22,43 @@ class Span:
     end_column: int
 
     def __reduce__(self) -> tuple[type[Span], tuple[str, int, int, int, int]]:
-        """Say how it is made again: a spec that is kept has thousands, and this is soon done."""
+        """Pickle compactly and quickly: a cached spec contains thousands of spans."""
         return Span, (self.path, self.line, self.column, self.end_line, self.end_column)
 
 
 NO_SPAN = Span("", 0, 0, 0, 0)
-"""The span of nodes that stand for no text: the engines' own, and those of tests."""
+"""The span of synthetic nodes, which have no source text."""
 
 
 class HasLocation(Protocol):
-    """What Python's `ast` says about where a node stands."""
+    """The location attributes of a Python `ast` node."""
 
     @property
     def lineno(self) -> int:
-        """The line it begins on, from 1."""
+        """The first line, 1-based."""
         ...
 
     @property
     def col_offset(self) -> int:
-        """The byte of that line that it begins at, from 0."""
+        """The UTF-8 byte offset of the start in that line, 0-based."""
         ...
 
     @property
     def end_lineno(self) -> int | None:
-        """The line it ends on."""
+        """The last line."""
         ...
 
     @property
     def end_col_offset(self) -> int | None:
-        """The byte after its last."""
+        """The byte offset just past the end."""
         ...
 
 
-# NOTE(byte-columns): Python's `ast` counts columns in UTF-8 bytes from 0; people and
-# editors count characters from 1.  We convert once, here; every other column in the
-# project is a character column.
+# NOTE(byte-columns): Python's `ast` counts columns in UTF-8 bytes from 0; people and editors count
+# characters from 1.  We convert once, here; every other column in the project is a character
+# column.
 def char_column(line: str, byte_offset: int) -> int:
-    """Give the 1-based character column of the byte `byte_offset` of `line`."""
+    """Convert a byte offset in `line` to a 1-based character column."""
     if line.isascii():
         return min(byte_offset, len(line)) + 1
     return len(line.encode()[:byte_offset].decode(errors="replace")) + 1
@@ -66,32 +66,32 @@ def char_column(line: str, byte_offset: int) -> int:
 
 @dataclass(frozen=True)
 class SourceFile:
-    """A file's path, as it is shown to the person, and its text."""
+    """A file's display path and its text."""
 
     path: str
     text: str = field(repr=False)
 
     @cached_property
     def lines(self) -> tuple[str, ...]:
-        """The lines without their ends, split as Python's parser splits them."""
+        """The lines without terminators, split as Python's parser splits them."""
         unified = self.text.replace("\r\n", "\n").replace("\r", "\n")
         return tuple(unified.split("\n"))
 
     def line(self, number: int) -> str:
-        """Give line `number`, counted from 1; empty outside of the file."""
+        """Return the 1-based line `number`, or an empty string if it is out of range."""
         return self.lines[number - 1] if 0 < number <= len(self.lines) else ""
 
     def span(self, node: HasLocation) -> Span:
-        """Give the span of an AST node; the same one each time, as most are asked for again."""
-        place = node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
-        found = self._spans.get(place)
-        if found is None:
-            found = self._spans[place] = self._span(*place)
-        return found
+        """Return the span of an AST node.  Memoised, since most are requested repeatedly."""
+        location = node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
+        span = self._spans.get(location)
+        if span is None:
+            span = self._spans[location] = self._span(*location)
+        return span
 
     @cached_property
     def _spans(self) -> dict[tuple[int, int, int | None, int | None], Span]:
-        """The spans that were asked for, by the lines and bytes of nodes."""
+        """Spans by the line numbers and byte offsets of their nodes."""
         return {}
 
     def _span(self, line: int, byte: int, end_line: int | None, end_byte: int | None) -> Span:
@@ -105,14 +105,16 @@ class SourceFile:
         )
 
     def __reduce__(self) -> tuple[type[SourceFile], tuple[str, str]]:
-        """Say how it is made again: from the text alone."""
+        """Pickle only the path and text, not the caches."""
         return SourceFile, (self.path, self.text)
 
     def name_span(self, node: ast.FunctionDef | ast.ClassDef) -> Span:
-        """Give the span of the name in a `def` or `class` statement."""
+        """Return the span of the name in a `def` or `class` statement."""
         line = self.line(node.lineno)
         words = _WORD.finditer(line, char_column(line, node.col_offset) - 1)
-        found = next((each for each in words if each[0] == node.name), None)
-        if found is None:
+        name_match = next((each for each in words if each[0] == node.name), None)
+        if name_match is None:
             return self.span(node)
-        return Span(self.path, node.lineno, found.start() + 1, node.lineno, found.end() + 1)
+        return Span(
+            self.path, node.lineno, name_match.start() + 1, node.lineno, name_match.end() + 1
+        )

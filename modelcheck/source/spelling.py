@@ -5,12 +5,12 @@ from __future__ import annotations
 from difflib import get_close_matches
 
 
-def did_you_mean(word: str, known: list[str], *, any_case: bool = True) -> str | None:
-    """Give the advice to write the closest of `known`, or `None` if none is close.
+def did_you_mean(word: str, candidates: list[str], *, any_case: bool = True) -> str | None:
+    """Return a "did you mean" hint for the closest candidate, or `None` if none is close.
 
-    With `any_case`, a name that differs in capitals only is close, however many there are.
+    With `any_case`, a candidate that differs only in case always counts as close.
     """
-    close = get_close_matches(word, known, n=1) or [
-        each for each in known if any_case and each.lower() == word.lower()
+    close = get_close_matches(word, candidates, n=1) or [
+        each for each in candidates if any_case and each.lower() == word.lower()
     ]
     return f"did you mean `{close[0]}`?" if close else None

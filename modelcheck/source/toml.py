@@ -8,4 +8,4 @@ from typing import TypeAlias
 TomlValue: TypeAlias = (
     bool | int | float | str | datetime | date | time | list["TomlValue"] | dict[str, "TomlValue"]
 )
-"""What `tomllib` gives."""
+"""A value as parsed by `tomllib`."""

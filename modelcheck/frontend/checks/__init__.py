@@ -1,1 +1,1 @@
-"""Checks on well-typed bodies: what would let engines disagree, or a claim lie."""
+"""Static checks on the typed IR for code that would make engines disagree or verdicts unsound."""

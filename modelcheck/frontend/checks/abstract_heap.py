@@ -1,8 +1,8 @@
 """The abstract domain of alias analysis: allocation-site regions per nesting level.
 
-Types nest mutable containers in one line: a `dict[P, list[set[Q]]]` has a level of one dict,
-one of lists and one of sets.  A `Shape` says for each level which objects may be there; objects
-that are not told apart (those of one level of a field, those made at one place) are a `Region`.
+Mutable containers nest linearly: a `dict[P, list[set[Q]]]` has a dict at level 0, lists at level 1
+and sets at level 2.  A `Shape` is the points-to set of each level.  A `Region` summarises the
+objects at one level of a field, or those allocated at one site.
 """
 
 from __future__ import annotations
@@ -26,10 +26,11 @@ from modelcheck.ir.types import (
 
 @dataclass(frozen=True, slots=True)
 class Region:
-    """Objects that are not told apart.
+    """An abstract heap object that summarises a set of concrete ones.
 
-    `owner` names the field or constant that they were in at first (`self.log`), and is empty
-    for those that the body makes at `site`; of these the last that was made is `recent`.
+    `owner` is the field or constant that held them on entry (`self.log`), or empty for objects that
+    the body allocates at `site`.  `recent` distinguishes the latest allocation (recency
+    abstraction).
     """
 
     owner: str
@@ -40,7 +41,7 @@ class Region:
 
 @dataclass(frozen=True, slots=True)
 class Level:
-    """The objects at one level; `repeated`: one of them may be there in several places."""
+    """The points-to set of one level; `repeated` if an object may occur in it more than once."""
 
     objects: frozenset[Region] = frozenset()
     repeated: bool = False
@@ -49,11 +50,11 @@ class Level:
 Shape: TypeAlias = tuple[Level, ...]
 
 NOTHING: Shape = ()
-"""The shape of what has no mutable part."""
+"""The shape of a deeply immutable value."""
 
 
 def depth(type_: Type) -> int:
-    """Give the number of levels at which a value of the type may have mutable containers."""
+    """Return the number of nesting levels at which the type may have mutable containers."""
     match type_:
         case SetType(frozen=frozen):
             return 0 if frozen else 1
@@ -72,19 +73,19 @@ def depth(type_: Type) -> int:
 
 
 def allocated_at(type_: Type, site: tuple[int, ...]) -> Shape:
-    """Give the shape of a value, all objects of which are made at `site`."""
+    """Return the shape of a value whose objects are all allocated at `site`."""
     return tuple(
         Level(frozenset({Region("", level, site, recent=True)})) for level in range(depth(type_))
     )
 
 
 def entry_shape(type_: Type, owner: str) -> Shape:
-    """Give the shape of what a field or constant holds before a step."""
+    """Return the shape of a field or constant at the start of a step."""
     return tuple(Level(frozenset({Region(owner, level)})) for level in range(depth(type_)))
 
 
 def join(*shapes: Shape) -> Shape:
-    """Give the shape of a value that has one of these shapes."""
+    """Return the least upper bound of the shapes."""
     return tuple(
         Level(
             frozenset(region for each in levels for region in each.objects),
@@ -95,48 +96,48 @@ def join(*shapes: Shape) -> Shape:
 
 
 def join_siblings(*shapes: Shape) -> Shape:
-    """Give the levels of values that stand in one container: two may be, or have, one object."""
+    """Join the shapes of elements of one container; shared objects become `repeated`."""
     merged: list[Level] = []
     for level, levels in zip(join(*shapes), zip_longest(*shapes, fillvalue=Level()), strict=True):
-        again = any(one.objects & other.objects for one, other in combinations(levels, 2))
-        merged.append(replace(level, repeated=level.repeated or again))
+        is_shared = any(left.objects & right.objects for left, right in combinations(levels, 2))
+        merged.append(replace(level, repeated=level.repeated or is_shared))
     return tuple(merged)
 
 
 def element_shape(shape: Shape) -> Shape:
-    """Give the shape of the elements, or values, of a container."""
+    """Return the shape of a container's elements or values."""
     return shape[1:]
 
 
 def age_allocations(shape: Shape) -> Shape:
-    """Give the shape once the places that made its objects may make others."""
+    """Clear `recent` on all regions, because their sites may allocate again."""
     return tuple(
         replace(level, objects=frozenset(replace(each, recent=False) for each in level.objects))
         for level in shape
     )
 
 
-def with_part(shape: Shape, at: int, part: Shape) -> Shape:
-    """Give the shape of a container that holds `part` besides, `at` levels down."""
-    return _down_to(shape, at) + join_siblings(shape[at:], part)
+def with_part(shape: Shape, nesting: int, item: Shape) -> Shape:
+    """Return a container's shape after `item` is inserted at nesting level `nesting`."""
+    return _down_to(shape, nesting) + join_siblings(shape[nesting:], item)
 
 
-def with_change(shape: Shape, at: int, changed: Shape) -> Shape:
-    """Give the shape of a container, of which what is `at` levels down became `changed`."""
-    return _down_to(shape, at) + join(shape[at:], changed)
+def with_change(shape: Shape, nesting: int, changed: Shape) -> Shape:
+    """Return a container's shape after a weak update to `changed` at level `nesting`."""
+    return _down_to(shape, nesting) + join(shape[nesting:], changed)
 
 
-def _down_to(shape: Shape, at: int) -> Shape:
-    return tuple(shape[level] if level < len(shape) else Level() for level in range(at))
+def _down_to(shape: Shape, nesting: int) -> Shape:
+    return tuple(shape[level] if level < len(shape) else Level() for level in range(nesting))
 
 
 def repeated_above(shape: Shape, level: int) -> bool:
-    """Tell whether a change at `level` may show in several places of the value."""
+    """Return whether a mutation at `level` may be visible through several paths."""
     return any(each.repeated for each in shape[: level + 1])
 
 
 def shared_level(shape: Shape, objects: Iterable[Region]) -> int | None:
-    """Give the first level of `shape` that may have one of the objects."""
-    wanted = frozenset(objects)
-    found = (index for index, level in enumerate(shape) if level.objects & wanted)
-    return next(found, None)
+    """Return the first level of `shape` that may contain one of the objects."""
+    regions = frozenset(objects)
+    indexes = (index for index, level in enumerate(shape) if level.objects & regions)
+    return next(indexes, None)

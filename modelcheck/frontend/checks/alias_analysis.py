@@ -1,12 +1,11 @@
 """Alias analysis: reject mutation where reference and value semantics would differ.
 
-    head = self.holdback[r]        # a name for the dict in the field
-    self.holdback[r][m] = entry    # changes that dict
+    head = self.holdback[r]        # an alias of the dict in the field
+    self.holdback[r][m] = entry    # mutates that dict
     self.count[r] = len(head)      # CPython: counts the new entry; values: does not
 
-Names may share an object as long as nobody changes it.  When it is changed, the other names
-must be dropped, or bound anew, before they are read; and fields, which are always read again,
-must not share it.
+Aliasing is allowed as long as the object is not mutated.  After a mutation, its other aliases must
+be dead or rebound before they are read.  Fields are always live, so they must not alias it.
 """
 
 from __future__ import annotations
@@ -63,18 +62,18 @@ from modelcheck.source.span import NO_SPAN, Span
 
 @dataclass(frozen=True, slots=True)
 class Root:
-    """What holds objects: a field, a local of the body that `frame` leads to, or a loop."""
+    """A heap root: a field, or a local or loop iterator in the call stack `frame`."""
 
     kind: str
     """`field`, `local` or `loop`."""
     name: str
-    """As the author writes it: `self.log`, `seen`."""
+    """As written in the source: `self.log`, `seen`."""
     frame: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Mutation:
-    """What was changed in place, where, and at which level of what shares it."""
+    """An in-place mutation through `name`, and the level at which an alias sees it."""
 
     name: str
     span: Span
@@ -83,7 +82,7 @@ class Mutation:
 
 @dataclass(frozen=True, slots=True)
 class PointsTo:
-    """What a root holds since when, and whether that was changed through another name."""
+    """A root's shape, where it was bound, and any later mutation through an alias."""
 
     shape: Shape
     since: Span
@@ -93,38 +92,38 @@ class PointsTo:
 AliasState: TypeAlias = Mapping[Root, PointsTo]
 
 _RESULT = Root("result", "return")
-"""Holds what the helper at hand has returned on the paths that have ended."""
+"""Holds the current helper's return values on the paths that have returned."""
 
 
-def check_aliasing(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
-    """Find where an object is changed that two names share (MC180 to MC184).
+def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
+    """Report mutations of aliased objects (MC180 to MC184).
 
-    Cost: every body once per call that reaches it, some times more in loops.
+    Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
-    aliasing = _Aliasing(bodies)
-    ends: list[AliasState] = []
-    before = {
+    analysis = _Aliasing(call_graph)
+    exit_states: list[AliasState] = []
+    entry_state = {
         Root("field", f"self.{each.name}"): PointsTo(
             entry_shape(each.type, f"self.{each.name}"), NO_SPAN
         )
         for each in module.fields
     }
     for function in transition_functions(module):
-        end = aliasing.outcome(function.body, {} if function is module.init else before)
+        end = analysis.outcome(function.body, {} if function is module.init else entry_state)
         if end is not None:
-            ends.append(end)
+            exit_states.append(end)
     for claim in module.claims:
-        aliasing.outcome(claim.function.body, before)
-    known = {_pair(each) for each in aliasing.findings}
-    for end in ends:
-        late = _shared_at_end(end, aliasing.changes)
-        aliasing.findings.extend(each for each in late if _pair(each) not in known)
-    return tuple(dict.fromkeys(aliasing.findings))
+        analysis.outcome(claim.function.body, entry_state)
+    reported = {_pair(each) for each in analysis.diagnostics}
+    for end in exit_states:
+        at_exit = _shared_at_end(end, analysis.mutations)
+        analysis.diagnostics.extend(each for each in at_exit if _pair(each) not in reported)
+    return tuple(dict.fromkeys(analysis.diagnostics))
 
 
-def _pair(finding: Diagnostic) -> frozenset[str]:
-    """Give the names that a finding says to share an object."""
-    match finding:
+def _pair(diagnostic: Diagnostic) -> frozenset[str]:
+    """Return the names that a diagnostic reports as aliases."""
+    match diagnostic:
         case SharedObjectChanged(name, other) | SharedFields(name, other):
             return frozenset({name, other})
         case SharedEntries(name):
@@ -134,70 +133,72 @@ def _pair(finding: Diagnostic) -> frozenset[str]:
 
 
 _Changes: TypeAlias = dict[str, dict[int, Span]]
-"""The levels of each field that any body changes in place, and where."""
+"""For each field, the levels that some body mutates in place, and where."""
 
 
 class _Aliasing(ForwardAnalysis[AliasState]):
-    def __init__(self, bodies: CallGraph) -> None:
-        self.bodies = bodies
-        self.findings: list[Diagnostic] = []
-        self.changes: _Changes = {}
+    def __init__(self, call_graph: CallGraph) -> None:
+        self.call_graph = call_graph
+        self.diagnostics: list[Diagnostic] = []
+        self.mutations: _Changes = {}
         self.frame: tuple[int, ...] = ()
         self.keys: dict[Root, tuple[str, ...]] = {}
-        """The names of the key that each loop over a dict or bag is at."""
+        """The variables that hold the current key of each loop over a dict or bag."""
 
     def join(self, left: AliasState, right: AliasState) -> AliasState:
         joined = dict(left)
-        for root, held in right.items():
-            joined[root] = _join(left[root], held) if root in left else held
+        for root, points_to in right.items():
+            joined[root] = _join(left[root], points_to) if root in left else points_to
         return joined
 
-    def assign(self, statement: Assign, known: AliasState) -> AliasState:
-        shape = self._shape(statement.value, known)
-        return self._put(statement, statement.place, shape, known)
+    def assign(self, statement: Assign, state: AliasState) -> AliasState:
+        shape = self._shape(statement.value, state)
+        return self._put(statement, statement.place, shape, state)
 
-    def visit_expr(self, expr: Expr, known: AliasState) -> AliasState:
-        self._shape(expr, known)
-        return known
+    def visit_expr(self, expr: Expr, state: AliasState) -> AliasState:
+        self._shape(expr, state)
+        return state
 
-    def perform(self, statement: CallStmt, known: AliasState) -> AliasState | None:
-        arguments = tuple(self._shape(each, known) for each in statement.call.arguments)
-        after, result = self._run(statement.call, arguments, known)
+    def perform(self, statement: CallStmt, state: AliasState) -> AliasState | None:
+        arguments = tuple(self._shape(each, state) for each in statement.call.arguments)
+        after, result = self._run(statement.call, arguments, state)
         if after is None or statement.result is None:
             return after
         return self._put(statement, statement.result, result, after)
 
-    def visit_return(self, statement: Return, known: AliasState) -> AliasState:
+    def visit_return(self, statement: Return, state: AliasState) -> AliasState:
         if statement.value is None:
-            return known
-        shape = self._shape(statement.value, known)
-        return {**known, _RESULT: PointsTo(shape, statement.span)}
+            return state
+        shape = self._shape(statement.value, state)
+        return {**state, _RESULT: PointsTo(shape, statement.span)}
 
-    def enter_loop(self, loop: For, known: AliasState) -> AliasState:
+    def enter_loop(self, loop: For, state: AliasState) -> AliasState:
         self._lazy(loop)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
             self.keys[self._iteration(loop)] = distinct_loop_variables(loop)
         return {
-            **known,
-            self._iteration(loop): PointsTo(self._shape(loop.iterable, known), loop.span),
+            **state,
+            self._iteration(loop): PointsTo(self._shape(loop.iterable, state), loop.span),
         }
 
-    def enter_iteration(self, loop: For, known: AliasState) -> AliasState:
-        held = known[self._iteration(loop)]
-        change = held.stale
+    def enter_iteration(self, loop: For, state: AliasState) -> AliasState:
+        points_to = state[self._iteration(loop)]
+        change = points_to.stale
         if change is not None and change.level == 0:
-            found = ChangedWhileIterated(change.name, loop.span.line, span=change.span)
-            self.findings.append(found)
+            diagnostic = ChangedWhileIterated(change.name, loop.span.line, span=change.span)
+            self.diagnostics.append(diagnostic)
             change = None
-        element = PointsTo(element_shape(held.shape), loop.span, change)
+        element = PointsTo(element_shape(points_to.shape), loop.span, change)
         targets = {self._local(name): element for name in loop.targets}
         return {
             root: replace(each, shape=age_allocations(each.shape))
-            for root, each in {**known, **targets}.items()
+            for root, each in {**state, **targets}.items()
         }
 
-    def exit_loop(self, loop: For, known: AliasState) -> AliasState:
-        return {root: held for root, held in known.items() if root != self._iteration(loop)}
+    def exit_loop(self, loop: For, state: AliasState) -> AliasState:
+        return {
+            root: points_to for root, points_to in state.items() if root != self._iteration(loop)
+        }
 
     def _local(self, name: str) -> Root:
         return Root("local", name, self.frame)
@@ -212,147 +213,150 @@ class _Aliasing(ForwardAnalysis[AliasState]):
         return self._local(root.name)
 
     def _put(
-        self, statement: Assign | CallStmt, place: Place, shape: Shape, known: AliasState
+        self, statement: Assign | CallStmt, place: Place, shape: Shape, state: AliasState
     ) -> AliasState:
-        """Give what is known after a value of this shape was put at `place`."""
+        """Return the state after a value of this shape is stored in `place`."""
         root, keys = self._root(place), key_path(place)
         for key in keys:
-            self._shape(key, known)
-        held = known.get(root, PointsTo(NOTHING, statement.span))
-        at = len(keys)
+            self._shape(key, state)
+        points_to = state.get(root, PointsTo(NOTHING, statement.span))
+        nesting = len(keys)
         if isinstance(statement, Assign) and statement.in_place and depth(place.type):
-            known = self._change(root, at, statement.span, known)
+            state = self._change(root, nesting, statement.span, state)
             shape = element_shape(shape)
-            after = with_change(held.shape, at + 1, shape)
+            after = with_change(points_to.shape, nesting + 1, shape)
         elif keys:
-            if held.stale is not None:
-                self._report_stale(root.name, held, held.stale, root_of(place).span)
-            known = self._change(root, at - 1, statement.span, known, keys[-1])
-            after = with_part(held.shape, at, shape)
+            if points_to.stale is not None:
+                self._report_stale(root.name, points_to, points_to.stale, root_of(place).span)
+            state = self._change(root, nesting - 1, statement.span, state, keys[-1])
+            after = with_part(points_to.shape, nesting, shape)
         else:
-            return {**known, root: PointsTo(shape, statement.span)}
+            return {**state, root: PointsTo(shape, statement.span)}
         shared = any(
-            shared_level(other.shape, _objects(shape) - _objects(held.shape)) is not None
-            for each, other in known.items()
+            shared_level(other.shape, _objects(shape) - _objects(points_to.shape)) is not None
+            for each, other in state.items()
             if each != root
         )
-        again = any(each.repeated for each in after) and not any(
-            each.repeated for each in held.shape
+        is_newly_repeated = any(each.repeated for each in after) and not any(
+            each.repeated for each in points_to.shape
         )
-        since = statement.span if shared or again else held.since
-        return {**known, root: PointsTo(after, since, held.stale)}
+        bound_at = statement.span if shared or is_newly_repeated else points_to.since
+        return {**state, root: PointsTo(after, bound_at, points_to.stale)}
 
     def _change(
-        self, root: Root, level: int, span: Span, known: AliasState, key: Expr | None = None
+        self, root: Root, level: int, span: Span, state: AliasState, key: Expr | None = None
     ) -> AliasState:
-        """Give what is known after a change of an object that `root` has at `level`.
+        """Return the state after mutating the object that `root` holds at `level`.
 
-        `key` is the only one that has another value.  A loop that is at this key goes on as before.
+        If `key` is given, only its value changes, which does not invalidate a loop that is
+        currently at that key.
         """
         if root.kind == "field":
-            self.changes.setdefault(root.name, {}).setdefault(level, span)
-        if root not in known or level >= len(known[root].shape):
-            return known
-        held = known[root]
-        if repeated_above(held.shape, level):
-            self.findings.append(SharedEntries(root.name, span=span))
-        objects = held.shape[level].objects
+            self.mutations.setdefault(root.name, {}).setdefault(level, span)
+        if root not in state or level >= len(state[root].shape):
+            return state
+        points_to = state[root]
+        if repeated_above(points_to.shape, level):
+            self.diagnostics.append(SharedEntries(root.name, span=span))
+        objects = points_to.shape[level].objects
         sharing = {
             other: at
-            for other, each in known.items()
+            for other, each in state.items()
             if other != root
             and (at := shared_level(each.shape, objects)) is not None
             and not (at == 0 and self._is_at(other, key))
         }
-        others = [(owner, held.since) for owner in sorted(_read_only_roots(objects))]
+        others = [(owner, points_to.since) for owner in sorted(_read_only_roots(objects))]
         for other in sharing:
             if other.kind == "field":
-                late = held.since if root.kind == "local" else known[other].since
-                others.append((other.name, max(late, held.since)))
+                late = points_to.since if root.kind == "local" else state[other].since
+                others.append((other.name, max(late, points_to.since)))
         for name, since in others:
-            found = SharedObjectChanged(root.name, name, since.line, _copy(level), span=span)
-            self.findings.append(found)
-        if others:  # one finding is enough
-            return known
+            diagnostic = SharedObjectChanged(root.name, name, since.line, _copy(level), span=span)
+            self.diagnostics.append(diagnostic)
+        if others:  # one diagnostic is enough
+            return state
         changed = {
-            other: replace(known[other], stale=known[other].stale or Mutation(root.name, span, at))
+            other: replace(state[other], stale=state[other].stale or Mutation(root.name, span, at))
             for other, at in sharing.items()
         }
-        return {**known, **changed}
+        return {**state, **changed}
 
     def _is_at(self, loop: Root, key: Expr | None) -> bool:
         same_frame = loop.frame == self.frame
         return same_frame and isinstance(key, Local) and key.name in self.keys.get(loop, ())
 
-    def _report_stale(self, name: str, held: PointsTo, stale: Mutation, span: Span) -> None:
+    def _report_stale(self, name: str, points_to: PointsTo, stale: Mutation, span: Span) -> None:
         copy = _copy(stale.level)
-        found = StaleAlias(name, stale.name, stale.span.line, held.since.line, copy, span=span)
-        self.findings.append(found)
+        diagnostic = StaleAlias(
+            name, stale.name, stale.span.line, points_to.since.line, copy, span=span
+        )
+        self.diagnostics.append(diagnostic)
 
-    def _shape(self, expr: Expr, known: AliasState) -> Shape:
-        """Give the objects of `expr`; find the names in it that were changed through others."""
+    def _shape(self, expr: Expr, state: AliasState) -> Shape:
+        """Return the shape of `expr`, and report reads of stale aliases in it."""
 
-        def local(read: Local) -> Shape:
-            held = known.get(self._local(read.name))
-            if held is None:
+        def local_shape(read: Local) -> Shape:
+            points_to = state.get(self._local(read.name))
+            if points_to is None:
                 return NOTHING
-            if held.stale is not None:
-                self._report_stale(read.name, held, held.stale, read.span)
-            return held.shape
+            if points_to.stale is not None:
+                self._report_stale(read.name, points_to, points_to.stale, read.span)
+            return points_to.shape
 
-        def state(read: FieldRead) -> Shape:
+        def field_shape(read: FieldRead) -> Shape:
             if read.old:
                 return entry_shape(read.type, f"old(self).{read.name}")
             root = Root("field", f"self.{read.name}")
-            return known[root].shape if root in known else NOTHING
+            return state[root].shape if root in state else NOTHING
 
-        def call(call: Call, arguments: tuple[Shape, ...]) -> Shape:
-            return self._run(call, arguments, known, in_expression=True)[1]
+        def call_shape(call_shape: Call, arguments: tuple[Shape, ...]) -> Shape:
+            return self._run(call_shape, arguments, state, in_expression=True)[1]
 
-        return shape_of(expr, ShapeEnv(self.frame, state, local, call, {}))
+        return shape_of(expr, ShapeEnv(self.frame, field_shape, local_shape, call_shape, {}))
 
     def _run(
         self,
         call: Call,
         arguments: tuple[Shape, ...],
-        known: AliasState,
+        state: AliasState,
         *,
         in_expression: bool = False,
     ) -> tuple[AliasState | None, Shape]:
-        """Give what is known after a helper, and the shape of its result.
+        """Return the state after a call, and the shape of its result.
 
-        One that changes an argument through another name is not an expression: that is found.
+        Inside an expression, a callee that mutates an argument through an alias is reported.
         """
         outer = self.frame
         self.frame = (*outer, id(call))
         names = (self._local(parameter.name) for parameter in call.function.parameters)
-        own = {
+        parameters = {
             root: PointsTo(shape, call.span) for root, shape in zip(names, arguments, strict=True)
         }
-        start = _before_step(known) if call.old else known
-        end = self.outcome(call.function.body, {**start, **own})
+        start = _before_step(state) if call.old else state
+        end = self.outcome(call.function.body, {**start, **parameters})
         self.frame = outer
         if end is None:
             return None, NOTHING
-        for root in own if in_expression else ():
+        for root in parameters if in_expression else ():
             change = end[root].stale
             if change is not None:
                 since = end.get(replace(root, name=change.name), end[root]).since
-                found = SharedObjectChanged(
+                diagnostic = SharedObjectChanged(
                     change.name, root.name, since.line, _copy(change.level), span=change.span
                 )
-                self.findings.append(found)
+                self.diagnostics.append(diagnostic)
         result = end[_RESULT].shape if _RESULT in end else NOTHING
         inner = len(outer) + 1
-        left = {
-            root: held
-            for root, held in end.items()
+        caller_state = {
+            root: points_to
+            for root, points_to in end.items()
             if root != _RESULT and root.frame[:inner] != (*outer, id(call))
         }
-        return left, result
+        return caller_state, result
 
     def _lazy(self, loop: For) -> None:
-        """Find changes of what a generator reads, which CPython evaluates round by round."""
+        """Report mutation of anything that the loop's lazily evaluated generator reads."""
         iterable = loop.iterable
         if not (
             isinstance(iterable, ListComprehension) and isinstance(iterable.type, IterableType)
@@ -363,19 +367,19 @@ class _Aliasing(ForwardAnalysis[AliasState]):
             for each in walk(iterable)
             if isinstance(each, FieldRead | Local)
         }
-        held = _held_by(iterable)
+        points_to = _held_by(iterable)
         for statement in loop.body:
             for node in walk(statement):
-                for name, span in _written(node, held, self.bodies):
+                for name, span in _written(node, points_to, self.call_graph):
                     if name in read:
-                        found = ChangedWhileIterated(name, loop.span.line, span=span)
-                        self.findings.append(found)
+                        diagnostic = ChangedWhileIterated(name, loop.span.line, span=span)
+                        self.diagnostics.append(diagnostic)
 
 
 def _held_by(iterable: ListComprehension) -> frozenset[str]:
-    """Give the places whose lists `enumerate` and `zip` hold: another list there changes nothing.
+    """Return the variables whose lists `enumerate` or `zip` captured; rebinding them is safe.
 
-    These go over numbers, by a name that no author's has: there is a blank in it.
+    These calls are lowered to index loops whose variable has a space in its name.
     """
     if not any(" " in name for each in iterable.generators for name in each.targets):
         return frozenset()
@@ -387,18 +391,20 @@ def _held_by(iterable: ListComprehension) -> frozenset[str]:
     )
 
 
-def _written(node: Node, but_for: frozenset[str], bodies: CallGraph) -> Iterator[tuple[str, Span]]:
-    """Give the places that a node changes; `but_for` are those that may have another value."""
+def _written(
+    node: Node, rebindable: frozenset[str], call_graph: CallGraph
+) -> Iterator[tuple[str, Span]]:
+    """Yield the variables that a node writes, except plain rebinding of `rebindable` ones."""
     match node:
         case Assign(FieldPlace() | LocalPlace() as place, in_place=False) if (
-            format_root(place) in but_for
+            format_root(place) in rebindable
         ):
             pass
         case Assign(place):
             yield format_root(place), node.span
         case Call(function):
-            for each in bodies.reachable(function):
-                for inner in bodies.nodes(each):
+            for each in call_graph.reachable(function):
+                for inner in call_graph.nodes(each):
                     if isinstance(inner, Assign) and isinstance(root_of(inner.place), FieldPlace):
                         yield format_root(inner.place), node.span
         case _:
@@ -419,17 +425,17 @@ def _objects(shape: Shape) -> frozenset[Region]:
 
 
 def _read_only_roots(objects: frozenset[Region]) -> set[str]:
-    """Give the constants, and the fields of the state before the step, that have an object."""
+    """Return the constants and pre-state fields that own one of the objects."""
     return {each.owner for each in objects if each.owner and not each.owner.startswith("self.")}
 
 
-def _before_step(known: AliasState) -> AliasState:
-    """Give what a helper knows that looks at the state before the step."""
+def _before_step(state: AliasState) -> AliasState:
+    """Return the entry state for a helper that is called on the pre-state."""
     return {
-        replace(root): replace(held, shape=_renamed(root.name, held.shape))
+        replace(root): replace(points_to, shape=_renamed(root.name, points_to.shape))
         if root.kind == "field"
-        else held
-        for root, held in known.items()
+        else points_to
+        for root, points_to in state.items()
     }
 
 
@@ -439,39 +445,49 @@ def _renamed(name: str, shape: Shape) -> Shape:
 
 
 def _copy(level: int) -> str:
-    """Say how to copy a container so that the objects at `level` below it are copied too."""
+    """Return the hint for copying a container down to nesting `level`."""
     if level == 0:
         return "`.copy()`"
     return "of a dict, `{k: v.copy() for k, v in ....items()}`"
 
 
-def _shared_at_end(end: AliasState, changes: _Changes) -> Iterator[Diagnostic]:
-    """Find fields that share an object after a step, where some body changes it in place."""
-    fields = {root: held for root, held in end.items() if root.kind == "field"}
-    for root, held in fields.items():
-        changed = changes.get(root.name, {})
-        for level, each in enumerate(held.shape):
-            where = _changed_at(changed, level)
-            if each.repeated and where is not None:
-                yield SharedEntries(root.name, span=held.since)
+def _shared_at_end(end: AliasState, mutations: _Changes) -> Iterator[Diagnostic]:
+    """Report fields that alias at the end of a step, if some body mutates the object."""
+    fields = {root: points_to for root, points_to in end.items() if root.kind == "field"}
+    for root, points_to in fields.items():
+        changed = mutations.get(root.name, {})
+        for level, each in enumerate(points_to.shape):
+            mutation_span = _changed_at(changed, level)
+            if each.repeated and mutation_span is not None:
+                yield SharedEntries(root.name, span=points_to.since)
             for owner in sorted(_read_only_roots(each.objects)):
-                if where is not None:
+                if mutation_span is not None:
                     copy = _copy(level)
-                    yield SharedFields(root.name, owner, where.line, copy, span=held.since)
-    for (one, mine), (other, theirs) in combinations(fields.items(), 2):
-        for level, each in enumerate(mine.shape):
-            at = shared_level(theirs.shape, each.objects)
-            if at is None:
+                    yield SharedFields(
+                        root.name, owner, mutation_span.line, copy, span=points_to.since
+                    )
+    for (first, first_points_to), (second, second_points_to) in combinations(fields.items(), 2):
+        for level, each in enumerate(first_points_to.shape):
+            second_level = shared_level(second_points_to.shape, each.objects)
+            if second_level is None:
                 continue
-            where = _changed_at(changes.get(one.name, {}), level)
-            where = where or _changed_at(changes.get(other.name, {}), at)
-            if where is not None:
-                late, early = (one, other) if mine.since > theirs.since else (other, one)
-                span = max(mine.since, theirs.since)
-                yield SharedFields(late.name, early.name, where.line, _copy(level), span=span)
+            mutation_span = _changed_at(mutations.get(first.name, {}), level)
+            mutation_span = mutation_span or _changed_at(
+                mutations.get(second.name, {}), second_level
+            )
+            if mutation_span is not None:
+                late, early = (
+                    (first, second)
+                    if first_points_to.since > second_points_to.since
+                    else (second, first)
+                )
+                span = max(first_points_to.since, second_points_to.since)
+                yield SharedFields(
+                    late.name, early.name, mutation_span.line, _copy(level), span=span
+                )
                 break
 
 
 def _changed_at(changed: Mapping[int, Span], level: int) -> Span | None:
-    """Give where something at `level` or below is changed in place."""
+    """Return the location of a mutation at `level` or deeper, if there is one."""
     return next((span for each, span in sorted(changed.items()) if each >= level), None)

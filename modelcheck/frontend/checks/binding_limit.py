@@ -13,22 +13,22 @@ from modelcheck.ir.stmt import Function
 from modelcheck.source.diagnostic import Diagnostic
 
 MAX_BINDINGS: Final = 1 << 20
-"""How many bindings an action or claim may have; they are listed before the search."""
+"""The limit per action or claim; bindings are enumerated before the search."""
 
 
 def check_binding_limit(module: Module) -> tuple[Diagnostic, ...]:
-    """Find actions and claims whose bindings are too many to be tried in a state (MC229)."""
-    # A condition of a formula is asked for the values that its claim has, not for all there are.
+    """Report actions and claims with too many bindings to enumerate (MC229)."""
+    # An atomic proposition is evaluated only for its claim's bindings, so it is exempt.
     bodies = {id(each) for claim in module.temporal for each in claim.bodies}
     functions = [each.function for each in module.actions]
     functions += [each.function for each in module.claims if id(each.function) not in bodies]
     functions += [each.head for each in module.temporal]
-    return tuple(found for each in functions for found in _too_many(each))
+    return tuple(diagnostic for each in functions for diagnostic in _too_many(each))
 
 
 def _too_many(function: Function) -> Iterator[Diagnostic]:
-    listed = (each.type for each in function.parameters if each.domain is None)
-    count = prod(map(cardinality, listed))
+    enumerated_types = (each.type for each in function.parameters if each.domain is None)
+    count = prod(map(cardinality, enumerated_types))
     if count > MAX_BINDINGS:
         shown = f"{count:,}" if count < SATURATION_LIMIT else f"more than {SATURATION_LIMIT:,}"
         yield TooManyBindings(function.name, shown, f"{MAX_BINDINGS:,}", span=function.span)

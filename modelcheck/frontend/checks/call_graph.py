@@ -12,55 +12,55 @@ from modelcheck.ir.traversal import Node, children, is_expr, walk
 
 
 def transition_functions(module: Module) -> Iterator[Function]:
-    """Give the bodies that make states: @init and the actions."""
+    """Yield the functions that produce states: `@init` and the actions."""
     yield module.init
     for action in module.actions:
         yield action.function
 
 
 class CallGraph:
-    """The bodies that a spec runs, each of them gone through once for all who ask."""
+    """Call-graph queries, with each function's node list cached for all checks."""
 
     def __init__(self) -> None:
-        """Begin before any is asked for."""
+        """Start with an empty cache."""
         self._nodes: dict[int, tuple[Function, Sequence[Node]]] = {}
-        """By a function's identity; it is kept, so that no other one can have that."""
+        """Keyed by identity; the function is stored too, so that its id is not reused."""
 
     def nodes(self, function: Function) -> Sequence[Node]:
-        """Give all nodes of the function's own body and parameters, helpers not included."""
-        known = self._nodes.get(id(function))
-        if known is None:
+        """Return all nodes of a function's body and parameters, excluding callees."""
+        cached = self._nodes.get(id(function))
+        if cached is None:
             domains = (each.domain for each in function.parameters if each.domain is not None)
-            found = [node for each in (*domains, *function.body) for node in walk(each)]
-            known = self._nodes[id(function)] = function, found
-        return known[1]
+            nodes = [node for each in (*domains, *function.body) for node in walk(each)]
+            cached = self._nodes[id(function)] = function, nodes
+        return cached[1]
 
     def reachable(self, *functions: Function) -> tuple[Function, ...]:
-        """Give the functions and every helper that they run, directly or not, once each."""
-        found: dict[int, Function] = {}
+        """Return the functions and their transitive callees, without duplicates."""
+        visited: dict[int, Function] = {}
         pending = [*reversed(functions)]
         while pending:
             current = pending.pop()
-            if id(current) not in found:
-                found[id(current)] = current
+            if id(current) not in visited:
+                visited[id(current)] = current
                 pending += [each.function for each in self.nodes(current) if isinstance(each, Call)]
-        return tuple(found.values())
+        return tuple(visited.values())
 
     def all_functions(self, module: Module) -> tuple[Function, ...]:
-        """Give all bodies of the module, helpers included, once each."""
+        """Return `@init`, the actions, the claims and their callees, without duplicates."""
         return self.reachable(
             *transition_functions(module), *(claim.function for claim in module.claims)
         )
 
 
 def format_root(place: Place) -> str:
-    """Give the root of the place as the author writes it: `self.log`, `seen`."""
+    """Format the root variable of a place as in the source: `self.log`, `seen`."""
     root = root_of(place)
     return f"self.{root.name}" if isinstance(root, FieldPlace) else root.name
 
 
 def expressions(function: Function) -> Iterator[Expr]:
-    """Give the outermost expressions of the function's own body and parameters."""
+    """Yield the outermost expressions of a function's body and parameters."""
     for parameter in function.parameters:
         if parameter.domain is not None:
             yield parameter.domain

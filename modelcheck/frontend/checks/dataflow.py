@@ -1,8 +1,7 @@
 """A forward dataflow framework over structured IR, with loops iterated to a fixpoint.
 
-A check gives the meaning of single statements; `ForwardAnalysis` goes over branches, loops and
-jumps.
-Loops are repeated until nothing new is known at their start.
+A subclass supplies the join and the transfer functions of simple statements; `ForwardAnalysis`
+handles branches, loops and jumps.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ S = TypeVar("S")
 
 @dataclass(frozen=True, slots=True)
 class Exits(Generic[S]):
-    """What is known after a body, by the way in which it ended; `None`: it never ends so."""
+    """The abstract state at each kind of exit from a body; `None` if there is no such exit."""
 
     next: S | None = None
     broken: S | None = None
@@ -39,73 +38,73 @@ class Exits(Generic[S]):
 
 
 class ForwardAnalysis(ABC, Generic[S]):
-    """An analysis of bodies.  Subclasses give the meaning of what has no body."""
+    """A forward dataflow analysis with abstract states of type `S`."""
 
     @abstractmethod
     def join(self, left: S, right: S) -> S:
-        """Give what is known where two paths meet; repeated joins must come to an end."""
+        """Return the join of two states; ascending chains must be finite."""
 
     @abstractmethod
-    def assign(self, statement: Assign, known: S) -> S:
-        """Give what is known after an assignment."""
+    def assign(self, statement: Assign, state: S) -> S:
+        """Return the state after an assignment."""
 
     @abstractmethod
-    def visit_expr(self, expr: Expr, known: S) -> S:
-        """Give what is known after `expr` was evaluated as a guard or condition."""
+    def visit_expr(self, expr: Expr, state: S) -> S:
+        """Return the state after evaluating a guard or branch condition."""
 
     @abstractmethod
-    def perform(self, statement: CallStmt, known: S) -> S | None:
-        """Give what is known after a helper was run; `None` if it does not come back."""
+    def perform(self, statement: CallStmt, state: S) -> S | None:
+        """Return the state after a call, or `None` if it never returns."""
 
     @abstractmethod
-    def visit_return(self, statement: Return, known: S) -> S:
-        """Give what is known after `return`'s value was evaluated."""
+    def visit_return(self, statement: Return, state: S) -> S:
+        """Return the state after evaluating a `return` statement's value."""
 
     @abstractmethod
-    def enter_loop(self, loop: For, known: S) -> S:
-        """Give what is known after the iterable of `loop` was evaluated."""
+    def enter_loop(self, loop: For, state: S) -> S:
+        """Return the state after evaluating the loop's iterable."""
 
     @abstractmethod
-    def enter_iteration(self, loop: For, known: S) -> S:
-        """Give what is known once the targets of `loop` have got the next element."""
+    def enter_iteration(self, loop: For, state: S) -> S:
+        """Return the state after binding the loop's targets to the next element."""
 
-    def exit_loop(self, loop: For, known: S) -> S:
-        """Give what is known after `loop`."""
+    def exit_loop(self, loop: For, state: S) -> S:
+        """Return the state after the loop."""
         del loop
-        return known
+        return state
 
-    def run(self, body: tuple[Stmt, ...], known: S) -> Exits[S]:
-        """Give what is known after `body`, if `known` holds before."""
-        broken: S | None = None
-        continued: S | None = None
-        returned: S | None = None
-        current: S | None = known
+    def run(self, body: tuple[Stmt, ...], state: S) -> Exits[S]:
+        """Return the states at the exits of `body`, given the state at its entry."""
+        at_break: S | None = None
+        at_continue: S | None = None
+        at_return: S | None = None
+        current: S | None = state
         for statement in body:
             if current is None:
                 break
             exits = self._statement(statement, current)
             current = exits.next
-            broken = self._either(broken, exits.broken)
-            continued = self._either(continued, exits.continued)
-            returned = self._either(returned, exits.returned)
-        return Exits(current, broken, continued, returned)
+            at_break = self._either(at_break, exits.broken)
+            at_continue = self._either(at_continue, exits.continued)
+            at_return = self._either(at_return, exits.returned)
+        return Exits(current, at_break, at_continue, at_return)
 
-    def outcome(self, body: tuple[Stmt, ...], known: S) -> S | None:
-        """Give what is known after a whole body, whether it returned or came to its end."""
-        exits = self.run(body, known)
+    def outcome(self, body: tuple[Stmt, ...], state: S) -> S | None:
+        """Return the state after a function body, joining returns and fall-through."""
+        exits = self.run(body, state)
         return self._either(exits.next, exits.returned)
 
-    def _statement(self, statement: Stmt, known: S) -> Exits[S]:
+    def _statement(self, statement: Stmt, state: S) -> Exits[S]:
         match statement:
             case Assign():
-                return Exits(self.assign(statement, known))
+                return Exits(self.assign(statement, state))
             case Fail() | Require(Literal(False)):
                 return Exits()
             case Require(test):
-                return Exits(self.visit_expr(test, known))
+                return Exits(self.visit_expr(test, state))
             case If(test, then, otherwise):
-                known = self.visit_expr(test, known)
-                left, right = self.run(then, known), self.run(otherwise, known)
+                state = self.visit_expr(test, state)
+                left, right = self.run(then, state), self.run(otherwise, state)
                 return Exits(
                     self._either(left.next, right.next),
                     self._either(left.broken, right.broken),
@@ -113,27 +112,27 @@ class ForwardAnalysis(ABC, Generic[S]):
                     self._either(left.returned, right.returned),
                 )
             case For():
-                return self._loop(statement, self.enter_loop(statement, known))
+                return self._loop(statement, self.enter_loop(statement, state))
             case Break():
-                return Exits(broken=known)
+                return Exits(broken=state)
             case Continue():
-                return Exits(continued=known)
+                return Exits(continued=state)
             case Return():
-                return Exits(returned=self.visit_return(statement, known))
+                return Exits(returned=self.visit_return(statement, state))
             case CallStmt():
-                return Exits(self.perform(statement, known))
+                return Exits(self.perform(statement, state))
             case _:
                 assert_never(statement)
 
-    def _loop(self, loop: For, known: S) -> Exits[S]:
+    def _loop(self, loop: For, state: S) -> Exits[S]:
         while True:
-            exits = self.run(loop.body, self.enter_iteration(loop, known))
-            again = self._either(exits.next, exits.continued)
-            before = known
-            known = before if again is None else self.join(before, again)
-            if known == before:
+            exits = self.run(loop.body, self.enter_iteration(loop, state))
+            back_edge = self._either(exits.next, exits.continued)
+            before = state
+            state = before if back_edge is None else self.join(before, back_edge)
+            if state == before:
                 break
-        after = self._either(known, exits.broken)
+        after = self._either(state, exits.broken)
         return Exits(
             None if after is None else self.exit_loop(loop, after), returned=exits.returned
         )

@@ -15,79 +15,79 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 AssignedFields: TypeAlias = frozenset[str]
-"""The fields that have a value on every path."""
+"""The fields that are assigned on every path."""
 
 
 def check_definite_assignment(module: Module) -> tuple[Diagnostic, ...]:
-    """Find the fields that @init may leave without a value (MC194) or read before (MC195)."""
+    """Report fields that `@init` may leave unassigned (MC194) or read too early (MC195)."""
     init = module.init
-    flow = _DefiniteAssignment()
-    end = flow.outcome(init.body, frozenset())
-    findings: list[Diagnostic] = list(dict.fromkeys(flow.findings))
+    analysis = _DefiniteAssignment()
+    end = analysis.outcome(init.body, frozenset())
+    diagnostics: list[Diagnostic] = list(dict.fromkeys(analysis.diagnostics))
     if end is None:
-        return tuple(findings)
+        return tuple(diagnostics)
     unset = [each.name for each in module.fields if each.name not in end]
     if unset:
         names = ", ".join(f"`self.{name}`" for name in unset)
-        findings.append(FieldsUnset(init.name, names, span=init.span))
-    return tuple(findings)
+        diagnostics.append(FieldsUnset(init.name, names, span=init.span))
+    return tuple(diagnostics)
 
 
 class _DefiniteAssignment(ForwardAnalysis[AssignedFields]):
     def __init__(self) -> None:
-        self.findings: list[Diagnostic] = []
+        self.diagnostics: list[Diagnostic] = []
 
     def join(self, left: AssignedFields, right: AssignedFields) -> AssignedFields:
         return left & right
 
-    def assign(self, statement: Assign, known: AssignedFields) -> AssignedFields:
-        self._read(statement.value, known)
-        return self._put(statement.place, known)
+    def assign(self, statement: Assign, state: AssignedFields) -> AssignedFields:
+        self._read(statement.value, state)
+        return self._put(statement.place, state)
 
-    def visit_expr(self, expr: Expr, known: AssignedFields) -> AssignedFields:
-        self._read(expr, known)
-        return known
+    def visit_expr(self, expr: Expr, state: AssignedFields) -> AssignedFields:
+        self._read(expr, state)
+        return state
 
-    def perform(self, statement: CallStmt, known: AssignedFields) -> AssignedFields | None:
+    def perform(self, statement: CallStmt, state: AssignedFields) -> AssignedFields | None:
         for argument in statement.call.arguments:
-            self._read(argument, known)
-        after = self.outcome(statement.call.function.body, known)
+            self._read(argument, state)
+        after = self.outcome(statement.call.function.body, state)
         if after is None or statement.result is None:
             return after
         return self._put(statement.result, after)
 
-    def visit_return(self, statement: Return, known: AssignedFields) -> AssignedFields:
+    def visit_return(self, statement: Return, state: AssignedFields) -> AssignedFields:
         if statement.value is not None:
-            self._read(statement.value, known)
-        return known
+            self._read(statement.value, state)
+        return state
 
-    def enter_loop(self, loop: For, known: AssignedFields) -> AssignedFields:
-        self._read(loop.iterable, known)
-        return known
+    def enter_loop(self, loop: For, state: AssignedFields) -> AssignedFields:
+        self._read(loop.iterable, state)
+        return state
 
-    def enter_iteration(self, loop: For, known: AssignedFields) -> AssignedFields:
+    def enter_iteration(self, loop: For, state: AssignedFields) -> AssignedFields:
         del loop
-        return known
+        return state
 
-    def _put(self, place: Place, known: AssignedFields) -> AssignedFields:
+    def _put(self, place: Place, state: AssignedFields) -> AssignedFields:
         root = root_of(place)
         if isinstance(place, KeyPlace):
-            self._read(place, known)
+            self._read(place, state)
             if isinstance(root, FieldPlace):
-                self._need(root.name, root.span, known)
-            return known
-        return known | {root.name} if isinstance(root, FieldPlace) else known
+                self._need(root.name, root.span, state)
+            return state
+        return state | {root.name} if isinstance(root, FieldPlace) else state
 
-    def _read(self, node: Node, known: AssignedFields) -> None:
+    def _read(self, node: Node, state: AssignedFields) -> None:
         for each in walk(node):
             match each:
                 case FieldRead(name, _, span=span):
-                    self._need(name, span, known)
+                    self._need(name, span, state)
                 case Call(function):
-                    self.run(function.body, known)
+                    self.run(function.body, state)
                 case _:
                     pass
 
-    def _need(self, name: str, span: Span, known: AssignedFields) -> None:
-        if name not in known:
-            self.findings.append(FieldReadBeforeSet(name, span=span))
+    def _need(self, name: str, span: Span, state: AssignedFields) -> None:
+        if name not in state:
+            self.diagnostics.append(FieldReadBeforeSet(name, span=span))

@@ -18,28 +18,27 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 def run_checks(module: Typed) -> tuple[Diagnostic, ...]:
-    """Find what well-typed bodies must not do, in the order of the source.
+    """Return the diagnostics of all static checks, in source order.
 
-    These are MC180 to MC199, MC205, MC206 and MC229.
-
-    Cost: each body once per call that reaches it, some times more in loops.
+    The codes are MC180 to MC199, MC205, MC206 and MC229.
+    Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
-    bodies = CallGraph()
-    aliasing = check_aliasing(module, bodies)
-    effects = check_purity(module, bodies)
+    call_graph = CallGraph()
+    aliasing = check_aliasing(module, call_graph)
+    purity = check_purity(module, call_graph)
     if any(isinstance(each, SharedObjectChanged) for each in aliasing):
-        # An action that changes the state through a local alone is found as that.
-        effects = tuple(each for each in effects if not isinstance(each, ActionChangesNothing))
-    findings = (
+        # An action that writes the state only through an alias is reported as aliasing.
+        purity = tuple(each for each in purity if not isinstance(each, ActionChangesNothing))
+    diagnostics = (
         *check_definite_assignment(module),
-        *effects,
+        *purity,
         *check_binding_limit(module),
-        *check_order_independence(module, bodies),
-        *find_symmetry_breaks(module, bodies),
+        *check_order_independence(module, call_graph),
+        *find_symmetry_breaks(module, call_graph),
         *check_ghost_flow(module),
         *find_zero_counts(module),
-        *check_type_overlap(module, bodies),
+        *check_type_overlap(module, call_graph),
         *aliasing,
     )
-    ordered = sorted(findings, key=lambda each: (each.span, each.code, each.message))
+    ordered = sorted(diagnostics, key=lambda each: (each.span, each.code, each.message))
     return tuple(dict.fromkeys(ordered))

@@ -1,7 +1,7 @@
 """Taint analysis: ghost fields must not influence non-ghost state or enabledness.
 
-What a ghost is read into is tainted: locals, results of helpers, and whatever is written where
-a tainted condition decided that it is written.
+Taint flows through locals and helper results, and implicitly to anything written under a tainted
+condition.
 """
 
 from __future__ import annotations
@@ -38,29 +38,29 @@ from modelcheck.source.span import Span
 
 @dataclass(frozen=True)
 class _TaintSource:
-    """The ghost that something depends on, and where it is read."""
+    """The ghost field that a value depends on, and the location of the read."""
 
     name: str
     span: Span
 
 
 _Taint: TypeAlias = Mapping[str, _TaintSource]
-"""The locals that depend on ghosts."""
+"""The tainted locals."""
 
 
 def check_ghost_flow(module: Module) -> tuple[Diagnostic, ...]:
-    """Find ghosts that guards, choices, parameters or other fields depend on (MC192)."""
+    """Report ghosts that influence guards, choices, parameters or other fields (MC192)."""
     ghosts = frozenset(each.name for each in module.fields if each.ghost)
     if not ghosts:
         return ()
-    search = _TaintAnalysis(ghosts)
+    analysis = _TaintAnalysis(ghosts)
     for function in transition_functions(module):
         for parameter in function.parameters:
             if parameter.domain is not None:
-                search.use(parameter.domain, {}, "bounds a parameter here")
-        search.body(function.body, {}, None)
-        search.left = None
-    return tuple(dict.fromkeys(search.findings))
+                analysis.use(parameter.domain, {}, "bounds a parameter here")
+        analysis.body(function.body, {}, None)
+        analysis.left = None
+    return tuple(dict.fromkeys(analysis.findings))
 
 
 @dataclass
@@ -68,27 +68,27 @@ class _TaintAnalysis:
     ghosts: frozenset[str]
     findings: list[Diagnostic] = field(default_factory=list[Diagnostic])
     result: _TaintSource | None = None
-    """What the results of the helper at hand depend on."""
+    """The taint of the current helper's result."""
     jumped: _TaintSource | None = None
-    """What decided that the rest of the loop at hand is skipped."""
+    """The taint of a `break` or `continue`, which controls the rest of the current loop."""
     left: _TaintSource | None = None
-    """What decided that the rest of the body at hand is skipped."""
+    """The taint of a `return`, which controls the rest of the current body."""
 
     def body(self, body: tuple[Stmt, ...], taint: _Taint, control: _TaintSource | None) -> _Taint:
-        """Find the uses of ghosts in `body`; give the taint after it."""
+        """Report illegal uses of ghosts in `body`, and return the taint after it."""
         for statement in body:
             taint = self._statement(statement, taint, control or self.jumped or self.left)
         return taint
 
-    def use(self, expr: Expr, taint: _Taint, what: str) -> None:
-        """Find a ghost in `expr`, which must not depend on one."""
+    def use(self, expr: Expr, taint: _Taint, usage: str) -> None:
+        """Report `expr` if it depends on a ghost."""
         source = self._source(expr, taint)
         if source is not None:
-            self._report(source, what)
+            self._report(source, usage)
 
-    def _report(self, source: _TaintSource | None, what: str) -> None:
+    def _report(self, source: _TaintSource | None, usage: str) -> None:
         if source is not None:
-            self.findings.append(GhostRead(source.name, what, span=source.span))
+            self.findings.append(GhostRead(source.name, usage, span=source.span))
 
     def _statement(self, statement: Stmt, taint: _Taint, control: _TaintSource | None) -> _Taint:
         match statement:
@@ -104,8 +104,8 @@ class _TaintAnalysis:
                 return taint
             case If(test, then, otherwise):
                 inner = self._source(test, taint) or control
-                left = self.body(then, taint, inner)
-                return {**self.body(otherwise, taint, inner), **left}
+                then_taint = self.body(then, taint, inner)
+                return {**self.body(otherwise, taint, inner), **then_taint}
             case For():
                 return self._loop(statement, taint, control)
             case Break() | Continue():
@@ -113,8 +113,8 @@ class _TaintAnalysis:
                 return taint
             case Return(value):
                 self.left = self.left or control
-                mine = None if value is None else self._source(value, taint)
-                self.result = self.result or mine or control
+                value_taint = None if value is None else self._source(value, taint)
+                self.result = self.result or value_taint or control
                 return taint
             case CallStmt():
                 return self._perform(statement, taint, control)
@@ -158,36 +158,38 @@ class _TaintAnalysis:
     def _inside(
         self, call: Call, taint: _Taint, control: _TaintSource | None
     ) -> _TaintSource | None:
-        """Find the uses of ghosts in a helper; give what its result depends on."""
-        own: dict[str, _TaintSource] = {}
+        """Analyse a callee, and return the taint of its result."""
+        parameter_taint: dict[str, _TaintSource] = {}
         for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
             source = self._source(argument, taint)
             if source is not None:
-                own[parameter.name] = source
+                parameter_taint[parameter.name] = source
         outer = (self.result, self.jumped, self.left)
         self.result, self.jumped, self.left = None, None, None
-        self.body(call.function.body, own, control)
+        self.body(call.function.body, parameter_taint, control)
         result = self.result
         self.result, self.jumped, self.left = outer
         return result
 
     def _choices(self, expr: Expr, taint: _Taint) -> None:
-        """Find choices whose options depend on a ghost."""
+        """Report choices whose options depend on a ghost."""
         for node in walk(expr):
             if isinstance(node, OneOf):
                 self.use(node.options, taint, "decides about a choice here")
 
     def _source(self, node: Node, taint: _Taint) -> _TaintSource | None:
-        """Give the first ghost that the value of `node` depends on, and where it is read."""
-        for each, hidden in walk_with_binders(node):
+        """Return the first ghost that the value of `node` depends on, if any."""
+        for each, shadowed in walk_with_binders(node):
             source: _TaintSource | None = None
             match each:
                 case FieldRead(name) if name in self.ghosts:
                     source = _TaintSource(name, each.span)
-                case Local(name) if name in taint and name not in hidden:
+                case Local(name) if name in taint and name not in shadowed:
                     source = replace(taint[name], span=each.span)
                 case Call():
-                    visible = {name: at for name, at in taint.items() if name not in hidden}
+                    visible = {
+                        name: origin for name, origin in taint.items() if name not in shadowed
+                    }
                     inner = self._inside(each, visible, None)
                     source = None if inner is None else replace(inner, span=each.span)
                 case _:

@@ -1,8 +1,8 @@
 """Reject expressions that depend on the iteration order of unordered collections.
 
-[q for q in self.voted]             a list whose order is arbitrary: refused
-len([q for q in self.voted])        the order does not show
-{f(q): q for q in self.voted}       which q comes last under a key does: refused
+[q for q in self.voted]             a list whose order is arbitrary: rejected
+len([q for q in self.voted])        the order is not observable
+{f(q): q for q in self.voted}       the last q for a key depends on the order: rejected
 {q: oneof(VALUES) for q in Process} choices in the order of the sort's elements, all explored
 """
 
@@ -62,20 +62,20 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, format
 from modelcheck.source.diagnostic import Diagnostic
 
 
-def check_order_independence(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
-    """Find what depends on an order that means nothing (MC185, MC186, MC190, MC191)."""
+def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
+    """Report dependence on an undefined iteration order (MC185, MC186, MC190, MC191)."""
     symmetric = {
         each.type.name
         for each in module.named
         if isinstance(each.type, SortType) and each.type.symmetric
     }
-    findings: list[Diagnostic] = []
-    for function in bodies.all_functions(module):
+    diagnostics: list[Diagnostic] = []
+    for function in call_graph.all_functions(module):
         for expr in expressions(function):
-            findings += _order_leaks(expr, blind=False)
+            diagnostics += _order_leaks(expr, blind=False)
             for node in walk(expr):
-                findings += _at(node, symmetric)
-    return tuple(dict.fromkeys(findings))
+                diagnostics += _at(node, symmetric)
+    return tuple(dict.fromkeys(diagnostics))
 
 
 def _at(node: Node, symmetric: set[str]) -> Iterator[Diagnostic]:
@@ -115,9 +115,9 @@ def _atoms(value: Value) -> Iterator[Atom]:
 
 
 def _order_leaks(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
-    """Find lists made of what has no order.
+    """Report lists that are built from unordered iterables.
 
-    `blind` says that what takes in `expr` does not see its order.
+    `order_ignored` means that the consumer of `expr` cannot observe its order.
     """
     match expr:
         case ListComprehension(element, generators):
@@ -159,16 +159,16 @@ def _order_leaks(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
             yield from _in_others(expr, None)
 
 
-def _in_others(expr: Expr, known: Expr | None) -> Iterator[Diagnostic]:
-    """Go on with the operands of `expr`, but for `known` and generators."""
+def _in_others(expr: Expr, skipped: Expr | None) -> Iterator[Diagnostic]:
+    """Check the operands of `expr`, except `skipped` and generators."""
     for each in children(expr):
-        if each is not known and is_expr(each):
+        if each is not skipped and is_expr(each):
             yield from _order_leaks(each, blind=False)
 
 
 def _in_generators(generators: tuple[Generator, ...], *, blind: bool) -> Iterator[Diagnostic]:
     for each in generators:
-        # Where the order shows, an unordered iterable was found with the list itself.
+        # If the order is observable, an unordered iterable was already reported with its list.
         yield from _order_leaks(each.iterable, blind=blind or not has_defined_order(each.iterable))
         for condition in each.conditions:
             yield from _order_leaks(condition, blind=False)
@@ -211,13 +211,15 @@ def _describe(iterable: Expr) -> str:
 
 
 def _collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
-    decided = _determined_by_key(expr.key)
+    determined = _determined_by_key(expr.key)
     used = {each.name for each in walk(expr.value) if isinstance(each, Local)}
     targets = {name for each in expr.generators for name in each.targets}
     for each in reversed(expr.generators):
-        match each.iterable:  # what takes another variable apart: its parts decide it
-            case ListLiteral((Local(whole),)) if each.unpack and decided.issuperset(each.targets):
-                decided.add(whole)
+        match each.iterable:  # a destructured variable is determined by its items
+            case ListLiteral((Local(unpacked),)) if each.unpack and determined.issuperset(
+                each.targets
+            ):
+                determined.add(unpacked)
             case _:
                 pass
     if not used & targets:
@@ -228,13 +230,13 @@ def _collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
         element = try_element_type(each.iterable.type)
         pair = each.unpack and isinstance(element, TupleType)
         needed = each.targets[:1] if pair else each.targets
-        if not set(needed) <= decided:
+        if not set(needed) <= determined:
             yield CollidingKeys(_describe(each.iterable), span=expr.key.span)
             return
 
 
 def _determined_by_key(key: Expr) -> set[str]:
-    """Give the variables whose values can be told from the key."""
+    """Return the variables whose values the key determines uniquely."""
     match key:
         case Local(name):
             return {name}
@@ -247,7 +249,7 @@ def _determined_by_key(key: Expr) -> set[str]:
 
 
 def _choices(expr: Expr, generators: tuple[Generator, ...]) -> Iterator[Diagnostic]:
-    """Find a choice per element of something unordered; a sort's elements have their indexes."""
+    """Report a choice per element of an unordered iterable; sorts are exempt, being indexed."""
     first = generators[0].iterable  # evaluated once
     outside = {id(node) for node in walk(first)}
     for each in generators:

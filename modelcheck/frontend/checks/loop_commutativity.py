@@ -1,11 +1,11 @@
 """Check that the iterations of a loop over an unordered collection commute.
 
     for p in Process:                    # or over a set, or the keys or items of a dict
-        self.view[p] = set()             # under its own key
-        self.network.add(Message(p))     # adding commutes
-        if len(self.network) < 3: ...    # reads what other rounds added: refused
+        self.view[p] = set()             # each iteration has its own key
+        self.network.add(Message(p))     # insertions commute
+        if len(self.network) < 3: ...    # reads other iterations' writes: rejected
 
-Then the rounds may run in any order, and elements stay interchangeable.
+If they commute, the iteration order is unobservable and symmetry is preserved.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ from modelcheck.source.span import Span
 
 @dataclass(frozen=True, slots=True)
 class Root:
-    """A field (`self.view`), or a local of the body that the path of calls `frame` leads to."""
+    """A field (`self.view`), or a local in the call stack `frame`."""
 
     name: str
     frame: tuple[int, ...] = ()
@@ -83,21 +83,22 @@ class Root:
 
 @dataclass(frozen=True, slots=True)
 class Adding:
-    """Rounds add to a set or a bag: in any order they add up to the same."""
+    """Iterations insert into a set or bag, which commutes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Removing:
-    """Rounds take members out of a set: in any order the same are left."""
+    """Iterations remove members from a set, which commutes."""
 
 
 Position: TypeAlias = tuple[tuple[int, ...], ...]
-"""Where an element is in a key, or each of its parts: `b` is at 1 in `(a, b)`."""
+"""The index path of the loop element, or of each of its items, in a key: `b` is at 1 in `(a, b)`.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class DisjointWrite:
-    """Rounds write under their own element, which is in the key `depth` levels down."""
+    """Iterations write under distinct keys: the key at `depth` contains the loop element."""
 
     depth: int
     at: Position
@@ -108,10 +109,10 @@ WritePattern: TypeAlias = Adding | Removing | DisjointWrite
 
 @dataclass(frozen=True, slots=True)
 class WriteSummary:
-    """In which ways, all of them order-blind, the rounds of a loop have written a root.
+    """The commutative patterns that all of a loop's writes to one root follow.
 
-    With no way left, the last round decides; for locals that is found when they are read.
-    `carried`: another round may have written it, not only the one at hand.
+    If there are none, the last iteration wins; for a local this is reported only when it is read.
+    `carried` means that an earlier iteration may have written it (a loop-carried dependence).
     """
 
     ways: frozenset[WritePattern]
@@ -119,26 +120,26 @@ class WriteSummary:
 
 
 Known: TypeAlias = Mapping[tuple[int, Root], WriteSummary]
-"""The marks that each loop, by its identity, has made so far."""
+"""The write summaries so far, by loop identity and root."""
 
 
-def find_symmetry_breaks(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
-    """Find what lets the order of a loop show that has none (MC187, MC188, MC189)."""
-    findings: list[Diagnostic] = []
-    for function in bodies.all_functions(module):
-        loops = [each for each in bodies.nodes(function) if isinstance(each, For)]
+def find_symmetry_breaks(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
+    """Report unordered loops whose iteration order is observable (MC187, MC188, MC189)."""
+    diagnostics: list[Diagnostic] = []
+    for function in call_graph.all_functions(module):
+        loops = [each for each in call_graph.nodes(function) if isinstance(each, For)]
         loops = [each for each in loops if is_unordered(each)]
         if loops:
-            rounds = _CommutativityAnalysis()
-            rounds.run(function.body, {})
-            findings += rounds.findings
+            analysis = _CommutativityAnalysis()
+            analysis.run(function.body, {})
+            diagnostics += analysis.diagnostics
             for loop in loops:
-                findings += _left(loop)
-    return tuple(dict.fromkeys(findings))
+                diagnostics += _left(loop)
+    return tuple(dict.fromkeys(diagnostics))
 
 
 def is_unordered(loop: For) -> bool:
-    """Tell whether the rounds of `loop` come in an order that means nothing."""
+    """Return whether `loop` has no defined iteration order."""
     match loop.iterable:
         case Domain(SortType(symmetric=symmetric)):
             return symmetric
@@ -149,51 +150,51 @@ def is_unordered(loop: For) -> bool:
 
 
 def distinct_loop_variables(loop: For) -> tuple[str, ...]:
-    """Give the targets that have another value in each round, and keep it."""
-    own = loop.targets[:1] if isinstance(loop.iterable, Items) else loop.targets
-    is_whole = loop.unpack == isinstance(loop.iterable, Items)
-    return tuple(name for name in own if is_whole and not _assigns(loop, name))
+    """Return the targets that differ in every iteration and are never reassigned."""
+    candidates = loop.targets[:1] if isinstance(loop.iterable, Items) else loop.targets
+    binds_whole_element = loop.unpack == isinstance(loop.iterable, Items)
+    return tuple(name for name in candidates if binds_whole_element and not _assigns(loop, name))
 
 
 def _own_parts(loop: For) -> tuple[str, ...]:
-    """Give the names that are another element together in each round, and keep it."""
+    """Return unpacked names that together identify an iteration and are never reassigned."""
     if loop.unpack and not isinstance(loop.iterable, Items):
         return () if any(_assigns(loop, name) for name in loop.targets) else loop.targets
     return _taken_apart(loop)
 
 
 def _taken_apart(loop: For) -> tuple[str, ...]:
-    """Give the names that the body begins with giving to the parts of its own element.
+    """Return the names into which the body's first statements unpack the loop element.
 
     In `for (a, b), n in table.items()`, these are `a` and `b`.
     """
-    wholes, parts = {*distinct_loop_variables(loop)}, dict[str, str]()
+    element_aliases, parts = {*distinct_loop_variables(loop)}, dict[str, str]()
     for statement in loop.body:
         match statement:
-            case Assign(LocalPlace(name), Local(whole)) if whole in wholes:
+            case Assign(LocalPlace(name), Local(source)) if source in element_aliases:
                 if _assignments(loop, name) == 1:
-                    wholes.add(name)
-            case Assign(LocalPlace(name), Attribute(Local(whole, RecordType(fields=of)), part)) if (
-                whole in wholes
-            ):
+                    element_aliases.add(name)
+            case Assign(
+                LocalPlace(name), Attribute(Local(source, RecordType(fields=fields)), part)
+            ) if source in element_aliases:
                 if _assignments(loop, name) == 1:
                     parts[part] = name
-                if len(parts) == len(of):
-                    return tuple(parts[each] for each, _ in of)
+                if len(parts) == len(fields):
+                    return tuple(parts[each] for each, _ in fields)
             case _:
                 break
     return ()
 
 
 def _under(loop: For) -> str:
-    """Give the key that a round has for itself, as the author would write it."""
+    """Format the key that identifies an iteration, as the user would write it."""
     if parts := _taken_apart(loop):
         return ", ".join(parts)
     return loop.targets[0] if isinstance(loop.iterable, Items) else ", ".join(loop.targets)
 
 
 def _locals_in(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tuple[int, ...]]]:
-    """Give the locals that a key is, or is made of, and where each is in it."""
+    """Yield the locals of which a key is built, each with its index path."""
     match key:
         case Local(name):
             yield name, place
@@ -207,7 +208,7 @@ def _locals_in(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tu
 
 
 def _what(loop: For) -> str:
-    """Give what the loop runs over, as the author names it."""
+    """Format the loop's iterable as in the source."""
     match loop.iterable:
         case FieldRead(name) | Keys(FieldRead(name)):
             return f"self.{name}"
@@ -218,10 +219,10 @@ def _what(loop: For) -> str:
 
 
 def _left(loop: For) -> Iterator[Diagnostic]:
-    """Find how the loop is left early, unless only the fact of leaving is told."""
+    """Report `break` and `return`, except a side-effect-free return of one literal."""
     name = _what(loop)
-    for broken in _breaks(loop.body):
-        yield UnorderedLoopEarlyExit("break", name, span=broken.span)
+    for break_statement in _breaks(loop.body):
+        yield UnorderedLoopEarlyExit("break", name, span=break_statement.span)
     inner = [node for each in loop.body for node in walk(each)]
     returns = [node for node in inner if isinstance(node, Return)]
     values = {node.value for node in returns}
@@ -230,11 +231,15 @@ def _left(loop: For) -> Iterator[Diagnostic]:
         or (isinstance(node, Assign) and isinstance(root_of(node.place), FieldPlace))
         for node in inner
     )
-    told = len(values) == 1 and all(isinstance(each, Literal) for each in values) and not writes
-    # Which round comes first, one that returns or one that disables the step, must not show.
-    told = told and not any(isinstance(node, Require) for node in inner)
-    told = told and not any(map(is_nondeterministic, loop.body))
-    if not told:
+    is_order_independent = (
+        len(values) == 1 and all(isinstance(each, Literal) for each in values) and not writes
+    )
+    # It must not matter whether a returning or a disabling iteration comes first.
+    is_order_independent = is_order_independent and not any(
+        isinstance(node, Require) for node in inner
+    )
+    is_order_independent = is_order_independent and not any(map(is_nondeterministic, loop.body))
+    if not is_order_independent:
         for each in returns:
             yield UnorderedLoopEarlyExit("return", name, span=each.span)
 
@@ -253,124 +258,127 @@ def _breaks(body: tuple[Stmt, ...]) -> Iterator[Break]:
 
 class _CommutativityAnalysis(ForwardAnalysis[Known]):
     def __init__(self) -> None:
-        self.findings: list[Diagnostic] = []
+        self.diagnostics: list[Diagnostic] = []
         self.loops: list[For] = []
-        """The loops around without an order, in helpers too."""
-        self.known_loops: dict[int, For] = {}
-        self.variables: dict[Root, For] = {}
-        """Whose own element a local is."""
-        self.parts: dict[Root, For] = {}
-        """Of whose own element a local is a part, as in `for a, b in self.edges`."""
+        """The enclosing unordered loops, including those in callers."""
+        self.loops_by_id: dict[int, For] = {}
+        self.element_variables: dict[Root, For] = {}
+        """For each local that holds a loop's element, that loop."""
+        self.item_variables: dict[Root, For] = {}
+        """For each local unpacked from a loop's element, as in `for a, b in self.edges`, that loop.
+        """
         self.frame: tuple[int, ...] = ()
-        self.counting: Root | None = None
-        """The local that the assignment at hand counts up, as in `n += 1`."""
+        self.incremented: Root | None = None
+        """The local that the current assignment increments, as in `n += 1`."""
         self.counters: set[tuple[int, Root]] = set()
-        """The locals that rounds count up: found once, wherever else they are read."""
+        """The counters already reported, so that further reads of them are not."""
 
     def join(self, left: Known, right: Known) -> Known:
         joined = dict(left)
-        for key, mark in right.items():
-            mine = joined.get(key, mark)
-            joined[key] = WriteSummary(mine.ways & mark.ways, mine.carried or mark.carried)
+        for key, summary in right.items():
+            existing = joined.get(key, summary)
+            joined[key] = WriteSummary(
+                existing.ways & summary.ways, existing.carried or summary.carried
+            )
         return joined
 
-    def assign(self, statement: Assign, known: Known) -> Known:
-        if not self.loops and not known:
-            return known
+    def assign(self, statement: Assign, state: Known) -> Known:
+        if not self.loops and not state:
+            return state
         place, value = statement.place, statement.value
-        self.counting = self._root(place) if is_increment(place, value) else None
+        self.incremented = self._root(place) if is_increment(place, value) else None
         for part in other_operands(place, value):
-            self._read(part, known)
-        self.counting = None
-        return self._write(place, value, statement.span, known)
+            self._read(part, state)
+        self.incremented = None
+        return self._write(place, value, statement.span, state)
 
-    def visit_expr(self, expr: Expr, known: Known) -> Known:
-        self._read(expr, known)
-        return known
+    def visit_expr(self, expr: Expr, state: Known) -> Known:
+        self._read(expr, state)
+        return state
 
-    def perform(self, statement: CallStmt, known: Known) -> Known | None:
+    def perform(self, statement: CallStmt, state: Known) -> Known | None:
         for argument in statement.call.arguments:
-            self._read(argument, known)
-        after = self._inside(statement.call, known) if self.loops else known
+            self._read(argument, state)
+        after = self._inside(statement.call, state) if self.loops else state
         if after is None or statement.result is None:
             return after
         for key in key_path(statement.result):
             self._read(key, after)
         return self._write(statement.result, None, statement.span, after)
 
-    def visit_return(self, statement: Return, known: Known) -> Known:
+    def visit_return(self, statement: Return, state: Known) -> Known:
         if statement.value is not None:
-            self._read(statement.value, known)
-        return known
+            self._read(statement.value, state)
+        return state
 
-    def enter_loop(self, loop: For, known: Known) -> Known:
-        self._read(loop.iterable, known)
+    def enter_loop(self, loop: For, state: Known) -> Known:
+        self._read(loop.iterable, state)
         if is_unordered(loop):
             self.loops.append(loop)
-            self.known_loops[id(loop)] = loop
-        return known
+            self.loops_by_id[id(loop)] = loop
+        return state
 
-    def enter_iteration(self, loop: For, known: Known) -> Known:
+    def enter_iteration(self, loop: For, state: Known) -> Known:
         after = {
-            key: replace(mark, carried=True) if key[0] == id(loop) else mark
-            for key, mark in known.items()
+            key: replace(summary, carried=True) if key[0] == id(loop) else summary
+            for key, summary in state.items()
         }
-        own = distinct_loop_variables(loop) if is_unordered(loop) else ()
+        distinct = distinct_loop_variables(loop) if is_unordered(loop) else ()
         parts = _own_parts(loop) if is_unordered(loop) else ()
         for name in dict.fromkeys((*loop.targets, *parts)):
             root = Root(name, self.frame)
-            self.variables.pop(root, None)
-            self.parts.pop(root, None)
-            if name in own:
-                self.variables[root] = loop
+            self.element_variables.pop(root, None)
+            self.item_variables.pop(root, None)
+            if name in distinct:
+                self.element_variables[root] = loop
             if name in parts:
-                self.parts[root] = loop
+                self.item_variables[root] = loop
             after = self._renewed(root, after)
         return after
 
-    def exit_loop(self, loop: For, known: Known) -> Known:
+    def exit_loop(self, loop: For, state: Known) -> Known:
         if not is_unordered(loop):
-            return known
+            return state
         self.loops.pop()
         return {
-            (number, root): replace(mark, carried=True) if number == id(loop) else mark
-            for (number, root), mark in known.items()
-            if number != id(loop) or not (mark.ways or root.name.startswith("self."))
+            (loop_id, root): replace(summary, carried=True) if loop_id == id(loop) else summary
+            for (loop_id, root), summary in state.items()
+            if loop_id != id(loop) or not (summary.ways or root.name.startswith("self."))
         }
 
-    def _write(self, place: Place, value: Expr | None, span: Span, known: Known) -> Known:
-        """Give what is known after a write, having found one that shows an order."""
+    def _write(self, place: Place, value: Expr | None, span: Span, state: Known) -> Known:
+        """Return the state after a write, and report it if it does not commute."""
         root = self._root(place)
         is_field = isinstance(root_of(place), FieldPlace)
         if isinstance(place, LocalPlace) and not is_incremental_update(place, value):
-            return self._renewed(root, known)
-        after = dict(known)
+            return self._renewed(root, state)
+        after = dict(state)
         for loop in self.loops:
             key = (id(loop), root)
-            before = known.get(key)
+            before = state.get(key)
             if not is_field and before is not None and not before.ways and not before.carried:
                 continue
-            ways = frozenset(self._ways(place, value, loop))
+            patterns = frozenset(self._ways(place, value, loop))
             if before is not None:
-                ways &= before.ways
-            if is_field and not ways:
+                patterns &= before.ways
+            if is_field and not patterns:
                 written = SymmetricLoopWrite(root.name, _what(loop), _under(loop), span=span)
-                self.findings.append(written)
+                self.diagnostics.append(written)
                 after.pop(key, None)
                 continue
-            after[key] = WriteSummary(ways, before is not None and before.carried)
+            after[key] = WriteSummary(patterns, before is not None and before.carried)
         return after
 
-    def _renewed(self, root: Root, known: Known) -> dict[tuple[int, Root], WriteSummary]:
-        """Give what is known once a local has a new value, of the rounds at hand."""
-        others = {key: mark for key, mark in known.items() if key[1] != root}
+    def _renewed(self, root: Root, state: Known) -> dict[tuple[int, Root], WriteSummary]:
+        """Return the state after the current iteration overwrites a local."""
+        others = {key: summary for key, summary in state.items() if key[1] != root}
         return {**others, **{(id(each), root): WriteSummary(frozenset()) for each in self.loops}}
 
     def _ways(self, place: Place, value: Expr | None, loop: For) -> Iterator[WritePattern]:
         keys = key_path(place)
         for depth, key in enumerate(keys):
-            for at in self._own_in(key, loop):
-                yield DisjointWrite(depth, at)
+            for position in self._own_in(key, loop):
+                yield DisjointWrite(depth, position)
         if value is None:
             return
         if is_insertion(place, value):
@@ -379,97 +387,98 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
             yield Removing()
         changed = changed_key(place, value)
         if changed is not None:
-            for at in self._own_in(changed, loop):
-                yield DisjointWrite(len(keys), at)
+            for position in self._own_in(changed, loop):
+                yield DisjointWrite(len(keys), position)
 
     def _own_in(self, key: Expr, loop: For) -> Iterator[Position]:
-        """Give where `key` has the element of the round at hand, or all of its parts.
+        """Yield the positions in `key` of the current loop element, or of all its items.
 
-        Two rounds with a key that has it at one position have different keys.
+        Keys with the element at the same position differ between iterations.
         """
         places: dict[str, tuple[int, ...]] = {}
         for name, place in _locals_in(key):
             places.setdefault(name, place)
-            if self.variables.get(Root(name, self.frame)) is loop:
+            if self.element_variables.get(Root(name, self.frame)) is loop:
                 yield (place,)
         parts = _own_parts(loop)
         if parts and all(
-            name in places and self.parts.get(Root(name, self.frame)) is loop for name in parts
+            name in places and self.item_variables.get(Root(name, self.frame)) is loop
+            for name in parts
         ):
             yield tuple(places[name] for name in parts)
 
-    def _read(self, node: Node, known: Known) -> None:
-        """Find what `node` reads that other rounds may have written."""
-        if self.loops or any(mark.carried for mark in known.values()):
-            self._visit(node, (), frozenset(), known)
+    def _read(self, node: Node, state: Known) -> None:
+        """Report reads in `node` of what other iterations may have written."""
+        if self.loops or any(summary.carried for summary in state.values()):
+            self._visit(node, (), frozenset(), state)
 
     def _visit(
-        self, node: Node, keys: tuple[Expr, ...], hidden: frozenset[str], known: Known
+        self, node: Node, keys: tuple[Expr, ...], shadowed: frozenset[str], state: Known
     ) -> None:
-        """Look at a node that is then asked for `keys`; comprehensions hide names."""
+        """Check the reads in a node subscripted by `keys`; `shadowed` are comprehension names."""
         match node:
             case Lookup(operand, key) | Index(operand, key) | CountOf(operand, key):
-                self._visit(key, (), hidden, known)
-                self._visit(operand, (key, *keys), hidden, known)
+                self._visit(key, (), shadowed, state)
+                self._visit(operand, (key, *keys), shadowed, state)
             case GetOr(operand, key, default):
-                self._visit(key, (), hidden, known)
-                self._visit(default, (), hidden, known)
-                self._visit(operand, (key, *keys), hidden, known)
+                self._visit(key, (), shadowed, state)
+                self._visit(default, (), shadowed, state)
+                self._visit(operand, (key, *keys), shadowed, state)
             case Membership(element, container):
-                self._visit(element, (), hidden, known)
-                self._visit(container, (element,), hidden, known)
+                self._visit(element, (), shadowed, state)
+                self._visit(container, (element,), shadowed, state)
             case Narrow(operand):
-                self._visit(operand, keys, hidden, known)
+                self._visit(operand, keys, shadowed, state)
             case FieldRead(name):
-                self._look_up(Root(f"self.{name}"), keys, hidden, node.span, known)
+                self._look_up(Root(f"self.{name}"), keys, shadowed, node.span, state)
             case Local(name):
-                if name not in hidden:
-                    self._look_up(Root(name, self.frame), keys, hidden, node.span, known)
+                if name not in shadowed:
+                    self._look_up(Root(name, self.frame), keys, shadowed, node.span, state)
             case _:
                 if isinstance(node, Call) and self.loops:
-                    self._inside(node, known, hidden)
-                for each, inner in children_with_binders(node, hidden):
-                    self._visit(each, (), inner, known)
+                    self._inside(node, state, shadowed)
+                for each, inner in children_with_binders(node, shadowed):
+                    self._visit(each, (), inner, state)
 
     def _look_up(
-        self, root: Root, keys: tuple[Expr, ...], hidden: frozenset[str], span: Span, known: Known
+        self, root: Root, keys: tuple[Expr, ...], shadowed: frozenset[str], span: Span, state: Known
     ) -> None:
-        for (number, written), mark in known.items():
-            if written != root or not mark.carried:
+        for (loop_id, written), summary in state.items():
+            if written != root or not summary.carried:
                 continue
-            loop = self.known_loops[number]
-            own = any(
-                isinstance(way, DisjointWrite)
-                and way.depth < len(keys)
-                and way.at in self._own_in(keys[way.depth], loop)
-                and not _mentions(keys[way.depth], hidden)
-                for way in mark.ways
+            loop = self.loops_by_id[loop_id]
+            reads_own_key = any(
+                isinstance(pattern, DisjointWrite)
+                and pattern.depth < len(keys)
+                and pattern.at in self._own_in(keys[pattern.depth], loop)
+                and not _mentions(keys[pattern.depth], shadowed)
+                for pattern in summary.ways
             )
-            if not own and (number, root) not in self.counters:
+            if not reads_own_key and (loop_id, root) not in self.counters:
                 self._report_read(root, loop, span)
 
     def _report_read(self, root: Root, loop: For, span: Span) -> None:
-        sort, variable = _what(loop), loop.targets[0]
-        instead = f"read it before the loop, or only under `[{_under(loop)}]`"
-        if root == self.counting:
+        iterable, variable = _what(loop), loop.targets[0]
+        hint = f"read it before the loop, or only under `[{_under(loop)}]`"
+        if root == self.incremented:
             self.counters.add((id(loop), root))
-            instead = (
-                f"write `{root.name} = sum(1 for {variable} in {sort} if ...)`, without a loop"
+            hint = (
+                f"write `{root.name} = sum(1 for {variable} in {iterable} if ...)`, without a loop"
             )
-        self.findings.append(SymmetricLoopRead(root.name, sort, instead, span=span))
+        self.diagnostics.append(SymmetricLoopRead(root.name, iterable, hint, span=span))
 
     def _inside(
-        self, call: Call, known: Known, hidden: frozenset[str] = frozenset()
+        self, call: Call, state: Known, shadowed: frozenset[str] = frozenset()
     ) -> Known | None:
-        """Give what is known after a helper was run; comprehensions hide names from its call."""
+        """Return the state after a call; `shadowed` are comprehension names at the call site."""
         outer = self.frame
         self.frame = (*outer, id(call))
         for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
-            if isinstance(argument, Local) and argument.name not in hidden:
-                loop = self.variables.get(Root(argument.name, outer))
+            if isinstance(argument, Local) and argument.name not in shadowed:
+                loop = self.element_variables.get(Root(argument.name, outer))
                 if loop is not None:
-                    self.variables[Root(parameter.name, self.frame)] = loop
-        after = self.outcome(call.function.body, known)
+                    self.element_variables[Root(parameter.name, self.frame)] = loop
+        after = self.outcome(call.function.body, state)
         self.frame = outer
         return after
 
@@ -481,12 +490,11 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
 
 
 def _assigns(loop: For, name: str) -> bool:
-    """Tell whether the rounds of `loop` give a local another value."""
     return _assignments(loop, name) > 0
 
 
 def _assignments(loop: For, name: str) -> int:
-    """Count the statements in the rounds of `loop` that give a local a value."""
+    """Count the statements in the loop's body that assign the local."""
     count = 0
     for node in chain.from_iterable(map(walk, loop.body)):
         match node:

@@ -1,7 +1,7 @@
 """Compute the points-to shape of an expression: fresh objects or borrowed ones.
 
-`{a, b}`, `x | y` and `x.copy()` are new; `self.log[p]` is the list in the field; a copy of a
-dict is new, and its values are those of the dict.
+`{a, b}`, `x | y` and `x.copy()` allocate; `self.log[p]` borrows the list in the field.  A copy of a
+dict is fresh, but shares its values with the original.
 """
 
 from __future__ import annotations
@@ -89,11 +89,11 @@ from modelcheck.ir.types import SetType
 
 @dataclass(frozen=True)
 class ShapeEnv:
-    """What the names of a body stand for while an expression is evaluated.
+    """The environment for computing shapes.
 
-    `frame` is the path of calls that lead to the body: it tells apart what one place makes in
-    two calls.  `local` and `field` look names up, the first noting that the name is read;
-    `call` gives the shape of a helper's result.
+    `frame` is the call stack, which makes allocation sites context-sensitive.  `field` and `local`
+    look up a variable, and `local` also checks the read.  `call` returns the shape of a call's
+    result.
     """
 
     frame: tuple[int, ...]
@@ -101,7 +101,7 @@ class ShapeEnv:
     local: Callable[[Local], Shape]
     call: Callable[[Call, tuple[Shape, ...]], Shape]
     bound: Mapping[str, Shape]
-    """The variables of the comprehensions around."""
+    """The variables of the enclosing comprehensions."""
 
 
 _Making: TypeAlias = (
@@ -124,149 +124,152 @@ _Making: TypeAlias = (
 )
 
 
-def shape_of(expr: Expr, names: ShapeEnv) -> Shape:
-    """Give the objects that `expr` gives, having looked at all that it reads."""
-    return _shape(expr, names)[: depth(expr.type)]
+def shape_of(expr: Expr, env: ShapeEnv) -> Shape:
+    """Return the points-to shape of `expr`, visiting every read in it."""
+    return _shape(expr, env)[: depth(expr.type)]
 
 
-def _shape(expr: Expr, names: ShapeEnv) -> Shape:
+def _shape(expr: Expr, env: ShapeEnv) -> Shape:
     match expr:
         case FieldRead():
-            return names.field(expr)
+            return env.field(expr)
         case Local(name):
-            return names.bound[name] if name in names.bound else names.local(expr)
+            return env.bound[name] if name in env.bound else env.local(expr)
         case Constant(name):
             return entry_shape(expr.type, name)
         case Call(_, arguments):
-            return names.call(expr, tuple(shape_of(each, names) for each in arguments))
+            return env.call(expr, tuple(shape_of(each, env) for each in arguments))
         case Conditional(test, then, otherwise):
-            shape_of(test, names)
-            return join(shape_of(then, names), shape_of(otherwise, names))
+            shape_of(test, env)
+            return join(shape_of(then, env), shape_of(otherwise, env))
         case Narrow(operand):
-            return shape_of(operand, names)
+            return shape_of(operand, env)
         case Lookup(operand, key) | Index(operand, key):
-            shape_of(key, names)
-            return element_shape(shape_of(operand, names))
+            shape_of(key, env)
+            return element_shape(shape_of(operand, env))
         case GetOr(operand, key, default):
-            shape_of(key, names)
-            return join(element_shape(shape_of(operand, names)), shape_of(default, names))
+            shape_of(key, env)
+            return join(element_shape(shape_of(operand, env)), shape_of(default, env))
         case MinMax(_, operand, default) | UniqueElement(operand, default):
-            found = element_shape(shape_of(operand, names))
-            return found if default is None else join(found, shape_of(default, names))
+            element = element_shape(shape_of(operand, env))
+            return element if default is None else join(element, shape_of(default, env))
         case OneOf(options):
-            return element_shape(shape_of(options, names))
+            return element_shape(shape_of(options, env))
         case Keys(operand) | MapValues(operand) | Items(operand) | Reversed(operand):
-            return shape_of(operand, names)  # a view of the object itself
+            return shape_of(operand, env)  # a view of the object itself
         case SetComprehension() | ListComprehension() | MapComprehension():
-            return _comprehension(expr, names)
+            return _comprehension(expr, env)
         case MakeTuple(items):
-            return join_siblings(*(shape_of(each, names) for each in items))
+            return join_siblings(*(shape_of(each, env) for each in items))
         case MakeRecord() | Attribute() | TupleItem() | Let() | Fold() | CoverageProbe():
-            return _immutable_shape(expr, names)
+            return _immutable_shape(expr, env)
         case Not() | And() | Or() | Compare() | Membership() | IsInstance() | Quantified():
-            return _immutable_shape(expr, names)
+            return _immutable_shape(expr, env)
         case Happened() | Possible():
-            return _immutable_shape(expr, names)
+            return _immutable_shape(expr, env)
         case Arith() | Negate() | Size() | Total() | CountOf() | IndexOf() | Sum():
-            return _immutable_shape(expr, names)
+            return _immutable_shape(expr, env)
         case _:
-            return _fresh_shape(expr, names)
+            return _fresh_shape(expr, env)
 
 
-def _immutable_shape(expr: Expr, names: ShapeEnv) -> Shape:
-    """Look at all that an expression reads whose value is, or holds, no mutable object."""
-    _visit_other_operands(expr, None, names)
+def _immutable_shape(expr: Expr, env: ShapeEnv) -> Shape:
+    """Visit the reads of an expression whose value is deeply immutable."""
+    _visit_other_operands(expr, None, env)
     return NOTHING
 
 
-def _fresh_shape(expr: _Making, names: ShapeEnv) -> Shape:
-    """Give the shape of an expression that makes its outermost object, if it has one."""
-    fresh = allocated_at(expr.type, (*names.frame, id(expr)))
+def _fresh_shape(expr: _Making, env: ShapeEnv) -> Shape:
+    """Return the shape of an expression that allocates its outermost object, if any."""
+    fresh = allocated_at(expr.type, (*env.frame, id(expr)))
     match expr:
         case Literal() | Domain() | Range():
             return fresh
         case ListLiteral(elements) | SetLiteral(elements):
-            return fresh[:1] + join_siblings(*(shape_of(each, names) for each in elements))
+            return fresh[:1] + join_siblings(*(shape_of(each, env) for each in elements))
         case MapLiteral(items):
             for key, _ in items:
-                shape_of(key, names)
-            return fresh[:1] + join_siblings(*(shape_of(value, names) for _, value in items))
-        case Concat(Concat(Slice(items, None, at), added), Slice(same, start, None)) if (
+                shape_of(key, env)
+            return fresh[:1] + join_siblings(*(shape_of(value, env) for _, value in items))
+        case Concat(Concat(Slice(items, None, index), added), Slice(same, start, None)) if (
             items,
-            at,
-        ) == (same, start) and at is not None:
-            # `insert`: the parts before and after have no element in common.
-            shape_of(at, names)
-            held = element_shape(shape_of(items, names))
-            return fresh[:1] + join_siblings(held, element_shape(shape_of(added, names)))
+            index,
+        ) == (same, start) and index is not None:
+            # `insert`: the slices before and after the index are disjoint.
+            shape_of(index, env)
+            existing = element_shape(shape_of(items, env))
+            return fresh[:1] + join_siblings(existing, element_shape(shape_of(added, env)))
         case Merge(left, right) | Concat(left, right):
-            parts = (element_shape(shape_of(left, names)), element_shape(shape_of(right, names)))
+            parts = (element_shape(shape_of(left, env)), element_shape(shape_of(right, env)))
             return fresh[:1] + join_siblings(*parts)
-        case Store(operand, key, GetOr(same, under, default)) if (same, under) == (operand, key):
-            # `setdefault`: what there is under the key stays the only one.
-            shape_of(key, names)
-            held = element_shape(shape_of(operand, names))
-            return fresh[:1] + join_siblings(held, shape_of(default, names))
+        case Store(operand, key, GetOr(same, lookup_key, default)) if (same, lookup_key) == (
+            operand,
+            key,
+        ):
+            # `setdefault`: the existing value is not duplicated.
+            shape_of(key, env)
+            existing = element_shape(shape_of(operand, env))
+            return fresh[:1] + join_siblings(existing, shape_of(default, env))
         case Store(operand, key, value):
-            shape_of(key, names)
-            held = element_shape(shape_of(operand, names))
-            return fresh[:1] + join_siblings(held, shape_of(value, names))
+            shape_of(key, env)
+            existing = element_shape(shape_of(operand, env))
+            return fresh[:1] + join_siblings(existing, shape_of(value, env))
         case Convert(operand) | Sorted(operand):
-            return fresh[:1] + element_shape(shape_of(operand, names))
+            return fresh[:1] + element_shape(shape_of(operand, env))
         case Slice(operand) | Removed(operand):
-            _visit_other_operands(expr, operand, names)
-            return fresh[:1] + element_shape(shape_of(operand, names))
+            _visit_other_operands(expr, operand, env)
+            return fresh[:1] + element_shape(shape_of(operand, env))
         case SetBinary() | BagBinary() | Subsets():
-            _visit_other_operands(expr, None, names)
+            _visit_other_operands(expr, None, env)
             return fresh
         case _:
             assert_never(expr)
 
 
-def _visit_other_operands(expr: Expr, known: Expr | None, names: ShapeEnv) -> None:
-    """Look at all that `expr` reads, but for the operand that is looked at elsewhere."""
+def _visit_other_operands(expr: Expr, skipped: Expr | None, env: ShapeEnv) -> None:
+    """Visit the reads in the operands of `expr`, except `skipped`."""
     generators = [each for each in children(expr) if isinstance(each, Generator)]
-    inner = _bound(generators, names)
+    inner = _bound(generators, env)
     for each in children(expr):
-        if each is not known and is_expr(each):
+        if each is not skipped and is_expr(each):
             shape_of(each, inner)
 
 
-def _bound(generators: Iterable[Generator], names: ShapeEnv) -> ShapeEnv:
-    """Give the names inside of a comprehension, having looked at iterables and conditions."""
+def _bound(generators: Iterable[Generator], env: ShapeEnv) -> ShapeEnv:
+    """Visit a comprehension's generators, and return the environment inside them."""
     for each in generators:
-        parts = element_shape(shape_of(each.iterable, names))
-        names = replace(names, bound={**names.bound, **dict.fromkeys(each.targets, parts)})
+        element = element_shape(shape_of(each.iterable, env))
+        env = replace(env, bound={**env.bound, **dict.fromkeys(each.targets, element)})
         for condition in each.conditions:
-            shape_of(condition, names)
-    return names
+            shape_of(condition, env)
+    return env
 
 
 def _comprehension(
-    expr: SetComprehension | ListComprehension | MapComprehension, names: ShapeEnv
+    expr: SetComprehension | ListComprehension | MapComprehension, env: ShapeEnv
 ) -> Shape:
-    inner = _bound(expr.generators, names)
+    inner = _bound(expr.generators, env)
     match expr:
         case SetComprehension(element) | ListComprehension(element):
-            part = element
+            item = element
         case MapComprehension(key, value):
             shape_of(key, inner)
-            part = value
-    fresh = allocated_at(expr.type, (*names.frame, id(expr)))
-    return fresh[:1] + _merge_iterations(part, expr.generators, shape_of(part, inner), inner)
+            item = value
+    fresh = allocated_at(expr.type, (*env.frame, id(expr)))
+    return fresh[:1] + _merge_iterations(item, expr.generators, shape_of(item, inner), inner)
 
 
 def _merge_iterations(
-    element: Expr, generators: tuple[Generator, ...], shape: Shape, names: ShapeEnv
+    element: Expr, generators: tuple[Generator, ...], shape: Shape, env: ShapeEnv
 ) -> Shape:
-    """Give the levels of what all rounds give: an object of before may be there in each."""
+    """Join the shapes of all iterations; a borrowed object may occur in each."""
     if _differs(element, generators):
         return shape
-    here = {id(node) for node in walk(element)}
-    depth_of_frame = len(names.frame)
+    element_nodes = {id(node) for node in walk(element)}
+    depth_of_frame = len(env.frame)
 
     def is_new(region: Region) -> bool:
-        return len(region.site) > depth_of_frame and region.site[depth_of_frame] in here
+        return len(region.site) > depth_of_frame and region.site[depth_of_frame] in element_nodes
 
     return tuple(
         replace(level, repeated=level.repeated or not all(map(is_new, level.objects)))
@@ -275,9 +278,9 @@ def _merge_iterations(
 
 
 def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
-    """Tell whether the elements of two rounds are, as far as they are borrowed, two objects.
+    """Return whether different iterations borrow different objects.
 
-    So it is with the elements of one container, and with what stands under different keys.
+    That holds for the elements of one container, and for values under distinct keys.
     """
     if len(generators) != 1:
         return False
@@ -286,8 +289,8 @@ def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
         case Local(name):
             return name in generator.targets
         case Lookup(operand, key) | Index(operand, key):
-            named = isinstance(key, Local) and key.name in generator.targets
-            if named and _distinct(generator, key):
+            is_loop_variable = isinstance(key, Local) and key.name in generator.targets
+            if is_loop_variable and _distinct(generator, key):
                 return not _mentions(operand, generator.targets)
             return not _mentions(key, generator.targets) and _differs(operand, generators)
         case Convert(operand) | Slice(operand) | Sorted(operand) | Narrow(operand):
@@ -301,7 +304,6 @@ def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
 
 
 def _distinct(generator: Generator, variable: Expr) -> bool:
-    """Tell whether each round has another value of the variable."""
     match generator.iterable:
         case Domain() | Range() | Keys():
             return True

@@ -29,24 +29,26 @@ _HINTS: Final = {
 }
 
 
-def check_purity(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
-    """Find claims that act as steps (MC196, MC198, MC199) and actions that do nothing (MC197)."""
-    findings: list[Diagnostic] = []
+def check_purity(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
+    """Report impure claims (MC196, MC198, MC199) and actions without effect (MC197)."""
+    diagnostics: list[Diagnostic] = []
     for action in module.actions:
         function = action.function
         if not any(
-            _has_effect(node) for each in bodies.reachable(function) for node in bodies.nodes(each)
+            _has_effect(node)
+            for each in call_graph.reachable(function)
+            for node in call_graph.nodes(each)
         ):
-            findings.append(ActionChangesNothing(function.name, span=function.span))
+            diagnostics.append(ActionChangesNothing(function.name, span=function.span))
     for function in (module.init, *(each.function for each in module.actions)):
-        findings.extend(_possible_calls_in_action(function, bodies))
+        diagnostics.extend(_possible_calls_in_action(function, call_graph))
     for claim in module.claims:
-        findings.extend(_in_claim(claim, bodies))
-    return tuple(dict.fromkeys(findings))
+        diagnostics.extend(_in_claim(claim, call_graph))
+    return tuple(dict.fromkeys(diagnostics))
 
 
 def _has_effect(node: Node) -> bool:
-    """Tell whether a node gives its action a point: a change, a failure, or `require(False)`."""
+    """Return whether a node is a field write, a failure or `require(False)`."""
     match node:
         case Assign(place) | CallStmt(_, place) if place is not None:
             return isinstance(root_of(place), FieldPlace)
@@ -56,32 +58,32 @@ def _has_effect(node: Node) -> bool:
             return False
 
 
-def _possible_calls_in_action(function: Function, bodies: CallGraph) -> Iterator[Diagnostic]:
-    """Find the calls by which a step asks what is possible; by itself it cannot (MC244)."""
-    for node in bodies.nodes(function):
+def _possible_calls_in_action(function: Function, call_graph: CallGraph) -> Iterator[Diagnostic]:
+    """Report an action's calls of helpers that use `possible` (MC244)."""
+    for node in call_graph.nodes(function):
         if isinstance(node, Call) and any(
             isinstance(inner, Possible)
-            for each in bodies.reachable(node.function)
-            for inner in bodies.nodes(each)
+            for each in call_graph.reachable(node.function)
+            for inner in call_graph.nodes(each)
         ):
-            instead = "only claims may ask it: write what the other action requires"
+            hint = "only claims may ask it: write what the other action requires"
             where = f"a helper that `{function.name}` calls"
-            yield MisplacedActionPredicate("possible", where, instead, span=node.span)
+            yield MisplacedActionPredicate("possible", where, hint, span=node.span)
 
 
-def _in_claim(claim: Claim, bodies: CallGraph) -> Iterator[Diagnostic]:
-    """Find what a claim must not have; what a helper does is found where the claim calls it."""
-    for node in bodies.nodes(claim.function):
+def _in_claim(claim: Claim, call_graph: CallGraph) -> Iterator[Diagnostic]:
+    """Report impure operations in a claim; those in helpers are located at the call."""
+    for node in call_graph.nodes(claim.function):
         if isinstance(node, Call):
-            for function in bodies.reachable(node.function):
-                for inner in bodies.nodes(function):
+            for function in call_graph.reachable(node.function):
+                for inner in call_graph.nodes(function):
                     yield from _at(claim, inner, node)
         else:
             yield from _at(claim, node, node)
 
 
-def _at(claim: Claim, node: Node, where: Node) -> Iterator[Diagnostic]:
-    span = where.span
+def _at(claim: Claim, node: Node, location: Node) -> Iterator[Diagnostic]:
+    span = location.span
     match node:
         case Assign(place) | CallStmt(_, place) if place is not None:
             root = root_of(place)
@@ -98,7 +100,7 @@ def _at(claim: Claim, node: Node, where: Node) -> Iterator[Diagnostic]:
         case FieldRead(name) if claim.kind is ClaimKind.ASSUME:
             yield AssumptionReadsState(claim.name, name, span=span)
         case Possible() if claim.kind is ClaimKind.ASSUME:
-            asked, instead = "an @assume, which is about no state", "ask it in an @invariant"
-            yield MisplacedActionPredicate("possible", asked, instead, span=span)
+            context, hint = "an @assume, which is about no state", "ask it in an @invariant"
+            yield MisplacedActionPredicate("possible", context, hint, span=span)
         case _:
             pass

@@ -1,6 +1,6 @@
 """Reject unions and comparisons of types that overlap in CPython, as `bool` and `int`.
 
-Annotations are looked at where they are read; here, what bodies put together without one.
+Annotations are checked when they are parsed; this module checks the inferred types in bodies.
 """
 
 from __future__ import annotations
@@ -19,28 +19,30 @@ from modelcheck.ir.types import Type
 from modelcheck.source.diagnostic import Diagnostic
 
 
-def check_type_overlap(module: Module, bodies: CallGraph) -> tuple[Diagnostic, ...]:
-    """Find expressions whose values are of two types that share values (MC205, MC206).
+def check_type_overlap(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
+    """Report expressions whose type is a union of overlapping types (MC205, MC206).
 
-    Also those that compare such values, as `s == t` does for an `S | None` and a `T | None`.
+    Also report comparisons of overlapping types, such as `S | None` with `T | None`.
     """
-    found: list[Diagnostic] = []
-    for function in bodies.all_functions(module):
-        for node in bodies.nodes(function):
+    diagnostics: list[Diagnostic] = []
+    for function in call_graph.all_functions(module):
+        for node in call_graph.nodes(function):
             if not is_expr(node):
                 continue
             pair = overlapping_members(node.type)
             if pair is not None and _is_innermost_cause(node):
-                found.append(overlap_error(erase_bounds(pair[0]), erase_bounds(pair[1]), node.span))
+                diagnostics.append(
+                    overlap_error(erase_bounds(pair[0]), erase_bounds(pair[1]), node.span)
+                )
             elif (pair := _overlapping_operands(node)) is not None:
-                found.append(overlap_error(*pair, node.span, compared=True))
-    return tuple(found)
+                diagnostics.append(overlap_error(*pair, node.span, compared=True))
+    return tuple(diagnostics)
 
 
 def _overlapping_operands(expr: Expr) -> tuple[Type, Type] | None:
-    """Give two types that the expression compares, and whose values it takes for each other.
+    """Return two overlapping types that `expr` compares, if any.
 
-    What is of such types by itself has a finding where it is made.
+    An operand whose own type has an overlap is skipped: it is reported where it is created.
     """
     sides = _compared(expr)
     if any(overlapping_members(side) is not None for side in sides):
@@ -50,7 +52,7 @@ def _overlapping_operands(expr: Expr) -> tuple[Type, Type] | None:
 
 
 def _compared(expr: Expr) -> tuple[Type, ...]:
-    """Give the types of the two sides that the expression compares; nothing if it compares none."""
+    """Return the types of the two sides of a comparing operation, or `()`."""
     match expr:
         case (
             Compare(left=left, right=right)
@@ -65,7 +67,7 @@ def _compared(expr: Expr) -> tuple[Type, ...]:
 
 
 def _is_innermost_cause(expr: Expr) -> bool:
-    """Tell whether nothing in the expression, and nothing that it names, has such a type."""
+    """Return whether the overlap arises here, not in an operand or a variable's type."""
     return not isinstance(expr, Local | FieldRead) and all(
         overlapping_members(each.type) is None for each in children(expr) if is_expr(each)
     )

@@ -29,12 +29,11 @@ from modelcheck.ir.traversal import Node, children
 
 
 def key_path(place: Place) -> tuple[Expr, ...]:
-    """Give the keys that lead to a place from the field or local that it is in."""
+    """Return the keys from a place's root variable to the place."""
     return (*key_path(place.base), place.key) if isinstance(place, KeyPlace) else ()
 
 
 def _is_place(expr: Expr, place: Place) -> bool:
-    """Tell whether `expr` reads what is at `place`."""
     match [expr, place]:
         case Narrow(operand), _:
             return _is_place(operand, place)
@@ -44,15 +43,15 @@ def _is_place(expr: Expr, place: Place) -> bool:
             return name == other
         case (
             (Lookup(operand, key) | Index(operand, key) | CountOf(operand, key)),
-            KeyPlace(base, at),
+            KeyPlace(base, place_key),
         ):
-            return key == at and _is_place(operand, base)
+            return key == place_key and _is_place(operand, base)
         case _:
             return False
 
 
 def is_insertion(place: Place, value: Expr) -> bool:
-    """Tell whether the value is what is at the place, and more: for sets, bags and counts."""
+    """Return whether `place = value` only adds to a set, a bag or a bag's count."""
     match value:
         case SetBinary(SetOp.UNION, left, right) | BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):
             return any(
@@ -65,7 +64,7 @@ def is_insertion(place: Place, value: Expr) -> bool:
 
 
 def is_removal(place: Place, value: Expr) -> bool:
-    """Tell whether the value is the set at the place, without some members."""
+    """Return whether `place = value` only removes members from a set."""
     match value:
         case SetBinary(SetOp.DIFFERENCE, left, _):
             return _is_place(left, place)
@@ -74,7 +73,7 @@ def is_removal(place: Place, value: Expr) -> bool:
 
 
 def is_increment(place: Place, value: Expr) -> bool:
-    """Tell whether the value is the number that a local has, and more."""
+    """Return whether `place = value` adds to a local integer."""
     match [place, value]:
         case LocalPlace(), Arith(ArithOp.ADD, left, right):
             return _is_place(left, place) or _is_place(right, place)
@@ -83,7 +82,7 @@ def is_increment(place: Place, value: Expr) -> bool:
 
 
 def changed_key(place: Place, value: Expr) -> Expr | None:
-    """Give the only key or member of what is at the place that differs in the value."""
+    """Return the single key or member that `place = value` changes, if there is one."""
     match value:
         case Removed(operand, key) | Store(operand, key) if _is_place(operand, place):
             return key
@@ -98,14 +97,14 @@ def changed_key(place: Place, value: Expr) -> Expr | None:
 
 
 def is_incremental_update(place: Place, value: Expr | None) -> bool:
-    """Tell whether the value is what is at the place, with a change that adds or has one key."""
+    """Return whether `place = value` is an insertion or changes a single key."""
     return value is not None and (
         is_insertion(place, value) or changed_key(place, value) is not None
     )
 
 
 def other_operands(place: Place, value: Expr) -> Iterator[Node]:
-    """Give what an assignment reads besides the place itself, where it updates that."""
+    """Yield what an assignment reads, except the old value in an incremental update."""
     yield from key_path(place)
     if not is_incremental_update(place, value):
         yield value

@@ -1,7 +1,8 @@
 """Dataflow check for reads of a `Counter` that may still hold zero-count keys.
 
-Between steps a bag has no such elements, so only what a body asks after it may have lowered a
-count differs: `in`, `len` and iteration.  Counts themselves, `total()` and comparisons agree.
+CPython keeps a key whose count drops to 0; the IR's bags do not.  Such keys are removed between
+steps, so the two differ only in `in`, `len` and iteration after a decrement in the same body.
+Counts, `total()` and comparisons agree.
 """
 
 from __future__ import annotations
@@ -57,84 +58,84 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 DecrementSites: TypeAlias = Mapping[str, Span]
-"""Where a count in a bag may have been lowered, by the field (`self.c`) or local that has it."""
+"""For each field (`self.c`) or local, where a count in its bag may have been decremented."""
 
 
 def find_zero_counts(module: Module) -> tuple[Diagnostic, ...]:
-    """Find where elements of a bag are asked for that CPython may still have 0 times (MC193)."""
-    flow = _ZeroCountAnalysis()
+    """Report reads of a bag's keys that could observe a zero count (MC193)."""
+    analysis = _ZeroCountAnalysis()
     for function in transition_functions(module):
-        flow.run(function.body, {})
+        analysis.run(function.body, {})
     for claim in module.claims:
-        flow.run(claim.function.body, {})
-    return tuple(dict.fromkeys(flow.findings))
+        analysis.run(claim.function.body, {})
+    return tuple(dict.fromkeys(analysis.diagnostics))
 
 
 class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
     def __init__(self) -> None:
-        self.findings: list[Diagnostic] = []
+        self.diagnostics: list[Diagnostic] = []
 
     def join(self, left: DecrementSites, right: DecrementSites) -> DecrementSites:
         return {name: min(left.get(name, span), span) for name, span in {**left, **right}.items()}
 
-    def assign(self, statement: Assign, known: DecrementSites) -> DecrementSites:
-        self._see(statement.value, known)
-        self._see(statement.place, known)
+    def assign(self, statement: Assign, state: DecrementSites) -> DecrementSites:
+        self._see(statement.value, state)
+        self._see(statement.place, state)
         place, value = statement.place, statement.value
         name = _root(place)
-        lowers = _may_decrement(place, value)
-        source = _decrement_site(value, known)
-        if lowers:
-            return {**known, name: statement.span}
+        decrements = _may_decrement(place, value)
+        source = _decrement_site(value, state)
+        if decrements:
+            return {**state, name: statement.span}
         if source is not None:
-            return {**known, name: source}
+            return {**state, name: source}
         if isinstance(place, FieldPlace | LocalPlace) and not statement.in_place:
-            return {each: span for each, span in known.items() if each != name}
-        return known
+            return {each: span for each, span in state.items() if each != name}
+        return state
 
-    def visit_expr(self, expr: Expr, known: DecrementSites) -> DecrementSites:
-        self._see(expr, known)
-        return known
+    def visit_expr(self, expr: Expr, state: DecrementSites) -> DecrementSites:
+        self._see(expr, state)
+        return state
 
-    def perform(self, statement: CallStmt, known: DecrementSites) -> DecrementSites | None:
+    def perform(self, statement: CallStmt, state: DecrementSites) -> DecrementSites | None:
         for argument in statement.call.arguments:
-            self._see(argument, known)
+            self._see(argument, state)
         after = self.outcome(
-            statement.call.function.body, _callee_entry_state(statement.call, known)
+            statement.call.function.body, _callee_entry_state(statement.call, state)
         )
         if after is None:
             return None
         fields = {name: span for name, span in after.items() if name.startswith("self.")}
-        mine = {name: span for name, span in known.items() if not name.startswith("self.")}
+        caller_locals = {name: span for name, span in state.items() if not name.startswith("self.")}
         if statement.result is not None and "return" in after:
-            mine[_root(statement.result)] = after["return"]
-        return {**fields, **mine}
+            caller_locals[_root(statement.result)] = after["return"]
+        return {**fields, **caller_locals}
 
-    def visit_return(self, statement: Return, known: DecrementSites) -> DecrementSites:
+    def visit_return(self, statement: Return, state: DecrementSites) -> DecrementSites:
         if statement.value is None:
-            return known
-        self._see(statement.value, known)
-        source = _decrement_site(statement.value, known)
-        return known if source is None else {**known, "return": source}
+            return state
+        self._see(statement.value, state)
+        source = _decrement_site(statement.value, state)
+        return state if source is None else {**state, "return": source}
 
-    def enter_loop(self, loop: For, known: DecrementSites) -> DecrementSites:
-        self._see(loop.iterable, known)
-        self._ask(loop.iterable, known)
-        return known
+    def enter_loop(self, loop: For, state: DecrementSites) -> DecrementSites:
+        self._see(loop.iterable, state)
+        self._ask(loop.iterable, state)
+        return state
 
-    def enter_iteration(self, loop: For, known: DecrementSites) -> DecrementSites:
-        return {name: span for name, span in known.items() if name not in loop.targets}
+    def enter_iteration(self, loop: For, state: DecrementSites) -> DecrementSites:
+        return {name: span for name, span in state.items() if name not in loop.targets}
 
-    def _see(self, node: Node, known: DecrementSites) -> None:
-        """Find the questions in `node` that a lowered count may answer wrongly."""
-        if not known:
+    def _see(self, node: Node, state: DecrementSites) -> None:
+        """Report the operations in `node` that could observe a zero count."""
+        if not state:
             return
         for each in walk(node):
             match each:
                 case Membership(_, container) | Size(container) | Generator(iterable=container):
-                    self._ask(container, known)
+                    self._ask(container, state)
                 case Convert(operand, type_) if not isinstance(type_, BagType):
-                    self._ask(operand, known)
+                    self._ask(operand, state)
                 case (
                     Sorted(operand)
                     | Sum(operand)
@@ -143,32 +144,32 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
                     | OneOf(operand)
                     | MinMax(operand=operand)
                 ):
-                    self._ask(operand, known)
+                    self._ask(operand, state)
                 case Call(function):
-                    self.run(function.body, _callee_entry_state(each, known))
+                    self.run(function.body, _callee_entry_state(each, state))
                 case _:
                     pass
 
-    def _ask(self, container: Expr, known: DecrementSites) -> None:
+    def _ask(self, container: Expr, state: DecrementSites) -> None:
         if not isinstance(container.type, BagType):
             return
         name = _source(container)
-        if name is not None and name in known:
-            self.findings.append(ZeroCountObserved(name, known[name].line, span=container.span))
+        if name is not None and name in state:
+            self.diagnostics.append(ZeroCountObserved(name, state[name].line, span=container.span))
 
 
-def _callee_entry_state(call: Call, known: DecrementSites) -> DecrementSites:
-    """Give what is known at the start of a helper: of fields, and of arguments by their names."""
-    fields = {name: span for name, span in known.items() if name.startswith("self.")}
+def _callee_entry_state(call: Call, state: DecrementSites) -> DecrementSites:
+    """Return a callee's entry state: the caller's fields, and arguments as parameters."""
+    fields = {name: span for name, span in state.items() if name.startswith("self.")}
     for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
-        source = _decrement_site(argument, known)
+        source = _decrement_site(argument, state)
         if source is not None:
             fields[parameter.name] = source
     return fields
 
 
 def _may_decrement(place: Place, value: Expr) -> bool:
-    """Tell whether an assignment may leave an element with the count 0."""
+    """Return whether an assignment may leave an element with count 0."""
     if isinstance(place, KeyPlace) and isinstance(place.base.type, BagType):
         return not _positive(value)
     match value:
@@ -190,24 +191,24 @@ def _positive(count: Expr) -> bool:
             return False
 
 
-def _decrement_site(value: Expr, known: DecrementSites) -> Span | None:
-    """Give where a count was lowered that `value`, another name for a bag or a copy, has."""
+def _decrement_site(value: Expr, state: DecrementSites) -> Span | None:
+    """Return the decrement that `value`, an alias or copy of a bag, may carry."""
     match value:
         case Conditional(_, then, otherwise):
-            first = _decrement_site(then, known)
-            return _decrement_site(otherwise, known) if first is None else first
+            first = _decrement_site(then, state)
+            return _decrement_site(otherwise, state) if first is None else first
         case Convert(operand, type_) if type_ == operand.type:
-            return _decrement_site(operand, known)
-        case BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):  # `update` keeps both's zeros
-            first = _decrement_site(left, known)
-            return _decrement_site(right, known) if first is None else first
+            return _decrement_site(operand, state)
+        case BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):  # `update` keeps zeros of both
+            first = _decrement_site(left, state)
+            return _decrement_site(right, state) if first is None else first
         case _:
             name = _source(value)
-            return None if name is None else known.get(name)
+            return None if name is None else state.get(name)
 
 
 def _source(container: Expr) -> str | None:
-    """Give the field or local that a bag is, or is in."""
+    """Return the field or local that is, or contains, the bag."""
     match container:
         case FieldRead(name):
             return f"self.{name}"

@@ -16,48 +16,55 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 
-def happened(action: str | None, first: Sequence[Value], env: Env) -> bool:
-    """Tell whether `action`, with these first arguments, leads from the state before to this one.
+def happened(action: str | None, argument_prefix: Sequence[Value], env: Env) -> bool:
+    """Return whether `action` leads from the pre-state to the current state.
 
-    Without an action, any step does.  There is one wherever there is a state before, unless that
-    is this very state: so it is where a run begins, or has ended.
+    `argument_prefix` constrains its leading arguments.  If `action` is `None`, any step matches.
+    At an initial or stuttering position, where the pre-state is the same object as the state,
+    nothing happened.
     """
     if env.before is None:
         message = "happened(...) speaks of a step: there is none"
         raise EvaluationError(message, NO_SPAN)
     if action is None or env.before is env.fields:
         return env.before is not env.fields
-    return _state(env.fields) in _successor_states(action, first, env.before, env)
+    return _state(env.fields) in _successor_states(action, argument_prefix, env.before, env)
 
 
-def possible(action: str | None, first: Sequence[Value], env: Env, *, old: bool) -> bool:
-    """Tell whether `action`, with these first arguments, leads from here to another state.
+def possible(action: str | None, argument_prefix: Sequence[Value], env: Env, *, old: bool) -> bool:
+    """Return whether `action` is enabled and can change the state.
 
-    With `old`, from the state before.
+    `argument_prefix` constrains its leading arguments.  With `old`, it starts from the pre-state.
     """
     fields = (env.before or {}) if old else env.fields
-    here = _state(fields)
-    return any(after != here for after in _successor_states(action, first, fields, env))
+    current = _state(fields)
+    return any(
+        after != current for after in _successor_states(action, argument_prefix, fields, env)
+    )
 
 
 def _successor_states(
-    action: str | None, first: Sequence[Value], fields: Mapping[str, Value], env: Env
+    action: str | None, argument_prefix: Sequence[Value], fields: Mapping[str, Value], env: Env
 ) -> Iterator[State]:
-    """Give the states that the action leads to; an evaluation error leads to none."""
+    """Yield the action's successor states, skipping evaluation errors."""
     if env.module is None or action is None:
-        message = "no actions are known where this is asked"
+        message = "action predicates cannot be evaluated without a module and an action"
         raise EvaluationError(message, NO_SPAN)
     function = env.module.action(action).function
-    taken = action_successors(
+    steps = action_successors(
         env.module,
         action,
         function.parameters,
         fields,
         lambda start: execute(function.body, start)[0],
     )
-    for step in taken:
-        given = tuple(value for _, value in step.arguments[: len(first)])
-        if step.error is None and step.state is not None and given == tuple(first):
+    for step in steps:
+        actual_prefix = tuple(value for _, value in step.arguments[: len(argument_prefix)])
+        if (
+            step.error is None
+            and step.state is not None
+            and actual_prefix == tuple(argument_prefix)
+        ):
             yield step.state
 
 

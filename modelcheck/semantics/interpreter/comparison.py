@@ -13,17 +13,18 @@ if TYPE_CHECKING:
 
 
 class OperationError(Exception):
-    """CPython raises here; the message says why, naming the values."""
+    """An operation on which CPython would raise; the message names the values."""
 
 
 def equal(left: Value, right: Value) -> bool:
-    """Give `left == right`.
+    """Return `left == right`.
 
-    Records of two classes that a spec compares are never equal: see `type_relations.confusion`.
+    Records of different classes that a spec may compare are never equal: see
+    `type_relations.overlap`.
     """
     match left, right:
-        case (Record(name, _, mine), Record(other, _, theirs)):
-            return name == other and _items_equal(mine, theirs)
+        case (Record(name, _, left_part), Record(other, _, right_part)):
+            return name == other and _items_equal(left_part, right_part)
         case (tuple(), tuple()):
             return _items_equal(left, right)
         case _:
@@ -35,9 +36,9 @@ def _items_equal(left: Sequence[Value], right: Sequence[Value]) -> bool:
 
 
 def compare(relation: Relation, left: Value, right: Value) -> bool:
-    """Give `left relation right`.
+    """Apply a comparison operator.
 
-    Raises: `OperationError` when the two have no order.
+    Raises: `OperationError` if the values cannot be ordered.
     """
     match relation:
         case Relation.EQ:
@@ -88,9 +89,9 @@ def _numbers(relation: Relation, left: int, right: int) -> bool:
 
 
 def _first_difference(relation: Relation, left: Sequence[Value], right: Sequence[Value]) -> bool:
-    for mine, theirs in zip(left, right, strict=False):
-        if not equal(mine, theirs):
-            return compare(relation, mine, theirs)
+    for left_part, right_part in zip(left, right, strict=False):
+        if not equal(left_part, right_part):
+            return compare(relation, left_part, right_part)
     return _numbers(relation, len(left), len(right))
 
 
@@ -115,10 +116,7 @@ def _all_in(left: frozenset[Value] | BagValue, right: frozenset[Value] | BagValu
 
 
 def min_max(relation: Relation, values: Iterable[Value]) -> Value:
-    """Give the first of `values` that no other is before under `relation`, `<` or `>`.
-
-    Requires: at least one value.
-    """
+    """Return the first minimum (`LT`) or maximum (`GT`) of the non-empty `values`."""
     best, *others = values
     for each in others:
         if compare(relation, each, best):
@@ -127,9 +125,9 @@ def min_max(relation: Relation, values: Iterable[Value]) -> Value:
 
 
 def sort(values: Iterable[Value], *, descending: bool) -> tuple[Value, ...]:
-    """Give `sorted(values, reverse=descending)`.
+    """Return `sorted(values, reverse=descending)`.
 
-    Raises: `OperationError` when two of them have no order.
+    Raises: `OperationError` if two values cannot be ordered.
     """
 
     def sign(left: Value, right: Value) -> int:

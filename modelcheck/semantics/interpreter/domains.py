@@ -38,9 +38,9 @@ if TYPE_CHECKING:
 
 
 def enumerate_type(type_: Type) -> tuple[Value, ...]:
-    """Give the values of a parameter's type, in canonical order.
+    """Return all values of a parameter type, in canonical order.
 
-    Requires: a sort, an enum, `bool`, a bounded `int`, `None`, or a record, union or set of these.
+    Requires: a sort, enum, `bool`, bounded `int`, `None`, or a record, union or set of these.
     Raises: `ValueError` for any other type.
     """
     match type_:
@@ -72,7 +72,7 @@ def enumerate_type(type_: Type) -> tuple[Value, ...]:
 
 
 def is_instance(value: Value, type_: Type) -> bool:
-    """Give `isinstance(value, type_)`: what kind of a value it is, without looking inside."""
+    """Return `isinstance(value, type_)`: a shallow check that ignores contents and bounds."""
     match type_:
         case BoolType():
             return isinstance(value, bool)
@@ -101,10 +101,9 @@ def is_instance(value: Value, type_: Type) -> bool:
 
 
 def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
-    """Say which part of `value` left its bound in `type_`, or give `None` if none did.
+    """Describe the first part of `value` that is out of bounds, or return `None`.
 
-    `place` is what the value is called: `latest` gives
-    `latest[Receiver1] is 4, outside 0..3`.  The first such part is named.
+    `place` names the value: `latest` gives `latest[Receiver1] is 4, outside 0..3`.
     """
     if not _has_kind(value, type_):
         return f"{place} is {format_value(value)}, not of type {show_type(type_)}"
@@ -114,40 +113,41 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
             above = high is not None and value > high
             return f"{place} is {value}, outside {show_type(type_)}" if below or above else None
         case (_, UnionType(options)):
-            faults = [
+            violations = [
                 bounds_violation(value, option, place)
                 for option in options
                 if _has_kind(value, option)
             ]
-            return None if None in faults else faults[0]
+            return None if None in violations else violations[0]
         case (Record(), RecordType(_, fields)):
             pairs = zip(fields, value.values, strict=True)
             return _first(
-                bounds_violation(each, kind, f"{place}.{name}") for (name, kind), each in pairs
+                bounds_violation(each, item_type, f"{place}.{name}")
+                for (name, item_type), each in pairs
             )
         case (frozenset(), SetType(element)):
             return _first(
                 bounds_violation(each, element, f"a member of {place}")
                 for each in sorted_canonically(value)
             )
-        case (MapValue(items), MapType(key, kind)):
+        case (MapValue(items), MapType(key, item_type)):
             return _first(
-                bounds_violation(at, key, f"a key of {place}")
-                or bounds_violation(each, kind, f"{place}[{format_value(at)}]")
-                for at, each in items
+                bounds_violation(item_key, key, f"a key of {place}")
+                or bounds_violation(each, item_type, f"{place}[{format_value(item_key)}]")
+                for item_key, each in items
             )
-        case (tuple(), ListType(element, most)):
-            if most is not None and len(value) > most:
-                return f"{place} has {len(value)} elements, more than the {most} it may have"
-            places = enumerate(value)
+        case (tuple(), ListType(element, limit)):
+            if limit is not None and len(value) > limit:
+                return f"{place} has {len(value)} elements, more than the {limit} it may have"
+            indexed = enumerate(value)
             return _first(
-                bounds_violation(each, element, f"{place}[{index}]") for index, each in places
+                bounds_violation(each, element, f"{place}[{index}]") for index, each in indexed
             )
-        case (BagValue(counts), BagType(element, most)):
-            many = IntType(0, most)
+        case (BagValue(counts), BagType(element, limit)):
+            count_type = IntType(0, limit)
             return _first(
                 bounds_violation(each, element, f"an element of {place}")
-                or bounds_violation(count, many, f"{place}[{format_value(each)}]")
+                or bounds_violation(count, count_type, f"{place}[{format_value(each)}]")
                 for each, count in counts
             )
         case _:
@@ -155,7 +155,7 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
 
 
 def _has_kind(value: Value, type_: Type) -> bool:
-    """Tell whether the value is of the kind; Python counts `bool` as `int`, a field does not."""
+    """Like `is_instance`, except that a `bool` is not an `int`, as for state fields."""
     match value, type_:
         case bool(), IntType():
             return False
@@ -165,5 +165,5 @@ def _has_kind(value: Value, type_: Type) -> bool:
             return is_instance(value, type_)
 
 
-def _first(faults: Iterable[str | None]) -> str | None:
-    return next((fault for fault in faults if fault is not None), None)
+def _first(violations: Iterable[str | None]) -> str | None:
+    return next((violation for violation in violations if violation is not None), None)

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.semantics.interpreter.operations import unpack as parts
+from modelcheck.semantics.interpreter.operations import unpack as unpack_items
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
@@ -17,80 +17,81 @@ if TYPE_CHECKING:
 
 
 class EvaluationError(Exception):
-    """The spec has no meaning here: a missing key, a division by zero, `fail`.
+    """A run-time error in the spec: a missing key, a division by zero, a `fail`.
 
-    `message` names the values; `span` is the place in the spec.  Where it is an operation that
-    cannot be, `moment` has its expression, and what that looked at.
+    `message` names the values and `span` is the source location.  If an operation failed, `context`
+    holds its expression and environment.
     """
 
-    def __init__(self, message: str, span: Span, moment: tuple[Expr, Env] | None = None) -> None:
-        """Take what is wrong, and where."""
-        super().__init__(message, span, moment)
+    def __init__(self, message: str, span: Span, context: tuple[Expr, Env] | None = None) -> None:
+        """Record the error and its location."""
+        super().__init__(message, span, context)
         self.message = message
         self.span = span
-        self.moment = moment
+        self.moment = context
 
     def __str__(self) -> str:
-        """Give the message."""
+        """Return the message."""
         return self.message
 
 
-class ActionDisabled(Exception):  # a guard that is false is not an error
-    """The step does not exist: a guard is false, or a choice has no option.
+class ActionDisabled(Exception):  # a false guard is not an error
+    """The step is disabled: a guard is false, or a choice has no options.
 
-    `moment` has the guard, and what it looked at.
+    `context` holds the false guard and its environment.
     """
 
-    def __init__(self, moment: tuple[Require, Env] | None = None) -> None:
-        """Take the guard that is false, if it is one."""
-        super().__init__(moment)
-        self.moment = moment
+    def __init__(self, context: tuple[Require, Env] | None = None) -> None:
+        """Record the false guard, if there is one."""
+        super().__init__(context)
+        self.moment = context
 
 
 class ChoiceSequence:
-    """The choices of one run of a body: forced ones first, then always the first option.
+    """Resolves the choices of one execution: a forced prefix, then always the first option.
 
-    The one mutable thing of a run.  To follow every choice, depth first, run again with
-    `following()` until that is `None`.
+    This is the interpreter's only mutable object besides the probe set.  To enumerate all choices
+    depth first, re-execute with `next_sequence()` until it returns `None`.
     """
 
     def __init__(self, forced: Sequence[int] = ()) -> None:
-        """Take the positions of the first choices, each among its options."""
+        """Force the first choices to the options at these indexes."""
         self._forced = tuple(forced)
-        self._made: list[tuple[int, int]] = []
+        self._decisions: list[tuple[int, int]] = []
         self._taken: list[Value] = []
         self.askers: list[Expr] = []
-        """The expressions that have chosen, in order."""
+        """The `OneOf` expressions evaluated so far, in order."""
 
     @property
     def taken(self) -> tuple[Value, ...]:
-        """The options that this run took, in order."""
+        """The options chosen so far, in order."""
         return tuple(self._taken)
 
     def choose(self, options: Sequence[Value]) -> Value:
-        """Take one of `options`, which are distinct, in canonical order and not empty."""
-        number = len(self._made)
-        position = self._forced[number] if number < len(self._forced) else 0
-        self._made.append((position, len(options)))
+        """Choose from `options`, which must be non-empty, distinct and in canonical order."""
+        index = len(self._decisions)
+        position = self._forced[index] if index < len(self._forced) else 0
+        self._decisions.append((position, len(options)))
         self._taken.append(options[position])
         return options[position]
 
     def next_sequence(self) -> tuple[int, ...] | None:
-        """Give the forced choices of the next run, `None` if this one was the last."""
-        positions = [position for position, _ in self._made]
-        for number in reversed(range(len(self._made))):
-            position, options = self._made[number]
-            if position + 1 < options:
-                return (*positions[:number], position + 1)
+        """Return the forced prefix of the next execution, or `None` after the last."""
+        positions = [position for position, _ in self._decisions]
+        for index in reversed(range(len(self._decisions))):
+            position, option_count = self._decisions[index]
+            if position + 1 < option_count:
+                return (*positions[:index], position + 1)
         return None
 
 
 @dataclass(frozen=True, slots=True)
 class Env:
-    """A moment of a run.  `init` starts with no field set; `before` is `None` outside of steps.
+    """An immutable evaluation environment.
 
-    Without `choices` a choice is an evaluation error.  `marks` takes the numbers of the marks that
-    evaluation comes by.  `module` has the actions that a claim asks about.
+    `init` starts with no fields; `before` is the pre-state, or `None` outside a step.  Without
+    `choices`, a choice is an evaluation error.  `hit_probes` collects the numbers of the coverage
+    probes that are hit.  `module` supplies the actions for `happened` and `possible`.
     """
 
     fields: Mapping[str, Value]
@@ -101,30 +102,30 @@ class Env:
     module: Module | None = None
 
     def with_field(self, name: str, value: Value) -> Env:
-        """Give the moment after `self.name = value`."""
+        """Return the environment after `self.name = value`."""
         return self._at({**self.fields, name: value}, self.locals)
 
     def with_local(self, name: str, value: Value) -> Env:
-        """Give the moment after `name = value`."""
+        """Return the environment after `name = value`."""
         return self._at(self.fields, {**self.locals, name: value})
 
     def with_locals(self, names: Sequence[str], values: Sequence[Value]) -> Env:
-        """Give the moment after `names` got `values`, one each."""
+        """Return the environment with `names` bound pairwise to `values`."""
         return self._at(self.fields, {**self.locals, **dict(zip(names, values, strict=True))})
 
     def bound(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> Env:
-        """Give the moment after `targets` got `element`, taken apart if `unpack`.
+        """Return the environment with loop `targets` bound to, or unpacked from, `element`.
 
-        Requires: an element to unpack is a tuple or record of as many parts as targets.
+        Requires: with `unpack`, `element` is a tuple or record with one item per target.
         """
         if not unpack:
             return self.with_local(targets[0], element)
-        return self.with_locals(targets, parts(element))
+        return self.with_locals(targets, unpack_items(element))
 
     def for_call(self, names: Sequence[str], arguments: Sequence[Value], *, old: bool) -> Env:
-        """Give the first moment of a helper: locals of its own, the state or the one before."""
+        """Return a callee's initial environment; with `old`, its state is the pre-state."""
         fields = self.before or {} if old else self.fields
         return self._at(fields, dict(zip(names, arguments, strict=True)))
 
-    def _at(self, fields: Mapping[str, Value], own: Mapping[str, Value]) -> Env:
-        return Env(fields, own, self.before, self.choices, self.marks, self.module)
+    def _at(self, fields: Mapping[str, Value], locals_: Mapping[str, Value]) -> Env:
+        return Env(fields, locals_, self.before, self.choices, self.marks, self.module)

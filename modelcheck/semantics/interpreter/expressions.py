@@ -1,7 +1,7 @@
 """Big-step evaluation of IR expressions, in CPython's evaluation order.
 
-Streams give tuples; one without an order gives its elements in canonical order, repeats
-kept.  Sets and maps are iterated in canonical order.
+Iterables evaluate to tuples; an unordered one is sorted canonically, keeping duplicates.  Sets and
+maps are iterated in canonical order.
 """
 
 from __future__ import annotations
@@ -100,16 +100,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
 
-def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
-    """Give the value of `expr` in `env`.
+def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per node
+    """Return the value of the well-typed `expr` in `env`.
 
-    Requires: `expr` is well typed.
-    Raises: `EvaluationError` where CPython raises, `ActionDisabled` where a choice has no option
-    or the guard of a helper is false.
+    Raises: `EvaluationError` where CPython raises; `ActionDisabled` if a choice has no options or a
+    helper's guard is false.
     """
     try:
-        # Python tries one case after the other: those of most expressions come first.  Nothing here
-        # keeps `env` for later: what a nested function shares, Python makes anew in every call.
+        # Cases are tried in order, so the most frequent come first.  Nothing here may capture `env`
+        # in a closure: CPython would allocate a cell for it on every call.
         match expr:
             case Local(name):
                 return _named(name, env.locals)
@@ -120,8 +119,8 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
             case Compare(op, left, right):
                 return compare(op, evaluate(left, env), evaluate(right, env))
             case Lookup(operand, key) | Index(operand, key):
-                held = evaluate(operand, env)
-                return operations.lookup(held, evaluate(key, env), _name(operand, env))
+                collection = evaluate(operand, env)
+                return operations.lookup(collection, evaluate(key, env), _name(operand, env))
             case Size(operand):
                 return operations.size(evaluate(operand, env))
             case Arith(op, left, right):
@@ -155,7 +154,7 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
                 return evaluate(body, env.with_local(name, evaluate(value, env)))
             case Happened(action, arguments):
                 from modelcheck.semantics.interpreter.action_predicates import (
-                    happened,  # made of expressions
+                    happened,  # import cycle
                 )
 
                 return happened(action, _all(arguments, env), env)
@@ -224,18 +223,20 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
             case Reversed(operand):
                 return _items(operand, env)[::-1]
             case Store(operand, key, value):
-                held, under = evaluate(operand, env), evaluate(key, env)
-                return operations.store(held, under, evaluate(value, env), _name(operand, env))
+                collection, subscript = evaluate(operand, env), evaluate(key, env)
+                return operations.store(
+                    collection, subscript, evaluate(value, env), _name(operand, env)
+                )
             case Removed(operand, key):
-                held = evaluate(operand, env)
-                return operations.removed(held, evaluate(key, env), _name(operand, env))
+                collection = evaluate(operand, env)
+                return operations.removed(collection, evaluate(key, env), _name(operand, env))
             case OneOf():
                 return _choose(expr, env)
             case Subsets(operand, minimum, maximum):
                 members = tuple(iterate(operand, env))
-                least = _integer(minimum, env)
-                most = None if maximum is None else _integer(maximum, env)
-                return operations.subsets(members, least, most)
+                min_size = _integer(minimum, env)
+                max_size = None if maximum is None else _integer(maximum, env)
+                return operations.subsets(members, min_size, max_size)
             case Fold():
                 return _fold(expr, env)
             case TupleItem(operand, index):
@@ -247,7 +248,7 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # a case per node
 
 
 def evaluate_bool(expr: Expr, env: Env) -> bool:
-    """Give the value of a boolean `expr`; raises as `evaluate` does."""
+    """Evaluate a Boolean expression; raises as `evaluate` does."""
     value = evaluate(expr, env)
     if not isinstance(value, bool):
         message = f"{format_value(value)} is neither True nor False"
@@ -256,10 +257,10 @@ def evaluate_bool(expr: Expr, env: Env) -> bool:
 
 
 def iterate(expr: Expr, env: Env) -> Iterator[Value]:
-    """Give the elements of `expr` as they are asked for.
+    """Iterate over the elements of `expr`.
 
-    As in CPython, a generator expression evaluates its first iterable at once, and all else
-    when an element is asked for; anything else is evaluated as a whole.
+    As in CPython, a generator expression evaluates its first iterable immediately and the rest
+    lazily; any other expression is evaluated eagerly.
     """
     if isinstance(expr, ListComprehension) and isinstance(expr.type, IterableType):
         return _collected(expr.element, expr.generators, env)
@@ -271,7 +272,7 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
 
 
 def comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
-    """Give a moment per round of a comprehension; the first iterable is evaluated at once."""
+    """Yield an environment per iteration; the first iterable is evaluated immediately."""
     return _rounds(iterate(generators[0].iterable, env), generators, env)
 
 
@@ -289,11 +290,11 @@ def _rounds(
 
 
 def describe(expr: Expr, env: Env) -> str:
-    """Give what a person calls `expr` in `env`: `proposed[Message1]`, else its value.
+    """Name `expr` for an error message, as in `proposed[Message1]`, or else show its value.
 
-    Requires: `expr` has just been evaluated in `env`, without an error.
+    Requires: `expr` has just been evaluated in `env` without error.
     """
-    quiet = replace(env, choices=None)
+    choiceless_env = replace(env, choices=None)
     match expr:
         case FieldRead(name, old):
             return f"old {name}" if old else name
@@ -304,13 +305,13 @@ def describe(expr: Expr, env: Env) -> str:
         case Attribute(operand, name):
             return f"{describe(operand, env)}{format_selector(name)}"
         case Lookup(operand, key) | Index(operand, key):
-            return f"{describe(operand, env)}[{_value_text(key, quiet)}]"
+            return f"{describe(operand, env)}[{_value_text(key, choiceless_env)}]"
         case _:
-            return _value_text(expr, quiet)
+            return _value_text(expr, choiceless_env)
 
 
 def _value_text(expr: Expr, env: Env) -> str:
-    """Show the value of `expr`, or dots where a choice in it cannot be made again."""
+    """Format the value of `expr`, or `...` if it depends on a choice."""
     try:
         return format_value(evaluate(expr, env))
     except EvaluationError:
@@ -397,15 +398,15 @@ def _items(expr: Expr, env: Env) -> tuple[Value, ...]:
     raise _type_error(value, "a list")
 
 
-def _type_error(value: Value, wanted: str) -> OperationError:
-    return OperationError(f"{format_value(value)} is not {wanted}")
+def _type_error(value: Value, expected: str) -> OperationError:
+    return OperationError(f"{format_value(value)} is not {expected}")
 
 
 def _is_member(element: Expr, container: Expr, env: Env) -> bool:
-    wanted = evaluate(element, env)
+    needle = evaluate(element, env)
     if isinstance(container.type, IterableType):
-        return any(equal(each, wanted) for each in iterate(container, env))
-    return operations.contains(evaluate(container, env), wanted)
+        return any(equal(each, needle) for each in iterate(container, env))
+    return operations.contains(evaluate(container, env), needle)
 
 
 def _listed(expr: ListComprehension, env: Env) -> Value:
@@ -424,9 +425,9 @@ def _sum(operand: Expr, env: Env) -> int:
 
 
 def _extreme(expr: MinMax, env: Env) -> Value:
-    found = iterate(expr.operand, env)
+    elements = iterate(expr.operand, env)
     default = None if expr.default is None else evaluate(expr.default, env)
-    values = tuple(found)
+    values = tuple(elements)
     if values:
         return min_max(Relation.LT if expr.extremum is Extremum.MIN else Relation.GT, values)
     if expr.default is not None:
@@ -436,9 +437,9 @@ def _extreme(expr: MinMax, env: Env) -> Value:
 
 
 def _unique_element(expr: UniqueElement, env: Env) -> Value:
-    found = iterate(expr.operand, env)
+    elements = iterate(expr.operand, env)
     default = None if expr.default is None else evaluate(expr.default, env)
-    distinct = tuple(dict.fromkeys(found))
+    distinct = tuple(dict.fromkeys(elements))
     if len(distinct) > 1:
         message = f"the(...) found several elements: {', '.join(map(format_value, distinct))}"
         raise OperationError(message)
@@ -462,22 +463,24 @@ def _choose(expr: OneOf, env: Env) -> Value:
 
 
 def _fold(expr: Fold, env: Env) -> Value:
-    reached = env.with_locals(expr.names, _all(expr.initial, env))
+    accumulators = env.with_locals(expr.names, _all(expr.initial, env))
     remaining = iterate(expr.iterable, env)
-    # As in CPython, a loop that is left asks for no further element.
-    while expr.until is None or not evaluate_bool(expr.until, reached):
+    # As in CPython, a loop that has exited does not fetch another element.
+    while expr.until is None or not evaluate_bool(expr.until, accumulators):
         try:
             element = next(remaining)
         except StopIteration:
             break
-        turn = reached.bound(expr.targets, element, unpack=expr.unpack)
-        reached = env.with_locals(expr.names, operations.unpack(evaluate(expr.step, turn)))
-    return tuple(reached.locals[name] for name in expr.names)
+        iteration_env = accumulators.bound(expr.targets, element, unpack=expr.unpack)
+        accumulators = env.with_locals(
+            expr.names, operations.unpack(evaluate(expr.step, iteration_env))
+        )
+    return tuple(accumulators.locals[name] for name in expr.names)
 
 
 def _call(call: Call, env: Env) -> Value:
-    # Expressions and statements contain each other: here is the knot.
-    from modelcheck.semantics.interpreter.statements import call_helper  # see above
+    # Expressions and statements are mutually recursive, hence the local import.
+    from modelcheck.semantics.interpreter.statements import call_helper
 
     _, result = call_helper(call, env)
     return result

@@ -1,6 +1,6 @@
 """Interpret specs in normal form: guarded commands with parallel assignment.
 
-Gives the same steps as `interpret` gives for the module that the normal form was made from.
+The steps are the same as those that `transition_system` produces for the typed module.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def normal_initial_states(normal: NormalModule) -> Iterator[Step]:
-    """Give the outcomes of `@init`; as `interpret.initial_states` does."""
+    """Yield the outcomes of `@init`, like `transition_system.initial_states`."""
     initial = enumerate_choices(
         normal.module, None, (), Env({}, {}), lambda start: apply_command(normal.init, start)
     )
@@ -35,21 +35,23 @@ def normal_initial_states(normal: NormalModule) -> Iterator[Step]:
 
 
 def normal_successors(normal: NormalModule, state: State) -> Iterator[Step]:
-    """Give the steps out of `state`; as `interpret.successors` does."""
+    """Yield the steps from `state`, like `transition_system.successors`."""
     fields = named_fields(normal.module, state)
     for action in normal.actions:
 
-        def run(moment: Env, action: GuardedCommand = action) -> Env:
+        def run_action(moment: Env, action: GuardedCommand = action) -> Env:
             return apply_command(action, moment)
 
-        yield from action_successors(normal.module, action.name, action.parameters, fields, run)
+        yield from action_successors(
+            normal.module, action.name, action.parameters, fields, run_action
+        )
 
 
 def apply_command(step: GuardedCommand, env: Env) -> Env:
-    """Give the moment after `step`.
+    """Return the environment after `step`.
 
-    Raises: `ActionDisabled` where a guard is false or a choice has no option, `EvaluationError`
-    where a `FailIf` is true or CPython raises.
+    Raises: `ActionDisabled` if a guard is false or a choice has no options; `EvaluationError` if a
+    `FailIf` is true or CPython would raise.
     """
     for clause in step.clauses:
         env = _clause(clause, env)
@@ -80,5 +82,5 @@ def normal_claim_holds(
     state: State,
     old: State | None = None,
 ) -> bool:
-    """Tell whether `claim` is true of `state`; as `interpret.claim_holds` does."""
+    """Return whether `claim` holds in `state`, like `transition_system.claim_holds`."""
     return evaluate_bool(claim.condition, claim_env(normal.module, binding, state, old))

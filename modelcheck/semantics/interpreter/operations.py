@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
 
 def arithmetic(op: ArithOp, left: int, right: int) -> int:
-    """Give `left op right`.
+    """Return `left op right`.
 
-    Raises: `OperationError` when it divides by zero.
+    Raises: `OperationError` on division by zero.
     """
     match op:
         case ArithOp.ADD:
@@ -39,7 +39,7 @@ def arithmetic(op: ArithOp, left: int, right: int) -> int:
 
 
 def set_operation(op: SetOp, left: frozenset[Value], right: frozenset[Value]) -> frozenset[Value]:
-    """Give `left op right`."""
+    """Return `left op right`."""
     match op:
         case SetOp.UNION:
             return left | right
@@ -54,12 +54,15 @@ def set_operation(op: SetOp, left: frozenset[Value], right: frozenset[Value]) ->
 
 
 def bag_operation(op: BagOp, left: BagValue, right: BagValue) -> BagValue:
-    """Give `left op right`; as in `Counter`, only `update` keeps counts below zero."""
+    """Return `left op right`; as in `Counter`, only `update` keeps negative counts."""
     members = dict.fromkeys([element for bag in (left, right) for element, _ in bag.counts])
     pairs = ((element, left.count(element), right.count(element)) for element in members)
-    counts = ((element, _bag_count(op, mine, theirs)) for element, mine, theirs in pairs)
-    every = op is BagOp.UPDATE
-    return BagValue((element, count) for element, count in counts if every or count > 0)
+    counts = (
+        (element, _bag_count(op, left_count, right_count))
+        for element, left_count, right_count in pairs
+    )
+    keeps_negative = op is BagOp.UPDATE
+    return BagValue((element, count) for element, count in counts if keeps_negative or count > 0)
 
 
 def _bag_count(op: BagOp, left: int, right: int) -> int:
@@ -77,9 +80,9 @@ def _bag_count(op: BagOp, left: int, right: int) -> int:
 
 
 def elements(value: Value) -> tuple[Value, ...]:
-    """Give what iterating over `value` gives; where Python has no order, the canonical one.
+    """Return the elements in iteration order, which is canonical for unordered values.
 
-    Raises: `OperationError` when it is nothing to iterate over.
+    Raises: `OperationError` if `value` is not iterable.
     """
     match value:
         case tuple():
@@ -96,9 +99,9 @@ def elements(value: Value) -> tuple[Value, ...]:
 
 
 def unpack(value: Value) -> tuple[Value, ...]:
-    """Give what unpacking takes a tuple or record apart into.
+    """Return the items of a tuple or record.
 
-    Raises: `OperationError` for anything else.
+    Raises: `OperationError` for any other value.
     """
     match value:
         case Record(values=values):
@@ -111,7 +114,7 @@ def unpack(value: Value) -> tuple[Value, ...]:
 
 
 def contains(container: Value, element: Value) -> bool:
-    """Give `element in container`."""
+    """Return `element in container`."""
     match container:
         case frozenset() | MapValue():
             return element in container
@@ -122,21 +125,21 @@ def contains(container: Value, element: Value) -> bool:
 
 
 def size(value: Value) -> int:
-    """Give `len(value)`."""
+    """Return `len(value)`."""
     return len(value) if isinstance(value, (frozenset, MapValue)) else len(elements(value))
 
 
 def count(container: Value, element: Value) -> int:
-    """Give how often `element` is in a list or bag."""
+    """Return the multiplicity of `element` in a list or bag."""
     if isinstance(container, BagValue):
         return container.count(element)
     return sum(equal(each, element) for each in elements(container))
 
 
 def index_of(items: tuple[Value, ...], element: Value, name: Callable[[], str]) -> int:
-    """Give `items.index(element)`; `name` says what the list is called.
+    """Return `items.index(element)`; `name` describes the list in the error message.
 
-    Raises: `OperationError` when it is not there.
+    Raises: `OperationError` if the element is missing.
     """
     for index, each in enumerate(items):
         if equal(each, element):
@@ -146,9 +149,9 @@ def index_of(items: tuple[Value, ...], element: Value, name: Callable[[], str]) 
 
 
 def attribute(value: Value, name: str) -> Value:
-    """Give `value.name` of a record.
+    """Return the field `name` of a record.
 
-    Raises: `OperationError` when it has no such field.
+    Raises: `OperationError` if there is no such field.
     """
     if isinstance(value, Record) and name in value.names:
         return value.get(name)
@@ -157,9 +160,9 @@ def attribute(value: Value, name: str) -> Value:
 
 
 def lookup(container: Value, key: Value, name: Callable[[], str]) -> Value:
-    """Give `container[key]` of a map, list or bag; `name` says what the container is called.
+    """Return `container[key]` of a map, list or bag; `name` describes the container.
 
-    Raises: `OperationError` when there is nothing under `key`.
+    Raises: `OperationError` if the key or index is missing.
     """
     match container:
         case MapValue():
@@ -177,9 +180,9 @@ def lookup(container: Value, key: Value, name: Callable[[], str]) -> Value:
 
 
 def store(container: Value, key: Value, value: Value, name: Callable[[], str]) -> Value:
-    """Give what `container[key] = value` makes of a map, list or bag.
+    """Return a copy of a map, list or bag after `container[key] = value`.
 
-    Raises: `OperationError` when a list has no such index.
+    Raises: `OperationError` if a list index is out of range.
     """
     match container:
         case MapValue():
@@ -198,9 +201,9 @@ def store(container: Value, key: Value, value: Value, name: Callable[[], str]) -
 
 
 def removed(container: Value, key: Value, name: Callable[[], str]) -> Value:
-    """Give `container` without the member, key or index `key`.
+    """Return a copy of `container` without the member, key or index `key`.
 
-    Raises: `OperationError` when it is not there.
+    Raises: `OperationError` if it is missing.
     """
     match container:
         case frozenset() if key in container:
@@ -220,7 +223,7 @@ def removed(container: Value, key: Value, name: Callable[[], str]) -> Value:
 
 
 def _index(items: tuple[Value, ...], index: Value, name: Callable[[], str]) -> int:
-    """Give `index` counted from the start."""
+    """Return the non-negative equivalent of `index`; raise if it is out of range."""
     if isinstance(index, int) and -len(items) <= index < len(items):
         return index % len(items)
     message = f"{format_value(index)} is not an index of {name()}, which has {len(items)} elements"
@@ -230,21 +233,21 @@ def _index(items: tuple[Value, ...], index: Value, name: Callable[[], str]) -> i
 def subsets(
     members: Iterable[Value], minimum: int, maximum: int | None
 ) -> tuple[frozenset[Value], ...]:
-    """Give the subsets of `minimum` to `maximum` members, smaller ones first."""
+    """Return the subsets with `minimum` to `maximum` members, smallest first."""
     distinct = list(dict.fromkeys(members))
-    most = len(distinct) if maximum is None else maximum
+    max_size = len(distinct) if maximum is None else maximum
     return tuple(
         frozenset(chosen)
         for count in range(len(distinct) + 1)
-        if minimum <= count <= most
+        if minimum <= count <= max_size
         for chosen in combinations(distinct, count)
     )
 
 
 def range_values(start: int, stop: int, step: int) -> tuple[int, ...]:
-    """Give `range(start, stop, step)`.
+    """Return the elements of `range(start, stop, step)`.
 
-    Raises: `OperationError` for a step of 0.
+    Raises: `OperationError` if `step` is 0.
     """
     if step == 0:
         message = f"range({start}, {stop}, 0) makes no steps"
@@ -253,9 +256,9 @@ def range_values(start: int, stop: int, step: int) -> tuple[int, ...]:
 
 
 def convert(value: Value, type_: SetType | ListType | MapType | BagType) -> Value:
-    """Give `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, as `type_` says.
+    """Return `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, per `type_`.
 
-    Raises: `OperationError` when the elements of what becomes a map are not pairs.
+    Raises: `OperationError` if the elements for a map are not pairs.
     """
     match type_:
         case SetType():

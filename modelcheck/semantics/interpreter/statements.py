@@ -1,6 +1,6 @@
 """Big-step execution of IR statements over immutable environments.
 
-Values are immutable: `self.log[p].append(m)` puts a new list into a new map into the field.
+Values are immutable: `self.log[p].append(m)` stores a new map, with a new list, in the field.
 """
 
 from __future__ import annotations
@@ -38,16 +38,16 @@ if TYPE_CHECKING:
 
 
 class Jump(Enum):
-    """How a statement ends that does not return."""
+    """How a statement completes when it does not return."""
 
-    NONE = "goes on with the next statement"
+    NONE = "falls through"
     BREAK = "leaves the loop"
-    CONTINUE = "goes on with the next round"
+    CONTINUE = "next iteration"
 
 
 @dataclass(frozen=True, slots=True)
 class Returned:
-    """The helper or claim ends with this value."""
+    """Completion by `return`, with the returned value."""
 
     value: Value
 
@@ -56,18 +56,17 @@ Completion: TypeAlias = Jump | Returned
 
 
 def execute(body: tuple[Stmt, ...], env: Env) -> tuple[Env, Completion]:
-    """Give the moment after `body`, and how it ended.
+    """Execute the well-typed `body`; return the new environment and how it completed.
 
-    Requires: `body` is well typed.
-    Raises: `EvaluationError` where CPython raises, `ActionDisabled` where a guard is false.
+    Raises: `EvaluationError` where CPython raises; `ActionDisabled` if a guard is false.
     """
     for statement in body:
         try:
-            env, ending = _execute(statement, env)
+            env, completion = _execute(statement, env)
         except OperationError as error:
             raise EvaluationError(str(error), statement.span) from None
-        if ending is not Jump.NONE:
-            return env, ending
+        if completion is not Jump.NONE:
+            return env, completion
     return env, Jump.NONE
 
 
@@ -101,38 +100,38 @@ def _execute(statement: Stmt, env: Env) -> tuple[Env, Completion]:
 
 def _loop(loop: For, env: Env) -> tuple[Env, Completion]:
     for element in iterate(loop.iterable, env):
-        bound = env.bound(loop.targets, element, unpack=loop.unpack)
-        env, ending = execute(loop.body, bound)
-        match ending:
+        iteration_env = env.bound(loop.targets, element, unpack=loop.unpack)
+        env, completion = execute(loop.body, iteration_env)
+        match completion:
             case Jump.BREAK:
                 break
             case Returned():
-                return env, ending
+                return env, completion
             case Jump.CONTINUE | Jump.NONE:
                 pass
             case _:
-                assert_never(ending)
+                assert_never(completion)
     return env, Jump.NONE
 
 
 def call_helper(call: Call, env: Env) -> tuple[Env, Value]:
-    """Give the moment in which the helper ended, its own locals included, and its result."""
+    """Execute a call; return the callee's final environment and its result."""
     arguments = tuple(evaluate(argument, env) for argument in call.arguments)
-    after, ending = execute(call.function.body, callee_env(call, arguments, env))
-    return after, ending.value if isinstance(ending, Returned) else None
+    after, completion = execute(call.function.body, callee_env(call, arguments, env))
+    return after, completion.value if isinstance(completion, Returned) else None
 
 
 def callee_env(call: Call, arguments: tuple[Value, ...], env: Env) -> Env:
-    """Give the first moment of the helper that `call` runs on these arguments."""
+    """Return the callee's initial environment for these argument values."""
     names = tuple(parameter.name for parameter in call.function.parameters)
     return env.for_call(names, arguments, old=call.old)
 
 
 def assign(place: Place, value: Value, env: Env) -> Env:
-    """Give the moment after `place = value`.
+    """Return the environment after `place = value`.
 
-    As in CPython the containers and keys of the place are evaluated from left to right.
-    Raises: `EvaluationError` when a container on the way has no such key or index.
+    As in CPython, the containers and keys of the place are evaluated from left to right.
+    Raises: `EvaluationError` if an intermediate container lacks the key or index.
     """
     match place:
         case FieldPlace(name):
@@ -146,24 +145,24 @@ def assign(place: Place, value: Value, env: Env) -> Env:
 
 
 def _assign_key(place: KeyPlace, value: Value, env: Env) -> Env:
-    root, steps = _path(place)
+    root, key_exprs = _path(place)
     containers = [_read(root, env)]
     keys: list[Value] = []
 
-    def name() -> str:
+    def describe_container() -> str:
         return root.name + "".join(f"[{format_value(key)}]" for key in keys[:-1])
 
-    for step in steps:
-        keys.append(evaluate(step, env))
-        if len(keys) < len(steps):
-            containers.append(operations.lookup(containers[-1], keys[-1], name))
+    for key_expr in key_exprs:
+        keys.append(evaluate(key_expr, env))
+        if len(keys) < len(key_exprs):
+            containers.append(operations.lookup(containers[-1], keys[-1], describe_container))
     for container, key in zip(reversed(containers), reversed(keys), strict=True):
-        value = operations.store(container, key, value, name)
+        value = operations.store(container, key, value, describe_container)
     return assign(root, value, env)
 
 
 def _path(place: KeyPlace) -> tuple[FieldPlace | LocalPlace, tuple[Expr, ...]]:
-    """Give the field or local that holds `place`, and the keys that lead there."""
+    """Split `place` into its root variable and its keys, outermost first."""
     if isinstance(place.base, KeyPlace):
         root, keys = _path(place.base)
         return root, (*keys, place.key)

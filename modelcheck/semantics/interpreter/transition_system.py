@@ -1,7 +1,7 @@
 """The reference transition system of a spec: initial states, successors and claims.
 
-The echo of CPython, which defines the language: `explicit/reference` runs the author's class
-and must agree with every step given here, in their order too.
+CPython defines the language.  The Python engine, which runs the user's class, must produce the same
+steps as this module, in the same order.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
 
 def initial_states(module: Module) -> Iterator[Step]:
-    """Give the outcomes of `@init`, one per choice sequence, in canonical order.
+    """Yield the outcomes of `@init`, one per choice sequence, in canonical order.
 
-    One that is an evaluation error has `error` set; where there is none, that is one.
+    An evaluation error gives a step with `error` set.  Having no outcome at all is such an error.
     """
 
     def run(start: Env) -> Env:
@@ -43,18 +43,17 @@ def initial_states(module: Module) -> Iterator[Step]:
 
 
 def require_initial_state(initial: Iterator[Step]) -> Iterator[Step]:
-    """Give the outcomes of `@init`, and if there is none, that this is an error."""
+    """Yield the steps of `initial`, or `NO_INITIAL_STATE` if there are none."""
     first = next(initial, NO_INITIAL_STATE)
     yield first
     yield from initial
 
 
 def successors(module: Module, state: State) -> Iterator[Step]:
-    """Give the steps out of `state`: per action, binding and choice sequence, in that order.
+    """Yield the steps from `state`, by action, then binding, then choice sequence.
 
-    Actions come in the order of the source, bindings and choices in canonical order, depth
-    first.  A step that is an evaluation error has `error` set; one that is disabled is not
-    given.
+    Actions are in source order; bindings and choices are in canonical order, depth first.  An
+    evaluation error gives a step with `error` set; disabled steps are omitted.
     """
     fields = named_fields(module, state)
     for action in module.actions:
@@ -72,7 +71,7 @@ def action_successors(
     fields: Mapping[str, Value],
     run: Callable[[Env], Env],
 ) -> Iterator[Step]:
-    """Give the steps of one action out of the state `fields`; `run` as for `enumerate_choices`."""
+    """Yield one action's steps from `fields`; `run` is as for `enumerate_choices`."""
     for binding in bindings(parameters, Env(fields, {})):
         if isinstance(binding, DomainError):
             yield Step(action, binding.before, (), None, binding.message)
@@ -83,10 +82,10 @@ def action_successors(
 def enumerate_choices(
     module: Module, action: str | None, binding: Binding, start: Env, run: Callable[[Env], Env]
 ) -> Iterator[Step]:
-    """Give what `run` makes of `start` under every sequence of choices, depth first.
+    """Yield the step that `run` takes from `start` for every choice sequence, depth first.
 
-    `run` gives the moment in which the step ends, or raises as `execute` does.
-    Requires: the fields that `start` has are of their types.
+    `run` returns the final environment, or raises as `execute` does.
+    Requires: the fields of `start` are within their bounds.
     """
     forced: tuple[int, ...] | None = ()
     while forced is not None:
@@ -103,36 +102,33 @@ def enumerate_choices(
 
 
 def _finish_step(module: Module, start: Env, end: Env) -> tuple[State | None, str | None]:
-    """Give the state at the end of a step, and which of its values has left its bound.
-
-    A field that the step has not touched is as good as it was at its start.
-    """
+    """Return the post-state and its first bounds violation; only changed fields are checked."""
     for each in module.fields:
         if each.name not in end.fields:
             return None, f"{each.name} has no value"
     state = tuple(end.fields[each.name] for each in module.fields)
-    new = (
+    changed = (
         (each, value)
         for each, value in zip(module.fields, state, strict=True)
         if each.name not in start.fields or start.fields[each.name] is not value
     )
-    faults = (bounds_violation(value, each.type, each.name) for each, value in new)
-    return state, next((fault for fault in faults if fault is not None), None)
+    violations = (bounds_violation(value, each.type, each.name) for each, value in changed)
+    return state, next((violation for violation in violations if violation is not None), None)
 
 
 @dataclass(frozen=True, slots=True)
 class DomainError:
-    """The container of the parameter after those in `before` cannot be evaluated: `message`."""
+    """Evaluating the domain of the next parameter after the binding `before` failed."""
 
     before: Binding
     message: str
 
 
 def bindings(parameters: tuple[Parameter, ...], env: Env) -> Iterator[Binding | DomainError]:
-    """Give the bindings of `parameters` in canonical order; the first changes slowest.
+    """Yield all bindings of `parameters` in canonical order; the first varies slowest.
 
-    A parameter with a `domain` ranges over the members of its type that this container has
-    in `env`, under the parameters before it.
+    A parameter with a `domain` ranges over that container's members of its type, evaluated in `env`
+    with the earlier parameters bound.
     """
     return _extended((), parameters, env)
 
@@ -164,26 +160,26 @@ def _range_of(parameter: Parameter, env: Env) -> tuple[Value, ...]:
 def claim_holds(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None = None
 ) -> bool:
-    """Tell whether `claim` is true of `state`, after the step from `old` if it is over steps.
+    """Return whether `claim` holds in `state`; `old` is the pre-state for a step claim.
 
-    An assumption, which reads no field, takes `()` for a state.
+    An assumption reads no field and takes `()` as its state.
     Raises: `EvaluationError` where CPython raises.
     """
     return body_holds(claim.function, claim_env(module, binding, state, old))
 
 
 def claim_env(module: Module, binding: Binding, state: State, old: State | None = None) -> Env:
-    """Give the moment in which a claim is looked at."""
+    """Return the environment in which a claim is evaluated."""
     before = None if old is None else named_fields(module, old)
     return Env(named_fields(module, state), dict(binding), before, module=module)
 
 
 def body_holds(function: Function, env: Env) -> bool:
-    """Tell whether the body of a claim returns true in `env`; raises as `claim_holds` does."""
+    """Return whether a claim's body returns true in `env`; raises as `claim_holds` does."""
     _, ending = execute(function.body, env)
     return isinstance(ending, Returned) and ending.value is True
 
 
 def named_fields(module: Module, state: State) -> dict[str, Value]:
-    """Give the values of `state` by the names of the fields; nothing for the state `()`."""
+    """Map field names to the values of `state`; the state `()` gives an empty dict."""
     return dict(zip((each.name for each in module.fields), state, strict=bool(state)))

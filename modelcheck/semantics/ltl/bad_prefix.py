@@ -57,24 +57,27 @@ def refuted_positions(
     """
     positions = range(length + 1)
 
-    def forced(part: Formula, value: bool) -> list[_Truth]:
+    def forced(subformula: Formula, value: bool) -> list[_Truth]:
         every, some = (conjoin, disjoin) if value else (disjoin, conjoin)
-        match part:
+        match subformula:
             case Proposition(number=number):
-                return [*(literal(number, at, value) for at in range(length)), disjoin(())]
+                return [
+                    *(literal(number, position, value) for position in range(length)),
+                    disjoin(()),
+                ]
             case Always(of=of) | Eventually(of=of):
-                inner, join = forced(of, value), every if isinstance(part, Always) else some
-                for at in reversed(range(length)):
-                    inner[at] = join(inner[at : at + 2])
+                inner, join = forced(of, value), every if isinstance(subformula, Always) else some
+                for position in reversed(range(length)):
+                    inner[position] = join(inner[position : position + 2])
                 return inner
             case Implies(first=first, then=then):
                 pairs = zip(forced(first, not value), forced(then, value), strict=True)
                 return [some(pair) for pair in pairs]
             case Conjunction(of=operands) | Disjunction(of=operands):
                 rows = [forced(each, value) for each in operands]
-                join = every if isinstance(part, Conjunction) else some
-                return [join(row[at] for row in rows) for at in positions]
+                join = every if isinstance(subformula, Conjunction) else some
+                return [join(row[position] for row in rows) for position in positions]
             case _:
-                assert_never(part)
+                assert_never(subformula)
 
     return forced(formula, False)

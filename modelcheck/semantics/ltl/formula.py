@@ -1,6 +1,6 @@
 """Propositional LTL formulas over numbered atomic propositions.
 
-What they mean is written in `lasso.py`.  `leads_to(f, g)` is `Always(Implies(f, Eventually(g)))`.
+`lasso.py` defines their semantics.  `leads_to(f, g)` is `Always(Implies(f, Eventually(g)))`.
 """
 
 from __future__ import annotations
@@ -12,28 +12,28 @@ from typing import TypeAlias
 
 @dataclass(frozen=True, slots=True)
 class Proposition:
-    """The condition of this number is true now."""
+    """The atomic proposition with this index."""
 
     number: int
 
 
 @dataclass(frozen=True, slots=True)
 class Always:
-    """From now on, `of` is true at every moment."""
+    """G: `of` holds at this and every later position."""
 
     of: Formula
 
 
 @dataclass(frozen=True, slots=True)
 class Eventually:
-    """Now or at some later moment, `of` is true."""
+    """F: `of` holds at this or some later position."""
 
     of: Formula
 
 
 @dataclass(frozen=True, slots=True)
 class Implies:
-    """If `first` is true now, so is `then`."""
+    """`first` implies `then`."""
 
     first: Formula
     then: Formula
@@ -41,14 +41,14 @@ class Implies:
 
 @dataclass(frozen=True, slots=True)
 class Conjunction:
-    """All are true now; of none, this is true."""
+    """N-ary conjunction; the empty one is true."""
 
     of: tuple[Formula, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Disjunction:
-    """At least one is true now; of none, this is false."""
+    """N-ary disjunction; the empty one is false."""
 
     of: tuple[Formula, ...]
 
@@ -57,7 +57,7 @@ Formula: TypeAlias = Proposition | Always | Eventually | Implies | Conjunction |
 
 
 def antecedents(formula: Formula) -> Iterator[int]:
-    """Give the conditions on which something else depends: "if this is true, ..."."""
+    """Yield the atomic propositions that are the left side of an implication."""
     match formula:
         case Proposition():
             return

@@ -1,6 +1,6 @@
 """Ground a parameterised temporal claim to a propositional LTL formula.
 
-`all_of(*(self.served(c) for c in Client))` becomes a formula with two conditions for each client.
+`all_of(*(self.served(c) for c in Client))` becomes a conjunction with separate atoms per client.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class GroundAtom:
-    """A condition on a moment, and the values of the names that it may read."""
+    """An atomic proposition, with values for the names in its scope."""
 
     condition: Expr
     names: Binding
@@ -43,14 +43,14 @@ class GroundAtom:
 
 @dataclass(frozen=True, slots=True)
 class GroundFormula:
-    """A formula about `conditions`, by their numbers."""
+    """A propositional formula whose `Proposition`s are indexes into `conditions`."""
 
     formula: Formula
     conditions: tuple[GroundAtom, ...]
 
 
 def ground(claim: written.Temporal, binding: Binding) -> GroundFormula:
-    """Give what a claim says for these values of its parameters."""
+    """Return the propositional formula of `claim` for one binding of its parameters."""
     conditions: dict[GroundAtom, int] = {}
     formula = _grounded(claim.formula, Env({}, dict(binding)), conditions)
     return GroundFormula(formula, tuple(conditions))
@@ -59,8 +59,8 @@ def ground(claim: written.Temporal, binding: Binding) -> GroundFormula:
 def _grounded(formula: written.Formula, env: Env, conditions: dict[GroundAtom, int]) -> Formula:
     match formula:
         case written.StatePredicate(condition=condition):
-            asked = GroundAtom(condition, tuple(env.locals.items()))
-            return Proposition(conditions.setdefault(asked, len(conditions)))
+            atom = GroundAtom(condition, tuple(env.locals.items()))
+            return Proposition(conditions.setdefault(atom, len(conditions)))
         case written.TemporalOp(quantifier=quantifier, of=of):
             inner = _grounded(of, env, conditions)
             return Always(inner) if quantifier is Quantifier.ALL else Eventually(inner)
@@ -69,8 +69,8 @@ def _grounded(formula: written.Formula, env: Env, conditions: dict[GroundAtom, i
         case written.Junction(quantifier=quantifier, of=parts):
             return _joined(quantifier, tuple(_grounded(each, env, conditions) for each in parts))
         case written.QuantifiedFormula(quantifier=quantifier, generators=generators, of=of):
-            rounds = _comprehension_envs(generators, env)
-            return _joined(quantifier, tuple(_grounded(of, each, conditions) for each in rounds))
+            envs = _comprehension_envs(generators, env)
+            return _joined(quantifier, tuple(_grounded(of, each, conditions) for each in envs))
         case written.FormulaCall(parameters=parameters, arguments=arguments, of=of):
             names = [each.name for each in parameters]
             inner = env.for_call(names, [evaluate(each, env) for each in arguments], old=False)
@@ -84,7 +84,7 @@ def _joined(quantifier: Quantifier, parts: tuple[Formula, ...]) -> Formula:
 
 
 def _comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
-    """Give the moments of the rounds of a comprehension, whose conditions let them through."""
+    """Yield an environment for each iteration that passes the comprehension's filters."""
     if not generators:
         yield env
         return
@@ -95,29 +95,30 @@ def _comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator
             yield from _comprehension_envs(tuple(others), inner)
 
 
-def holds_at(module: Module, asked: GroundAtom, before: State | None, state: State) -> bool:
-    """Tell whether a condition is true at the moment of `state`, to which a step from `before` led.
+def holds_at(module: Module, atom: GroundAtom, before: State | None, state: State) -> bool:
+    """Return whether `atom` holds in `state`, reached by a step from `before`.
 
-    Where a run begins, and after its end, there is none: `None`.
+    `before` is `None` at an initial or stuttering position.
     Raises: `EvaluationError` where CPython raises.
     """
-    here = named_fields(module, state)
-    old = here if before is None else named_fields(module, before)
-    return evaluate_bool(asked.condition, Env(here, dict(asked.names), old, module=module))
+    fields = named_fields(module, state)
+    old = fields if before is None else named_fields(module, before)
+    return evaluate_bool(atom.condition, Env(fields, dict(atom.names), old, module=module))
 
 
 def lasso_of(module: Module, ground: GroundFormula, trace: Trace, loop: int) -> Lasso:
-    """Give the moments of a run that repeats what comes after step `loop`, for its conditions.
+    """Label a trace with the formula's atoms, as a lasso that repeats after step `loop`.
 
-    A run whose last step that is has ended.  Requires: every step of the trace completes.
+    If `loop` is the last step, the trace stutters forever.
+    Requires: every step of the trace completes.
     """
     states = [each.state or () for each in trace.steps]
     pairs: list[tuple[State | None, State]] = [(None, states[0])]
     pairs += pairwise(states)
     if loop == trace.depth:
         pairs.append((None, states[-1]))
-    moments = (
+    labels = (
         sum(1 << n for n, each in enumerate(ground.conditions) if holds_at(module, each, *pair))
         for pair in pairs
     )
-    return Lasso(tuple(map(Position, moments)), loop + 1)
+    return Lasso(tuple(map(Position, labels)), loop + 1)

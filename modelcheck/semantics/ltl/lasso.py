@@ -1,6 +1,6 @@
 """Reference semantics of LTL and of weak and strong fairness on lasso traces.
 
-This is the definition: it is written to be read, and searches for runs must agree with it.
+This is the definition that the liveness searches must agree with; it favours clarity over speed.
 """
 
 from __future__ import annotations
@@ -19,15 +19,16 @@ from modelcheck.semantics.ltl.formula import (
 )
 
 Fairness: TypeAlias = tuple[Literal["weak", "strong"], ...]
-"""How a run is to be fair to each set of steps, in the order of their numbers."""
+"""The kind of each fairness constraint, by index."""
 
 
 @dataclass(frozen=True, slots=True)
 class Position:
-    """A state of a run, together with the step that led to it.
+    """A position in a trace: a state and the step that led to it, as bit masks.
 
-    Bit n of `truths` says that condition n is true, bit n of `taken` that the step is in fair set
-    n (0 where no step led here), bit n of `possible` that a step of fair set n begins here.
+    Bit n of `truths` is atomic proposition n.  Bit n of `taken` says that the incoming step belongs
+    to fairness constraint n (0 without a step), and bit n of `possible` that such a step is
+    enabled.
     """
 
     truths: int
@@ -37,9 +38,9 @@ class Position:
 
 @dataclass(frozen=True, slots=True)
 class Lasso:
-    """A run: its moments, of which those from number `loop` on repeat for ever.
+    """An ultimately periodic trace: the positions from index `loop` on repeat forever.
 
-    Requires: `loop` is the number of a moment.
+    Requires: `loop` is a valid index.
     """
 
     moments: tuple[Position, ...]
@@ -47,57 +48,57 @@ class Lasso:
 
 
 def satisfies(formula: Formula, lasso: Lasso, at: int = 0) -> bool:
-    """Say whether a formula is true at a moment of a run."""
+    """Return whether the formula holds at position `at` of the lasso."""
     return truth_by_position(formula, lasso)[at]
 
 
 def truth_by_position(formula: Formula, lasso: Lasso) -> list[bool]:
-    """Say of each moment whether a formula is true at it.
+    """Return the formula's truth value at each position.
 
-    Cost: the length of the formula, times the square of the number of moments.
+    Cost: O(formula size * positions^2).
     """
-    moments = range(len(lasso.moments))
+    positions = range(len(lasso.moments))
     match formula:
         case Proposition(number=number):
-            return [bool(moment.truths >> number & 1) for moment in lasso.moments]
+            return [bool(position.truths >> number & 1) for position in lasso.moments]
         case Always(of=of):
             inner = truth_by_position(of, lasso)
-            return [all(inner[j] for j in _suffix_positions(i, lasso)) for i in moments]
+            return [all(inner[j] for j in _suffix_positions(i, lasso)) for i in positions]
         case Eventually(of=of):
             inner = truth_by_position(of, lasso)
-            return [any(inner[j] for j in _suffix_positions(i, lasso)) for i in moments]
+            return [any(inner[j] for j in _suffix_positions(i, lasso)) for i in positions]
         case Implies(first=first, then=then):
             premise, conclusion = truth_by_position(first, lasso), truth_by_position(then, lasso)
-            return [not premise[i] or conclusion[i] for i in moments]
+            return [not premise[i] or conclusion[i] for i in positions]
         case Conjunction(of=parts):
-            each = [truth_by_position(part, lasso) for part in parts]
-            return [all(part[i] for part in each) for i in moments]
+            operand_truths = [truth_by_position(part, lasso) for part in parts]
+            return [all(part[i] for part in operand_truths) for i in positions]
         case Disjunction(of=parts):
-            each = [truth_by_position(part, lasso) for part in parts]
-            return [any(part[i] for part in each) for i in moments]
+            operand_truths = [truth_by_position(part, lasso) for part in parts]
+            return [any(part[i] for part in operand_truths) for i in positions]
         case _:
             assert_never(formula)
 
 
 def is_fair(kinds: Fairness, lasso: Lasso) -> bool:
-    """Say whether a run is fair to every set."""
+    """Return whether the lasso satisfies every fairness constraint."""
     return not violated_fairness(kinds, lasso)
 
 
 def violated_fairness(kinds: Fairness, lasso: Lasso) -> tuple[int, ...]:
-    """Give the numbers of the sets to which a run is not fair."""
-    return tuple(number for number, kind in enumerate(kinds) if _is_unfair(number, kind, lasso))
+    """Return the indexes of the fairness constraints that the lasso violates."""
+    return tuple(index for index, kind in enumerate(kinds) if _is_unfair(index, kind, lasso))
 
 
-def _suffix_positions(moment: int, lasso: Lasso) -> range:
-    """Give the moments that are still to come, and this one: in the loop, that is all of it."""
-    return range(min(moment, lasso.loop), len(lasso.moments))
+def _suffix_positions(position: int, lasso: Lasso) -> range:
+    """Return the positions at or after `position`; inside the loop, that is the whole loop."""
+    return range(min(position, lasso.loop), len(lasso.moments))
 
 
-def _is_unfair(number: int, kind: Literal["weak", "strong"], lasso: Lasso) -> bool:
-    """Say whether no step of the loop is in the set, though it is possible often enough."""
+def _is_unfair(index: int, kind: Literal["weak", "strong"], lasso: Lasso) -> bool:
+    """Return whether the loop never takes the constraint, though it is enabled often enough."""
     loop = lasso.moments[lasso.loop :]
-    if any(moment.taken >> number & 1 for moment in loop):
+    if any(position.taken >> index & 1 for position in loop):
         return False
-    possible = [bool(moment.possible >> number & 1) for moment in loop]
-    return all(possible) if kind == "weak" else any(possible)
+    enabled = [bool(position.possible >> index & 1) for position in loop]
+    return all(enabled) if kind == "weak" else any(enabled)

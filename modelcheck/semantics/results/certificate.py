@@ -1,9 +1,7 @@
 """Proof certificates: k-induction obligations as SMT-LIB 2 scripts.
 
-    claims of one induction, k     with all claims of the inductions before it
-      obligations                  scripts that every solver can answer
-
-Nothing here says that the obligations are those of a spec: `mc prove --recheck` makes them again.
+A certificate is a sequence of inductions, each of which may assume the claims of earlier ones.  It
+does not itself show that the obligations belong to the spec: `mc prove --recheck` regenerates them.
 """
 
 from __future__ import annotations
@@ -14,16 +12,16 @@ from typing import NamedTuple
 
 
 class ExpectedStatus(Enum):
-    """What a solver says of an obligation where the proof is one, in its own word."""
+    """The `check-sat` answer that a valid proof requires of an obligation."""
 
     SATISFIABLE = "sat"
     UNSATISFIABLE = "unsat"
 
 
 class CardinalityAxiom(NamedTuple):
-    """An axiom about a number of `elements` of a sort that are inside some sets and outside others.
+    """An axiom about `elements` members of a sort that are inside some sets and outside others.
 
-    A set is named by the function that is its size.
+    Each set is identified by the name of its cardinality function.
     """
 
     schema: str
@@ -43,7 +41,7 @@ class Hints:
 
 @dataclass(frozen=True, slots=True)
 class Obligation:
-    """A question to a solver, and the answer that the proof needs."""
+    """A solver query and the answer that the proof requires."""
 
     name: str
     answer: ExpectedStatus
@@ -53,7 +51,7 @@ class Obligation:
 
 @dataclass(frozen=True, slots=True)
 class InductionProof:
-    """Claims proved together by an induction over `k` steps, with all those proved before."""
+    """Claims proved together by k-induction, assuming all previously proved claims."""
 
     claims: tuple[str, ...]
     k: int
@@ -64,9 +62,9 @@ class InductionProof:
 class Certificate:
     """The proofs of one spec, in the order in which they were made.
 
-    `spec` is the way to it from the folder in which the proof was made, or its name where it is
-    elsewhere; `parameters` are as they were typed.  `claims` are those that the inductions prove,
-    in the order of the spec, and `not_proved` are the others.
+    `spec` is its path relative to the working directory of the proof, or its file name if it lies
+    outside.  `parameters` are as the user typed them.  `claims` are the proved claims in spec
+    order, and `not_proved` the rest.
     """
 
     spec: str
@@ -74,11 +72,12 @@ class Certificate:
     parameters: tuple[tuple[str, str], ...]
     unknowns: tuple[str, ...]
     assumptions: tuple[tuple[str, str], ...]
-    """The name and the condition of each; of known constants they are true."""
+    """The name and condition of each assumption; those over concrete constants are true."""
     claims: tuple[str, ...]
     not_proved: tuple[str, ...]
     sizes: tuple[Obligation, ...]
-    """That the assumptions can be true, where constants are unknown, and that every size starts."""
+    """For symbolic parameters: the assumptions are satisfiable, and each size has an initial state.
+    """
     inductions: tuple[InductionProof, ...]
     version: int = 2
-    """Of the schema: 1 does not say that every size starts, and 3 is for sorts of every size."""
+    """Schema version: 1 lacks the initial-state obligation; 3 is for sorts of unbounded size."""

@@ -10,7 +10,7 @@ from modelcheck.semantics.results.verdict import Reason
 
 @dataclass(frozen=True, slots=True)
 class UnknownObligation:
-    """An obligation that a solver cannot tell of, and what it says of why."""
+    """An obligation that the solver could not decide, with the solver's explanation."""
 
     claims: tuple[str, ...]
     obligation: str
@@ -20,10 +20,10 @@ class UnknownObligation:
 
 @dataclass(frozen=True, slots=True)
 class RecheckResult:
-    """A certificate that is one of its spec, and how far its obligations were answered.
+    """A certificate that matches its spec, and how many of its obligations were discharged.
 
-    The first `answered` ones are as the proof needs them; then comes the one that is `open`,
-    `None` when there is none.  `claims` are those proved by what was answered.
+    The first `answered` had the expected status.  `undecided` is the next one, or `None` if all
+    were discharged.  `claims` are those that the discharged obligations prove.
     """
 
     certificate: Certificate

@@ -9,32 +9,31 @@ from modelcheck.ir.module import Typed
 from modelcheck.semantics.trace import Binding, Trace
 
 BOUNDS_LEMMA_PREFIX: Final = "bounds of "
-"""Begins the names of lemmas that nobody writes: that the integers of a field keep their bounds."""
+"""Name prefix of the built-in lemmas that a field's integers stay within their bounds."""
 TOTALITY_LEMMA_PREFIX: Final = "every key of "
-"""Begins the names of lemmas that nobody writes: that a dict has all keys, always."""
+"""Name prefix of the built-in lemmas that a dict is total."""
 
 
 @dataclass(frozen=True, slots=True)
 class CounterexampleToInduction:
-    """Steps that lead from states in which the claim holds to one in which it does not.
+    """Steps from states that satisfy the claim to a state that violates it.
 
-    The first state may be one that no run reaches: `is_reachable` tells, where that is known.
-    `values` are those of the constants that stood for any integer.
+    The first state may be unreachable; `is_reachable` is `None` if that is unknown.  `values` are
+    the values of the symbolic parameters.
     """
 
     trace: Trace
     values: Binding = ()
     is_reachable: bool | None = None
     lemma: str | None = None
-    """The lemma that is false after the step, where that is not the claim, which rests on it."""
+    """The supporting lemma that the step violates, if it is not the claim itself."""
 
 
 @dataclass(frozen=True, slots=True)
 class ParameterCounterexample:
-    """Values of the unknown constants, and a run under them that breaks the claim.
+    """Values of the symbolic parameters, and a counterexample under them.
 
-    All assumptions are true of them but one: `instead` is what was assumed in its place, `None`
-    for nothing.
+    They satisfy all assumptions but one.  `instead` is the condition assumed in its place, if any.
     """
 
     instead: str | None
@@ -44,10 +43,10 @@ class ParameterCounterexample:
 
 @dataclass(frozen=True, slots=True)
 class AssumptionNecessity:
-    """Whether a claim's proof needs an assumption, found by leaving it out.
+    """Whether a claim's proof needs an assumption, determined by dropping it.
 
-    `shown_by` is a run that breaks the claim without it, `None` where none was found: then the
-    assumption is needed by the proof, and perhaps not by the claim.
+    `counterexample` violates the claim without the assumption.  If none was found, the proof needs
+    the assumption but the claim may not.
     """
 
     assumption: str
@@ -58,10 +57,10 @@ class AssumptionNecessity:
 
 @dataclass(frozen=True, slots=True)
 class InferredLemma:
-    """A lemma that was found, as a method that can be pasted into the spec.
+    """An inferred lemma, as a method that can be pasted into the spec.
 
-    `condition` says the same as one expression.  It is needed for `claim`: without it, a step of
-    `action` could break that.
+    `condition` is the same lemma as one expression.  Without it, a step of `action` is a
+    counterexample to induction for `claim`.
     """
 
     name: str
@@ -73,10 +72,10 @@ class InferredLemma:
 
 @dataclass(frozen=True, slots=True)
 class ClaimProof:
-    """How a claim was proved, or why it was not.
+    """How a claim was proved, or why the proof failed.
 
-    `k` is the number of steps of the induction, `lemmas` what it made use of.  `found` is the
-    invariant that was found, in the spec's own terms, a conjunct each.
+    `k` is the induction depth and `lemmas` are those used.  `inferred_invariant` lists the
+    conjuncts of an inferred invariant, in the spec's syntax.
     """
 
     name: str
@@ -84,10 +83,10 @@ class ClaimProof:
     lemmas: tuple[str, ...] = ()
     obstacle: CounterexampleToInduction | None = None
     says: str = ""
-    """What z3 says where it cannot tell."""
+    """z3's explanation of an `unknown` answer."""
     needs: tuple[AssumptionNecessity, ...] = ()
     found: tuple[str, ...] = ()
     values: Binding = ()
-    """The sizes of the run that breaks the claim, where constants stood for any integer."""
+    """The values of the symbolic parameters in the counterexample."""
     module: Typed | None = field(default=None, repr=False)
-    """The spec of these sizes."""
+    """The model for those values."""

@@ -18,22 +18,23 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Result
 
 
-def relative_to_constraints(result: Result, module: Module, asked: Iterable[str]) -> Result:
-    """Give what a result says if constraints are asked for: these, and those that the spec marks.
+def relative_to_constraints(result: Result, module: Module, requested: Iterable[str]) -> Result:
+    """Turn `inconclusive` into `holds within` if every state constraint is accepted.
 
-    It is the result itself where something else cut it off, or a constraint that nobody named.
-    Requires: a search saw all there is within the constraints.  A proof says nothing like that:
-    where only runs that leave them break a claim, it is not proved.
+    A constraint is accepted if it is named in `requested` or declared with `within`.  The result is
+    unchanged if anything else cut the search short.
+    Requires: `result` is from a search that was exhaustive within the constraints.  It does not
+    apply to proofs, which fail even if only traces outside the constraints violate the claim.
     """
     constraints = module.of_kind(ClaimKind.CONSTRAINT)
     names = tuple(each.name for each in constraints)
-    known = {*asked, *(each.name for each in constraints if each.within)}
-    if result.stopped is not Reason.CONSTRAINT or not known.issuperset(names):
+    accepted = {*requested, *(each.name for each in constraints if each.within)}
+    if result.stopped is not Reason.CONSTRAINT or not accepted.issuperset(names):
         return result
     completeness = Completeness(result.method, result.stopped)
     properties = tuple(
-        replace(each, verdict=Holds(completeness, cut.fair, cut.needs, names))
-        if isinstance(cut := each.verdict, Inconclusive) and cut.reason is Reason.CONSTRAINT
+        replace(each, verdict=Holds(completeness, verdict.fair, verdict.needs, names))
+        if isinstance(verdict := each.verdict, Inconclusive) and verdict.reason is Reason.CONSTRAINT
         else each
         for each in result.properties
     )

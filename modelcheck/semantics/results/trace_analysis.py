@@ -12,9 +12,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class NecessaryStep:
-    """A step that is needed: its number in the run, and the first that does not happen without it.
+    """A necessary step of a trace, and the first step that is disabled without it.
 
-    Where that is `None`, all others happen, and the claim is not broken.
+    If `first_disabled` is `None`, all other steps remain enabled but the claim is not violated.
     """
 
     number: int
@@ -23,10 +23,10 @@ class NecessaryStep:
 
 @dataclass(frozen=True, slots=True)
 class PointOfNoReturn:
-    """Since which step of the run every way on breaks the claim, 0 being the initial state.
+    """The step after which every continuation violates the claim; 0 is the initial state.
 
-    `is_first` says that the claim could be kept before that.  Each of `instead` are steps that were
-    possible before it, and after which it does no harm.
+    `is_first` means that the violation was shown to be avoidable before it.  Each of `alternatives`
+    is a sequence of steps, enabled before it, after which it is harmless.
     """
 
     number: int
@@ -36,9 +36,9 @@ class PointOfNoReturn:
 
 @dataclass(frozen=True, slots=True)
 class StarvedAction:
-    """Steps that are possible in a loop, after the step `possible`, and never taken in it.
+    """An action that is enabled in a lasso's loop but never taken there.
 
-    `impossible` is a step of the loop after which they are not possible, if there is one.
+    It is enabled after step `enabled_after`, and disabled after step `disabled_after`, if any.
     """
 
     action: str
@@ -49,16 +49,17 @@ class StarvedAction:
 
 @dataclass(frozen=True, slots=True)
 class TraceAnalysis:
-    """What a run shows by the steps that it needs, whose numbers are those of the whole run.
+    """The analysis of a counterexample.  Step numbers refer to the original trace.
 
-    `found` has the run without the others.  `lost` is `None` where the claim can be kept until the
-    end, or that is not known: then not `is_told`.  `idle` is about a run that goes on for ever, or
-    has ended.  `stopped` says why not all was looked at.
+    `minimised` has only the necessary steps.  `point_of_no_return` is `None` if the violation is
+    avoidable until the end, or if the search for it did not finish (`is_no_return_decided` is
+    false).  `starved` applies to lassos, including stuttering ones.  `stopped` is the limit that
+    ended the analysis early.
     """
 
     found: PropertyResult
     whole: int
-    """How many steps the run has."""
+    """The number of steps in the original trace."""
     kept: tuple[NecessaryStep, ...]
     is_smallest: bool
     lost: PointOfNoReturn | None
@@ -68,5 +69,5 @@ class TraceAnalysis:
 
     @property
     def is_complete(self) -> bool:
-        """Whether no limit came first."""
+        """Whether the analysis finished before any limit was reached."""
         return self.is_smallest and self.is_told and (self.lost is None or self.lost.is_first)

@@ -1,7 +1,7 @@
 """Vacuity results: why a claim passed without being exercised.
 
-`not self.quiet() or self.shipped` holds wherever `quiet` is false.  If that is so in every
-reachable state, `self.shipped` is never asked, and the claim says nothing.
+`not self.quiet() or self.shipped` holds wherever `quiet` is false.  If it is false in every
+reachable state, `self.shipped` is never evaluated and the claim holds vacuously.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class ConstantGuard:
-    """`test` is `held` whenever it is asked, and so the clause after it is not."""
+    """`test` always evaluates to `truth`, so the clause that it guards is never evaluated."""
 
     test: Expr
     held: bool
@@ -24,7 +24,7 @@ class ConstantGuard:
 
 @dataclass(frozen=True, slots=True)
 class EmptyDomain:
-    """There is never an element of `iterable` that passes the `conditions`."""
+    """No element of `iterable` ever passes the `conditions`."""
 
     iterable: Expr
     conditions: tuple[Expr, ...] = ()
@@ -32,7 +32,7 @@ class EmptyDomain:
 
 @dataclass(frozen=True, slots=True)
 class EarlyReturn:
-    """What stands before the clause always returns."""
+    """The code before the clause always returns."""
 
 
 Since: TypeAlias = ConstantGuard | EmptyDomain | EarlyReturn
@@ -40,7 +40,7 @@ Since: TypeAlias = ConstantGuard | EmptyDomain | EarlyReturn
 
 @dataclass(frozen=True, slots=True)
 class UnreachedClause:
-    """`clause`, on which the claim rests, is asked in no reachable state, or step."""
+    """`clause`, on which the claim depends, is evaluated in no reachable state or step."""
 
     clause: Expr
     since: Since
@@ -48,27 +48,27 @@ class UnreachedClause:
 
 @dataclass(frozen=True, slots=True)
 class Unread:
-    """The claim never reads its parameter of this name."""
+    """The claim never reads this parameter."""
 
     parameter: str
 
 
 @dataclass(frozen=True, slots=True)
 class NeverFinal:
-    """No reachable state is one of those that are marked as final."""
+    """No reachable state satisfies the `@final` predicate."""
 
 
 @dataclass(frozen=True, slots=True)
 class NoStep:
-    """No step is in a set of the `@fair` method: every run is fair to it."""
+    """The `@fair` method selects no step, so every behaviour satisfies it."""
 
 
 @dataclass(frozen=True, slots=True)
 class MaskedDeadlock:
-    """After the run, only steps of `actions` are left for ever, and no final state is reached.
+    """After `trace`, only `actions` remain enabled, and no final state is reachable.
 
-    They are possible in every state that is not final, or change nothing: without them, the last
-    state is a deadlock.
+    These actions are enabled in every non-final state, or change nothing.  Without them the last
+    state would be a deadlock.
     """
 
     trace: Trace
@@ -110,12 +110,12 @@ Why: TypeAlias = UnreachedClause | Unread | NeverFinal | NoStep | MaskedDeadlock
 
 @dataclass(frozen=True, slots=True)
 class Untested:
-    """A claim, `@final` or `deadlock`, that was not put to the test, and why."""
+    """A claim, `@final` predicate or deadlock check that passed vacuously, and the cause."""
 
     name: str
     why: Why
 
     @property
     def is_vacuous_liveness(self) -> bool:
-        """Whether it is of a kind that manifests list under `vacuous`, and never fails pytest."""
+        """Whether manifests list it under `vacuous`; such a result never fails pytest."""
         return isinstance(self.why, Vacuity)

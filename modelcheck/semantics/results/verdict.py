@@ -18,24 +18,24 @@ if TYPE_CHECKING:
 
 
 class Method(Enum):
-    """How a claim was looked at."""
+    """The verification method."""
 
     EXHAUSTIVE = "exhaustive"
     SIMULATION = "simulation"
     BOUNDED = "bounded"
-    """Every run up to a length, and there is none that is longer."""
+    """Bounded model checking, up to a length that no trace exceeds."""
     INDUCTION = "k-inductive"
     FOR_ALL = "proved for all N"
-    """By induction, for every value of the constants that the assumptions allow."""
+    """Induction for all parameter values that satisfy the assumptions."""
 
     @property
     def counts_states(self) -> bool:
-        """Whether states are looked at one by one, and how many there are is known."""
+        """Whether the method enumerates states, so that state counts are available."""
         return self in {Method.EXHAUSTIVE, Method.SIMULATION}
 
     @property
     def is_proof(self) -> bool:
-        """Whether it says nothing about whole runs, nor of how steps are seen in another spec."""
+        """Whether it is an inductive proof, which covers neither liveness nor refinement."""
         return self in {Method.INDUCTION, Method.FOR_ALL}
 
 
@@ -50,17 +50,17 @@ class Reason(Enum):
     CONSTRAINT = "constraint"
     SIMULATION = "simulation"
     ASSUMPTION = "assumption"
-    """An assumption is false under the parameters, so nothing was explored."""
+    """An assumption is false for the parameters, so nothing was explored."""
     STOPPED = "stopped at the first violation"
-    """Another claim was violated first, and the search ended there."""
+    """The search stopped at a violation of another claim."""
     EVALUATION = "evaluation error"
-    """The claim itself raises in some state, or no start completes: `evaluation` is violated."""
+    """The claim raises in some state, or `@init` never completes: `evaluation` is violated."""
     UNKNOWN = "unknown"
-    """z3 cannot tell."""
+    """z3 answered `unknown`."""
     INDUCTION = "counterexample to induction"
-    """A step leads from states in which the claim holds to one in which it does not."""
+    """The claim is true before some step and false after it."""
     BEYOND = "beyond formulas"
-    """The claim asks for something of which no formula is made."""
+    """The claim cannot be encoded in SMT."""
 
 
 _NOT_LIMITS: Final = frozenset({Reason.EVALUATION, Reason.BEYOND})
@@ -88,12 +88,11 @@ class Completeness:
 
 @dataclass(frozen=True, slots=True)
 class Holds:
-    """Every reachable state, or step, was seen.  Engines get one from `Completeness.verdict`.
+    """The claim holds in every reachable state or step.  Built by `Completeness.verdict`.
 
-    `fair` has the methods and actions by whose fairness no run breaks it, and of which kind that
-    is: other runs would.  Where it was asked which of these are needed, it has no others, and
-    `needs` has a run for each.  `within` names the constraints that are part of the claim: of
-    states outside, nothing is said.
+    `fair` lists the fair methods and actions, with their kinds, under which it holds.  If the user
+    asked which are needed, it lists only those, and `needs` has a counterexample for each.
+    `within` names the accepted constraints; nothing is claimed about states outside them.
     """
 
     completeness: Completeness
@@ -116,7 +115,7 @@ class Holds:
 
 @dataclass(frozen=True, slots=True)
 class RequiredFairness:
-    """Without fairness to the steps of `name`, which must be of this kind, `broken` is a run."""
+    """Fairness of this kind for `name` is required: `counterexample` is what happens without it."""
 
     name: str
     kind: FairKind
@@ -125,10 +124,10 @@ class RequiredFairness:
 
 @dataclass(frozen=True, slots=True)
 class RefinementViolation:
-    """A step that is none of the abstract spec, as states of that: `before` is `None` for a start.
+    """A step that the abstract spec does not allow, as a pair of abstract states.
 
-    `ways` has what the abstract spec does instead: by action, the states that it leads to; by
-    the name of its @init, where it begins.
+    `before` is `None` for an initial state.  `allowed` lists the abstract spec's successors by
+    action, or its initial states under the name of its `@init`.
     """
 
     before: State | None
@@ -138,10 +137,10 @@ class RefinementViolation:
 
 @dataclass(frozen=True, slots=True)
 class FairnessWitness:
-    """Why a run is fair to a set of steps: that of the method or action `name`, for `binding`.
+    """Why a lasso satisfies the fairness constraint of method or action `name` for `binding`.
 
-    Step `taken` is one of them, and is taken again and again; or, where that is `None`, none is
-    possible in the state after step `impossible`.
+    Either step `taken` of the loop belongs to it or, if that is `None`, it is disabled after step
+    `disabled_after`.
     """
 
     name: str
@@ -152,12 +151,13 @@ class FairnessWitness:
 
 @dataclass(frozen=True, slots=True)
 class LassoLoop:
-    """How a run goes on for ever: its last state is that after step `start`, and all repeats.
+    """The loop of a lasso: the last state equals the state after step `start`.
 
-    Where that is the last step itself, the run has ended.  `fair` has the sets of steps that
-    could object.  If it was asked, `missing` has the least fairness of actions by which the claim
-    would hold; none is enough where `is_lost`.  With `is_missing_vacuous`, the claim would hold
-    only because no fair behaviour within the constraints would exercise it.
+    If `start` is the last step, the trace stutters.  `fair` has a witness for each relevant
+    fairness constraint.  On request, `missing` is a minimal set of action fairness under which the
+    claim would hold; `is_unfixable_by_fairness` means that there is none.  With
+    `is_missing_vacuous`, the claim would hold only because no fair behaviour within the constraints
+    would exercise it.
     """
 
     start: int
@@ -169,13 +169,13 @@ class LassoLoop:
 
 @dataclass(frozen=True, slots=True)
 class Violated:
-    """A run breaks the claim, for these values of its parameters; replayed in CPython.
+    """A counterexample, replayed in CPython, for this binding of the claim's parameters.
 
-    Of an exhaustive search it is a shortest one.  `message` says what was raised, where the
-    claim is `evaluation`; `raiser` is then the claim of the spec that did, if it was not a step.
-    `unmatched` is the last step, where the claim is that every step is one of another spec.
-    `loop` is how the run goes on, where the claim is about whole runs; a bad prefix has none.
-    After the step `lost` every way on breaks the claim, and not before, if that was asked for.
+    From an exhaustive search it is a shortest one.  For `evaluation`, `message` is the error and
+    `raising_claim` names the claim that raised it, unless a step did.  For a refinement,
+    `unmatched` describes the last step.  For a liveness claim, `loop` closes the lasso; a bad
+    prefix has none.  On request, `point_of_no_return` is the first step after which the violation
+    is unavoidable.
     """
 
     trace: Trace
@@ -189,9 +189,9 @@ class Violated:
 
 @dataclass(frozen=True, slots=True)
 class Inconclusive:
-    """Neither a violation was found, nor everything seen.
+    """No violation was found, but the search or proof was incomplete.
 
-    If a constraint is the reason, `fair` and `needs` are those of `Holds` within it.
+    If the reason is a constraint, `fair` and `needs` are as for `Holds` within it.
     """
 
     reason: Reason
@@ -204,7 +204,7 @@ Verdict: TypeAlias = Holds | Violated | Inconclusive
 
 @dataclass(frozen=True, slots=True)
 class PropertyResult:
-    """A claim and what is known of it."""
+    """The verdict on one claim."""
 
     name: str
     kind: ClaimKind
@@ -213,7 +213,7 @@ class PropertyResult:
 
 @dataclass(frozen=True, slots=True)
 class CoverResult:
-    """A cover and the shortest run to it, `None` if none was found."""
+    """A cover and a shortest trace that reaches it, or `None` if none was found."""
 
     name: str
     witness: Trace | None
@@ -222,7 +222,7 @@ class CoverResult:
 
 @dataclass(frozen=True, slots=True)
 class AssumptionResult:
-    """An assumption and whether it holds of the parameters."""
+    """Whether an assumption holds for the parameter values."""
 
     name: str
     holds: bool
@@ -230,7 +230,7 @@ class AssumptionResult:
 
 @dataclass(frozen=True, slots=True)
 class ActionCount:
-    """An action and how many of the generated states are its outcomes."""
+    """The number of generated states that an action produced."""
 
     name: str
     taken: int
@@ -238,9 +238,9 @@ class ActionCount:
 
 @dataclass(frozen=True, slots=True)
 class AbstractActionCoverage:
-    """Which actions of the spec `abstract` some step was, by the mapping `name`; and which not.
+    """The actions of the spec `abstract` that the refinement `name` did and did not exercise.
 
-    Steps that leave the abstract state as it is are none of its actions.
+    Steps that stutter in the abstract spec count for no action.
     """
 
     name: str
@@ -251,7 +251,7 @@ class AbstractActionCoverage:
 
 @dataclass(frozen=True, slots=True)
 class Statistics:
-    """How much was seen.  `generated` counts as TLC does; `depth` counts steps."""
+    """Search statistics.  `generated` counts as TLC does; `depth` is in steps."""
 
     distinct: int
     generated: int
@@ -260,7 +260,7 @@ class Statistics:
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Where a search ends before it is complete; `None` is no limit."""
+    """Resource limits of a search; `None` means unlimited."""
 
     states: int | None = None
     depth: int | None = None
@@ -268,7 +268,7 @@ class Limits:
     memory_bytes: int | None = None
 
     def after(self, seconds: float) -> Limits:
-        """Give what is left of the limits once so many seconds of the run have passed."""
+        """Return the limits that remain after `seconds` have elapsed."""
         if self.seconds is None:
             return self
         return replace(self, seconds=max(0.0, self.seconds - seconds))
@@ -279,9 +279,9 @@ NO_LIMITS = Limits()
 
 @dataclass(frozen=True, slots=True)
 class Symmetry:
-    """The sorts with interchangeable elements, and how many permutations leave a spec as it is.
+    """The symmetry reduction in use: the symmetric sorts and the order of their group.
 
-    One state per orbit was stored; of order 1, every state.
+    One state per orbit is stored; order 1 means no reduction.
     """
 
     sorts: tuple[str, ...] = ()
@@ -293,12 +293,12 @@ NO_SYMMETRY = Symmetry()
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What an engine found out about one spec under its parameters.
+    """An engine's result for one model.
 
-    `complete` says that every reachable state was seen; otherwise `stopped` says why not.  Where
-    only constraints that are part of the question cut states off, `within` names them.
-    `properties` has every claim that was asked for, and `deadlock` and `evaluation` only if
-    violated.  Seconds are not part of it: the same input gives the same value.
+    `complete` means that every reachable state was visited; otherwise `stopped` says why not.  If
+    only accepted constraints pruned the search, `within` names them.  `properties` has every
+    selected claim, and `deadlock` and `evaluation` only if they are violated.  Timing is excluded,
+    so that the same input gives an equal result.
     """
 
     method: Method
@@ -312,36 +312,36 @@ class Result:
     engine: str = "python"
     symmetry: Symmetry = NO_SYMMETRY
     note: str | None = None
-    """What a person should know of how it was found out."""
+    """A remark for the user on how the result was obtained."""
     lengths: tuple[tuple[int, int], ...] = ()
-    """Of a simulation: the lengths of its runs, and how many runs had each."""
+    """Simulation: a histogram of trace lengths, as `(length, count)` pairs."""
     matched: tuple[AbstractActionCoverage, ...] = ()
-    """What of the abstract specs was seen, for each refinement that was asked for."""
+    """The abstract action coverage of each selected refinement."""
     proofs: tuple[ClaimProof, ...] = ()
-    """Of proofs: how each claim was proved, or what stands in the way."""
+    """Proofs: how each claim was proved, or why it was not."""
     unknowns: tuple[str, ...] = ()
-    """Of proofs: the constants that stood for any integer."""
+    """Proofs: the symbolic parameters."""
     untested: tuple[Untested, ...] = ()
-    """Of a complete search: what it did not put to the test, though it holds."""
+    """Complete search: the checks that passed vacuously."""
     states_for_runs: int | None = None
-    """In how many states runs were looked for, where there was a search of its own for them."""
+    """The number of states in the liveness check, if it ran a separate search."""
     certificate: Certificate | None = None
-    """Of proofs: what they come down to, if that was asked for."""
+    """Proofs: the certificate, if one was requested."""
     within: tuple[str, ...] = ()
     outside: int = 0
-    """Of an exhaustive search: how many states outside of a constraint were met, and left alone."""
+    """Exhaustive search: the number of states excluded by a constraint."""
     unread: tuple[str, ...] = ()
-    """Of an exhaustive search: ghosts that make states, and that no claim reads."""
+    """Exhaustive search: ghost fields that enlarge the state space but that no claim reads."""
     lemmas: tuple[InferredLemma, ...] = ()
-    """Of proofs: what was found to make the claims inductive."""
+    """Proofs: the lemmas inferred to make the claims inductive."""
     liveness_cutoff: Reason | None = None
     """The limit that ended the liveness check, which follows the search for safety violations."""
 
     @property
     def cutoff(self) -> Reason | None:
-        """The limit that cut any phase short; `None` is required of every green result.
+        """The limit that cut any phase short; a passing result requires `None`.
 
-        Constraints in `within` are part of the question, not limits.
+        Accepted constraints (`within`) do not count as limits.
         """
         reasons = (
             each.verdict.reason
@@ -355,5 +355,5 @@ class Result:
 
     @property
     def is_answered(self) -> bool:
-        """Whether every state was seen that was asked for."""
+        """Whether the search was exhaustive, at least within the accepted constraints."""
         return self.complete or bool(self.within)
