@@ -15,6 +15,7 @@ from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.common.runner import SpecResult
 from modelcheck.commands.proofs.errors import NotEncodable
 from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.cpython.spec_model import module_signature, spec_model
 from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
@@ -209,18 +210,20 @@ def _result(spec: PreparedSpec, options: Options, found: BmcResult, runs: Livene
         findings.add(hit, reached.trace.depth, reached.trace)
 
     def show(finding: LocatedHit[Trace]) -> tuple[Trace, Hit]:
-        return complete_by_replay(program, finding.where, finding.hit)
+        return complete_by_replay(spec_model(program), finding.where, finding.hit)
 
     # Of no state at all, nothing holds: what `evaluation` then shows is why.
     otherwise = Reason.EVALUATION if found.is_empty else found.stopped
-    properties = findings.properties(module, names, otherwise, show, Method.BOUNDED)
+    properties = findings.properties(
+        module_signature(module).claims, names, otherwise, show, Method.BOUNDED
+    )
     explored = Result(
         method=Method.BOUNDED,
         figures=Statistics(0, 0, found.depth),
         complete=found.complete,
         stopped=found.stopped,
         properties=tuple(map(_of_states_only, properties)),
-        covers=findings.covers(module, names, show),
+        covers=findings.covers(module_signature(module).claims, names, show),
         actions=(),
         assumptions=check_assumptions(program),
         engine="z3",

@@ -26,6 +26,7 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.commands.common.runner import check_names
 from modelcheck.commands.cross_replay import CrossReplay, cross_replay
+from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_claim, prepare_step
 from modelcheck.explicit.traces.replay import (
@@ -241,7 +242,7 @@ def replay_trace(run: LoadedTrace) -> Accepted | Refused:
 
     The last step of one that repeats must lead back to where that begins.
     """
-    found = replay(run.ready.program, run.trace)
+    found = replay(spec_model(run.ready.program), run.trace)
     if isinstance(found, Refused) or run.loop is None:
         return found
     *_, last = found.trace.steps
@@ -257,7 +258,7 @@ def explain_disabled_step(run: LoadedTrace, refused: Refused, width: int) -> lis
         return []
 
     loaded, steps = run.ready.loaded, run.trace.steps
-    taken = replay(run.ready.program, Trace(steps[: refused.step]))
+    taken = replay(spec_model(run.ready.program), Trace(steps[: refused.step]))
     state = taken.trace.steps[-1].state if isinstance(taken, Accepted) else None
     if state is None:
         return []

@@ -20,7 +20,7 @@ from modelcheck.commands.common.runner import (
     for_each_spec,
     outcome_of,
 )
-from modelcheck.explicit.engines.simulation import SimulationOptions
+from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.limits import (
     Observer,
 )

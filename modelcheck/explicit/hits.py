@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
-from modelcheck.ir.module import Module
 from modelcheck.semantics.results.verdict import (
     Completeness,
     CoverResult,
@@ -25,6 +24,14 @@ if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
 
 _W = TypeVar("_W")
+
+
+@dataclass(frozen=True, slots=True)
+class ClaimInfo:
+    """The name and kind of a claim, cover or constraint."""
+
+    name: str
+    kind: ClaimKind
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +92,7 @@ class HitLog(Generic[_W]):
 
     def properties(
         self,
-        module: Module,
+        claims: Iterable[ClaimInfo],
         names: frozenset[str] | None,
         otherwise: Reason | None,
         show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
@@ -98,13 +105,8 @@ class HitLog(Generic[_W]):
         """
         wanted = [
             (each.name, each.kind)
-            for each in module.claims
+            for each in claims
             if each.kind.has_counterexamples and (names is None or each.name in names)
-        ]
-        wanted += [
-            (each.name, ClaimKind.REFINEMENT)
-            for each in module.refinements
-            if names is None or each.name in names
         ]
         implied = [
             (name, kind) for name, kind in IMPLICIT_CLAIMS.items() if (kind, name) in self.by_name
@@ -133,14 +135,14 @@ class HitLog(Generic[_W]):
 
     def covers(
         self,
-        module: Module,
+        claims: Iterable[ClaimInfo],
         names: frozenset[str] | None,
         show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
     ) -> tuple[CoverResult, ...]:
         """Give the covers in `names`, with the runs that reach them."""
         results: list[CoverResult] = []
-        for claim in module.of_kind(ClaimKind.COVER):
-            if names is not None and claim.name not in names:
+        for claim in claims:
+            if claim.kind is not ClaimKind.COVER or (names is not None and claim.name not in names):
                 continue
             found = self.by_name.get((claim.kind, claim.name))
             if found is None:

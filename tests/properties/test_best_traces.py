@@ -19,14 +19,10 @@ from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
-from modelcheck.explicit.cpython.transition_system import (
-    INIT_ACTION,
-    StepError,
-    Transition,
-    TransitionSystem,
-)
+from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 from modelcheck.explicit.engines.reference import explore
 from modelcheck.explicit.liveness.lasso_validation import violates
+from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed

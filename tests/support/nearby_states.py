@@ -10,7 +10,8 @@ from dataclasses import dataclass, replace
 
 from modelcheck.commands.common.loader import program_of
 from modelcheck.explicit.cpython.execution import InternedState, use_context
-from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.model import StepError
 from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.ir.module import Module, Typed
 from modelcheck.semantics.trace import State, Step

@@ -20,7 +20,7 @@ from modelcheck.source.diagnostic import ConfigError
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.explicit.abi.errors import Unsupported
-    from modelcheck.explicit.engines.simulation import SimulationOptions
+    from modelcheck.explicit.engines.random_walk import SimulationOptions
     from modelcheck.explicit.jit.options import NativeOptions
     from modelcheck.explicit.options import Options
 

@@ -11,9 +11,10 @@ from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.layout import layout_fields
 from modelcheck.explicit.abi.packing import pack_state, unpack_state
 from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject
-from modelcheck.explicit.engines.simulation import ReferenceStepper
+from modelcheck.explicit.engines.random_walk import ReferenceStepper
 from modelcheck.explicit.jit.options import NativeOptions
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.semantics.trace import Trace
@@ -21,7 +22,7 @@ from modelcheck.semantics.trace import Trace
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.program import Program
     from modelcheck.explicit.cpython.transition_system import Transition
-    from modelcheck.explicit.engines.simulation import Stepper
+    from modelcheck.explicit.engines.random_walk import Stepper
     from modelcheck.semantics.results.verdict import Limits
 
 State: TypeAlias = bytes
@@ -88,7 +89,7 @@ def _walking(machine: TransitionSystem) -> Stepper:
 
         with suppress(Unsupported):
             return NativeStepper(machine, None, NativeOptions())
-    return ReferenceStepper(machine, None)
+    return ReferenceStepper(SpecModel(machine), None)
 
 
 def _explore(

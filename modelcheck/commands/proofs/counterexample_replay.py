@@ -8,6 +8,7 @@ from pathlib import Path
 
 from modelcheck.commands.common.loader import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import successors
 from modelcheck.explicit.traces.replay import Refused, replay
 from modelcheck.explicit.traces.validation import final_hits
@@ -42,22 +43,22 @@ def violated(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
 
     Raises: `InternalError` if the class does not take the run, or it breaks nothing there.
     """
-    replayed = replay(spec.program, trace)
+    replayed = replay(spec_model(spec.program), trace)
     if isinstance(replayed, Refused) and name == EVALUATION:
         # It leaves a bound: the step is an evaluation error, and there is no state after it.
         last = replace(trace.steps[-1], state=None, error="an evaluation error")
-        replayed = replay(spec.program, Trace((*trace.steps[:-1], last)))
+        replayed = replay(spec_model(spec.program), Trace((*trace.steps[:-1], last)))
     if isinstance(replayed, Refused):
         message = f"step {replayed.step} of a run for {name}: {replayed.why.message}"
         raise InternalError(message)
     run = replayed.trace
-    every = final_hits(spec.program, run)
+    every = final_hits(spec_model(spec.program), run)
     if any(each.raiser == name for each in every):
         return None
     hits = [each for each in every if each.name == name]
     if not hits and name == EVALUATION:
         run = _append_failing_step(spec, run)
-        hits = [each for each in final_hits(spec.program, run) if each.name == name]
+        hits = [each for each in final_hits(spec_model(spec.program), run) if each.name == name]
     if not hits:
         message = f"a run for {name} does not show it when it is replayed"
         raise InternalError(message)
@@ -81,6 +82,6 @@ def _append_failing_step(spec: PreparedSpec, run: Trace) -> Trace:
     after = [] if last is None else list(successors(spec.program, last))
     for each in sorted(after, key=lambda step: step.error is None):
         longer = Trace((*run.steps, each))
-        if any(hit.name == EVALUATION for hit in final_hits(spec.program, longer)):
+        if any(hit.name == EVALUATION for hit in final_hits(spec_model(spec.program), longer)):
             return longer
     return run

@@ -59,7 +59,8 @@ class ActionPredicates:
         known = self._known.get(packed)
         if known is not None:
             return known
-        from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+        from modelcheck.explicit.cpython.transition_system import TransitionSystem
+        from modelcheck.explicit.model import StepError
 
         if self._machine is None:
             self._machine = TransitionSystem(self._program, self._instances)

@@ -10,11 +10,12 @@ from modelcheck.explicit.cpython.refinement import RefinementChecker
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.model import Claims
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import AbstractActionCoverage
 
 
-class ClaimEvaluator:
+class ClaimEvaluator(Claims):
     """Asks the claims that were asked for by name, and the covers not reached yet."""
 
     def __init__(self, machine: TransitionSystem, names: frozenset[str] | None) -> None:
@@ -111,10 +112,6 @@ class ClaimEvaluator:
         is_cut = any(each.answers(view, truth=False) for each in self._step_constraints)
         run.previous = None
         return is_cut
-
-    def leaves(self, before: InternedState | None, after: InternedState) -> bool:
-        """Tell whether a constraint ends a run with this step; before a start, there is `None`."""
-        return self.outside(after)[0] or (before is not None and self.cuts(before, after))
 
     def outside(self, packed: InternedState) -> tuple[bool, list[Hit]]:
         """Tell whether the state is outside of a constraint, and what constraints raised."""

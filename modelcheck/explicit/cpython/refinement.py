@@ -18,14 +18,10 @@ from modelcheck.explicit.cpython.execution import (
     use_context,
 )
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import (
-    INIT_ACTION,
-    StepError,
-    Transition,
-    TransitionSystem,
-)
+from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
 from modelcheck.semantics.results.verdict import AbstractActionCoverage, RefinementViolation

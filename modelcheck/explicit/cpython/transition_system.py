@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
@@ -23,26 +22,15 @@ from modelcheck.explicit.cpython.execution import (
 )
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_value
+from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
-
-
-@dataclass(frozen=True, slots=True)
-class StepError:
-    """A step that did not complete: why, and the state if it only left a bound."""
-
-    message: str
-    state: State | None
-
 
 Outcome: TypeAlias = InternedState | StepError
 
 Transition: TypeAlias = tuple[int, Arguments, Arguments, Outcome]
 """The action's place in the module, its arguments, the choices, and what came of it."""
-
-INIT_ACTION = -1
-"""The place, among the actions, of the body that makes the initial states."""
 
 _NO_START: Final[Transition] = (INIT_ACTION, (), (), StepError(str(NO_INITIAL_STATE.error), None))
 

@@ -16,10 +16,12 @@ from modelcheck.explicit.abi.search_context import RAISED
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.execution import InternedState
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import StepError, Transition
+from modelcheck.explicit.cpython.spec_model import SpecModel
+from modelcheck.explicit.cpython.transition_system import Transition
 from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck, InitialStateHit
@@ -101,6 +103,7 @@ class TraceBuilder:
         self._code = code
         self._reference = reference
         self._machine = reference.machine
+        self._model = SpecModel(reference.machine)
         self._starts = starts
         self._found = found
         self._seen = (
@@ -221,18 +224,18 @@ class TraceBuilder:
             return
 
         found, known = self._found, len(self._found.levels)
-        wanted = targets(self._machine, findings, options, lambda where: where.is_stuck)
+        wanted = targets(self._model, findings, options, lambda where: where.is_stuck)
         near = [each for each in wanted if known > each.depth + each.is_over]
         if not near:
             return
 
         functions = functions_for(self._code, found.kernels[-1].engine, cache)
-        steps_of = memoised_successors(self._machine)
+        steps_of = memoised_successors(self._model)
         for each in near:
             nearer = NativePathOracle(
                 functions, found, self._reference, steps_of, self._starts, each
             )
-            best = best_shown(self._machine, each, nearer)
+            best = best_shown(self._model, each, nearer)
             if best is not None:
                 self._best[each.key] = best
 
@@ -242,7 +245,7 @@ class TraceBuilder:
         best = self._best.get((wanted.kind, wanted.name))
         if best is None:
             return self._shown(wanted, finding.where)
-        return validate_trace(self._program, *best)
+        return validate_trace(self._model, *best)
 
     def _shown(self, wanted: Hit, where: HitLocation) -> tuple[Trace, Hit]:
         run, last = self._run(where.path)
@@ -251,7 +254,7 @@ class TraceBuilder:
                 if (hit.kind, hit.name) == (wanted.kind, wanted.name) and self._was_asked(hit):
                     steps = [*run, taken] if taken is not None else run
                     trace = Trace(tuple(map(self._machine.step, steps)))
-                    return validate_trace(self._program, trace, hit)
+                    return validate_trace(self._model, trace, hit)
         message = f"what was found of {wanted.name} is not there when it is looked at again"
         raise InternalError(message)
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.abi.search_context import DEADLOCK
+from modelcheck.explicit.cpython.spec_model import module_signature
 from modelcheck.explicit.engines.native_counterexamples import (
     HitLocation,
     TraceBuilder,
@@ -64,15 +65,16 @@ class ResultBuilder:
 
     def _result(self, findings: HitLog[HitLocation], stopped: Reason | None) -> Result:
         found, module, shown = self.found, self.module, self.witness.shown
+        claims = module_signature(module).claims
         counts = zip(module.actions, found.taken, strict=True)
-        properties = findings.properties(module, self.names, stopped, shown)
+        properties = findings.properties(claims, self.names, stopped, shown)
         return Result(
             method=Method.EXHAUSTIVE,
             figures=Statistics(found.distinct, found.generated, found.depth),
             complete=stopped is None,
             stopped=stopped,
             properties=properties,
-            covers=findings.covers(module, self.names, shown),
+            covers=findings.covers(claims, self.names, shown),
             actions=tuple(ActionCount(each.name, taken) for each, taken in counts),
             assumptions=self.witness.assumptions,
             engine="native",

@@ -9,10 +9,11 @@ from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.packing import pack_state, unpack_state
 from modelcheck.explicit.abi.search_context import RAISED
-from modelcheck.explicit.cpython.transition_system import INIT_ACTION
-from modelcheck.explicit.engines.simulation import ReferenceStepper, Successor
+from modelcheck.explicit.cpython.spec_model import SpecModel
+from modelcheck.explicit.engines.random_walk import ReferenceStepper, Successor
 from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.explicit.model import INIT_ACTION
 from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_states import each_state, enumerate_initial_states
 from modelcheck.explicit.store.memory import max_budget_bytes
@@ -53,7 +54,7 @@ class NativeStepper:
         most = max_budget_bytes(None)
         self._code = code = compile_spec(module, TRIVIAL_GROUP, native.cache, most, native.care)
         self._cache = native.cache
-        self._machine, self._by_class = machine, ReferenceStepper(machine, names)
+        self._machine, self._by_class = machine, ReferenceStepper(SpecModel(machine), names)
         words = code.layout.words
         self._size = words * 8
         self._out = (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))()

@@ -7,7 +7,8 @@ from collections import deque
 
 from modelcheck.explicit.cpython.execution import InternedState, use_context
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.model import StepError
 from modelcheck.semantics.trace import State
 
 

@@ -12,7 +12,8 @@ from modelcheck.explicit.abi.packing import pack_state
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
 from modelcheck.explicit.cpython.execution import InternedState, use_context
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import StepError, Transition, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
+from modelcheck.explicit.model import StepError
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.verdict import Limits
 

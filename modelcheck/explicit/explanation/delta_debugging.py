@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.explicit.cpython.transition_system import INIT_ACTION, StepError
 from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.model import INIT_ACTION, StepError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
-from modelcheck.explicit.cpython.transition_system import StepError
 from modelcheck.explicit.explanation.liveness_viability import LivenessViability
 from modelcheck.explicit.explanation.safety_viability import SafetyViability
 from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.monitor import SafetyMonitor
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
-from modelcheck.explicit.cpython.transition_system import StepError
+from modelcheck.explicit.model import StepError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

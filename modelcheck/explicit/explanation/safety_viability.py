@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.cpython.transition_system import StepError
 from modelcheck.explicit.explanation.point_of_no_return import ViabilityUnknown
+from modelcheck.explicit.model import StepError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

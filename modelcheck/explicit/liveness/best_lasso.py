@@ -10,9 +10,10 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.transition_system import StepError
+from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.liveness.lasso_trace import lasso_counterexample
 from modelcheck.explicit.liveness.lasso_validation import violates
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.shortest import BEAM_WIDTH, NextStep, best_trace
 from modelcheck.source.diagnostic import InternalError
 
@@ -54,7 +55,7 @@ class LivenessViolation:
         nearing = _LassoPathOracle(
             machine, looking.reached, self.run, looking.finder.way_in(self.run)
         )
-        steps = best_trace(machine, len(self.run.states) - self.run.has_ended, nearing)
+        steps = best_trace(SpecModel(machine), len(self.run.states) - self.run.has_ended, nearing)
         if steps is None:  # such runs begin after many others only
             return self.told(looking)
         taken = steps[: len(self.run.states)]  # without the return

@@ -13,8 +13,9 @@ from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.claims import BoundClaim
 from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
 from modelcheck.explicit.cpython.execution import InternedState
-from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.interface import Successors
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Typed

@@ -19,7 +19,7 @@ from modelcheck.explicit.abi.choice_vector import (
     SELECTED_OFFSET,
 )
 from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.cpython.transition_system import StepError
+from modelcheck.explicit.model import StepError
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:

@@ -11,7 +11,8 @@ from itertools import chain, cycle
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.replay import Accepted
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.trace import Step, Trace

@@ -6,14 +6,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.transition_system import (
-    INIT_ACTION,
-    Outcome,
-    StepError,
-    Transition,
-    TransitionSystem,
-)
+from modelcheck.explicit.cpython.transition_system import Outcome, Transition, TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.traces.replay import (
     ActionDisabled,
     Misplaced,

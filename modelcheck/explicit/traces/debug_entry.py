@@ -10,6 +10,7 @@ from operator import attrgetter
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
 from modelcheck.explicit.cpython.execution import InstanceFactory
 from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.explicit.traces.replay import Refused, replay
 from modelcheck.ir.stmt import Function
@@ -43,7 +44,7 @@ def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | Ref
     The trace up to there is replayed: `Refused` if that fails.
     Requires: 0 <= `number` <= the depth of the trace.
     """
-    replayed = replay(program, replace(trace, steps=trace.steps[: number + 1]))
+    replayed = replay(spec_model(program), replace(trace, steps=trace.steps[: number + 1]))
     if isinstance(replayed, Refused):
         return replayed
     step = replayed.trace.steps[number]
@@ -62,7 +63,7 @@ def prepare_claim(
     The trace is replayed: `Refused` if that fails.
     Requires: the last step of the trace completes.
     """
-    replayed = replay(program, trace)
+    replayed = replay(spec_model(program), trace)
     if isinstance(replayed, Refused):
         return replayed
     steps = replayed.trace.steps

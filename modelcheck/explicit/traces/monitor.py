@@ -6,8 +6,9 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
-from modelcheck.explicit.cpython.transition_system import Outcome, StepError
+from modelcheck.explicit.cpython.transition_system import Outcome
 from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.model import StepError
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 
 if TYPE_CHECKING:

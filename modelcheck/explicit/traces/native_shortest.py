@@ -25,11 +25,11 @@ from modelcheck.explicit.codegen.llvm.dsl import (
     declare,
     define,
 )
-from modelcheck.explicit.cpython.transition_system import StepError
 from modelcheck.explicit.jit.compiler import OptLevel, load_objects
 from modelcheck.explicit.jit.tiered_compilation import object_code
 from modelcheck.explicit.kernel.hash_table import define_find
 from modelcheck.explicit.kernel.state_vector import hash_state
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.initial_states import each_state
 from modelcheck.explicit.store.memory import Region
 from modelcheck.explicit.store.state_store import U64Array

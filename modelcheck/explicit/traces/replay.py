@@ -1,24 +1,13 @@
-"""Replay a trace against the spec and report the first step that it rejects."""
+"""Replay a trace against a `Model` and report the first step that it rejects."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TypeAlias
 
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.transition_system import (
-    INIT_ACTION,
-    Outcome,
-    StepError,
-    Transition,
-    TransitionSystem,
-)
-from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.model import INIT_ACTION, Model, ModelState, StepError, Transition
 from modelcheck.ir.values import Value, format_value
 from modelcheck.semantics.trace import Binding, Step, Trace, state_diff
-
-if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.program import Program
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,117 +143,115 @@ class Refused:
     why: RejectionReason
 
 
-def replay(
-    program: Program, trace: Trace, machine: TransitionSystem | None = None
-) -> Accepted | Refused:
-    """Take `trace` again by running the class, on a new machine if none is given.
+def replay(model: Model, trace: Trace) -> Accepted | Refused:
+    """Check that `trace` is a behaviour of `model`, and fill in its missing states and choices.
 
-    A step without a state leads wherever it leads; one without choices may make any that
-    lead to its state.  Where several runs fit, the first in order is the one accepted.
+    A step without a state may lead to any; one without choices may make any that lead to its
+    state.  If several paths match, the first in the model's order is accepted.
     """
-    machine = machine or TransitionSystem(program)
-    with use_context(machine.run):
-        runs: list[tuple[Transition, ...]] = [()]
-        for number, step in enumerate(trace.steps):
-            fits = [(run, _fitting(machine, run, step)) for run in runs]
-            longer: dict[Outcome, tuple[Transition, ...]] = {}
-            for run, found in fits:
-                for taken in found if isinstance(found, list) else ():
-                    longer.setdefault(taken[3], (*run, taken))
-            if not longer:
-                why = next(found for _, found in fits if not isinstance(found, list))
-                return Refused(number, step.action, why)
-            runs = list(longer.values())
-        return Accepted(Trace(tuple(machine.step(each) for each in runs[0])))
+    path = replay_transitions(model, trace)
+    return path if isinstance(path, Refused) else Accepted(Trace(tuple(map(model.to_step, path))))
 
 
-def _fitting(
-    machine: TransitionSystem, run: tuple[Transition, ...], step: Step
+def replay_transitions(model: Model, trace: Trace) -> tuple[Transition, ...] | Refused:
+    """Like `replay`, but return the model's own transitions."""
+    with model.activate():
+        paths: list[tuple[Transition, ...]] = [()]
+        for index, step in enumerate(trace.steps):
+            extended: dict[ModelState, tuple[Transition, ...]] = {}
+            reasons: list[RejectionReason] = []
+            for path in paths:
+                matches = _match_step(model, path[-1][3] if path else None, step)
+                if isinstance(matches, list):
+                    for transition in matches:
+                        extended.setdefault(transition[3], (*path, transition))
+                else:
+                    reasons.append(matches)
+            if not extended:
+                return Refused(index, step.action, reasons[0])
+            paths = list(extended.values())
+        return paths[0]
+
+
+def _match_step(
+    model: Model, before: ModelState | None, step: Step
 ) -> list[Transition] | RejectionReason:
-    """Give the ways to take `step` at the end of `run`, at least one, or why there is none."""
-    followed = _followed(machine, run, step)
-    if followed is not None:
-        return [followed]
-    found = _taken(machine, run, step)
-    if not isinstance(found, list):
-        return found
+    """Return the transitions from `before` that match `step`, at least one, or why none does."""
+    exact = _match_recorded_choices(model, before, step)
+    if exact is not None:
+        return [exact]
+    transitions = _match_action_and_arguments(model, before, step)
+    if not isinstance(transitions, list):
+        return transitions
+    candidates = [(each, model.to_step(each)) for each in transitions]
     if step.choices:
-        offered = [tuple(map(to_value, each[2])) for each in found]
+        offered = tuple(dict.fromkeys(actual.choices for _, actual in candidates))
         if step.choices not in offered:
-            return InvalidChoice(step.choices, tuple(dict.fromkeys(offered)))
-        pairs = zip(found, offered, strict=True)
-        found = [each for each, choices in pairs if choices == step.choices]
-    errors = [each[3] for each in found if isinstance(each[3], StepError)]
+            return InvalidChoice(step.choices, offered)
+        candidates = [
+            (each, actual) for each, actual in candidates if actual.choices == step.choices
+        ]
+    failing = [each for each, _ in candidates if isinstance(each[3], StepError)]
     if step.error is not None:
-        failing = [each for each in found if isinstance(each[3], StepError)]
         return failing or MissingError(step.error)
-    done = [each for each in found if not isinstance(each[3], StepError)]
-    if not done:
-        return UnexpectedError(errors[0].message)
+    completed = [(each, actual.state or ()) for each, actual in candidates if actual.error is None]
+    if not completed:
+        return UnexpectedError(failing[0][3].message)
     if step.state is None:
-        return done
-    outcomes = [each[3] for each in done]
-    states = [machine.instances.state(each) for each in outcomes if not isinstance(each, StepError)]
-    same = [each for each, state in zip(done, states, strict=True) if state == step.state]
-    names = [each.name for each in machine.program.module.fields]
-    return same or StateMismatch(
-        min((state_diff(names, step.state, each) for each in states), key=len)
-    )
+        return [each for each, _ in completed]
+    diffs = (state_diff(model.signature.fields, step.state, state) for _, state in completed)
+    matches = [each for each, state in completed if state == step.state]
+    return matches or StateMismatch(min(diffs, key=len))
 
 
-def _followed(
-    machine: TransitionSystem, run: tuple[Transition, ...], step: Step
+def _match_recorded_choices(
+    model: Model, before: ModelState | None, step: Step
 ) -> Transition | None:
-    """Give the step by the choices that the trace names, without a look at any other.
-
-    If it names none, and none are made, there is no other.
-    """
-    packed = run[-1][3] if run else None
-    actions = machine.program.module.actions
-    at = next((at for at, each in enumerate(actions) if each.name == step.action), INIT_ACTION)
-    is_start = step.action is None
-    if isinstance(packed, StepError) or is_start != (packed is None):
+    """Fast path: try only the choices that the step records.  No other transition has them."""
+    action = INIT_ACTION if step.action is None else _action_index(model, step.action)
+    if action is None or isinstance(before, StepError) or (step.action is None) != (before is None):
         return None
-    if not is_start and at == INIT_ACTION:
+    arguments = tuple(value for _, value in step.arguments)
+    transition = model.find_transition(action, arguments, step.choices, before)
+    if transition is None:
         return None
-    wanted = tuple(value for _, value in step.arguments)
-    taken = machine.following(at, wanted, step.choices, packed)
-    if taken is None or tuple(map(to_value, taken[2])) != step.choices:
+    actual = model.to_step(transition)
+    if actual.choices != step.choices or (actual.error is None) != (step.error is None):
         return None
-    outcome = taken[3]
-    if isinstance(outcome, StepError):
-        return taken if step.error is not None else None
-    fits = step.state is None or machine.instances.state(outcome) == step.state
-    return taken if fits and step.error is None else None
+    is_match = step.error is not None or step.state is None or actual.state == step.state
+    return transition if is_match else None
 
 
-def _taken(
-    machine: TransitionSystem, run: tuple[Transition, ...], step: Step
+def _match_action_and_arguments(
+    model: Model, before: ModelState | None, step: Step
 ) -> list[Transition] | RejectionReason:
-    """Give the steps by this action with these arguments, whatever the choices."""
     if step.action is None:
-        if run:
+        if before is not None:
             return Misplaced("the trace begins anew in its middle")
-        return list(machine.initial())
-    actions = machine.program.module.actions
-    place = next((at for at, each in enumerate(actions) if each.name == step.action), None)
-    if place is None:
+        return list(model.initial_transitions())
+    actions = model.signature.actions
+    action = _action_index(model, step.action)
+    if action is None:
         return UnknownAction(step.action, tuple(each.name for each in actions))
-    parameters = tuple(each.name for each in actions[place].function.parameters)
+    parameters = actions[action].parameters
     given = tuple(name for name, _ in step.arguments)
     if given != parameters[: len(given)]:
         return WrongArguments(step.action, given, parameters)
-    packed = run[-1][3] if run else None
-    if packed is None:
+    if before is None:
         return Misplaced("the trace begins with a step, not with an initial state")
-    if isinstance(packed, StepError):
+    if isinstance(before, StepError):
         return Misplaced("the trace goes on after a step that did not complete")
-    wanted = tuple(value for _, value in step.arguments)
-    found = [
+    # A transition lacks the arguments from the first one whose domain raised.
+    transitions = [
         each
-        for each in machine.steps_by(place, packed)
-        if tuple(map(to_value, each[1])) == wanted[: len(each[1])]
+        for each in model.action_successors(action, before)
+        if model.to_step(each).arguments == step.arguments[: len(each[1])]
     ]
-    if not found and given != parameters:
+    if not transitions and given != parameters:
         return WrongArguments(step.action, given, parameters)
-    return found or ActionDisabled(step.action, step.arguments)
+    return transitions or ActionDisabled(step.action, step.arguments)
+
+
+def _action_index(model: Model, name: str) -> int | None:
+    actions = enumerate(model.signature.actions)
+    return next((index for index, action in actions if action.name == name), None)

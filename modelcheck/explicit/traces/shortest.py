@@ -8,30 +8,20 @@ Where the shortest runs lead, a `PathOracle` knows; the runs themselves are step
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache, lru_cache, partial, reduce
+from functools import cache, lru_cache, partial
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
 
-from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
-from modelcheck.explicit.cpython.transition_system import (
-    INIT_ACTION,
-    StepError,
-    Transition,
-    TransitionSystem,
-)
 from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.model import Model, ModelState, StepError, Transition
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
-    from modelcheck.explicit.cpython.transition_system import Outcome
-    from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.explicit.hits import HitLog
     from modelcheck.explicit.options import Options
-    from modelcheck.ir.module import Module
 
 BEAM_WIDTH: Final = 1024
 """How many ways are followed for a run, at the most: of a long one, fewer at a time."""
@@ -45,16 +35,16 @@ Key: TypeAlias = tuple[ClaimKind, str]
 """What a run shows: a kind, and the name of a claim or cover."""
 
 
-StepsOf: TypeAlias = "Callable[[InternedState], Sequence[Transition]]"
+StepsOf: TypeAlias = "Callable[[ModelState], Sequence[Transition]]"
 """Gives the steps out of a state."""
 
 
-def memoised_successors(machine: TransitionSystem) -> StepsOf:
-    """Give the steps of a machine, and remember them: ways to several targets share most states."""
+def memoised_successors(model: Model) -> StepsOf:
+    """Give the steps of a model, and remember them: ways to several targets share most states."""
 
     @lru_cache(_REMEMBERED)
-    def steps_of(state: InternedState) -> Sequence[Transition]:
-        return tuple(machine.steps(state))
+    def steps_of(state: ModelState) -> Sequence[Transition]:
+        return tuple(model.successors(state))
 
     return steps_of
 
@@ -64,7 +54,7 @@ class Target:
 
     def __init__(
         self,
-        machine: TransitionSystem,
+        model: Model,
         key: Key,
         depth: int,
         names: frozenset[str],
@@ -76,11 +66,11 @@ class Target:
         Where the run `is_over`, it is shown by its last state having no step.
         """
         self.key, self.depth, self.is_over = key, depth, is_over
-        self._machine, self._judge = machine, ClaimEvaluator(machine, names)
+        self._model, self._judge = model, model.claims(names)
         self.cuts = self._judge.cuts
         self._end = cache(self._of_end)
 
-    def shown(self, before: InternedState | None, after: Outcome) -> Hit | None:
+    def shown(self, before: ModelState | None, after: ModelState) -> Hit | None:
         """Give what the last step of a run shows, or the state that it leads to.
 
         Where the run is over, what was `before` says nothing.
@@ -90,7 +80,7 @@ class Target:
     def _is_it(self, hit: Hit) -> bool:
         return (hit.kind, hit.name) == self.key
 
-    def _hits(self, before: InternedState | None, after: Outcome) -> Iterator[Hit]:
+    def _hits(self, before: ModelState | None, after: ModelState) -> Iterator[Hit]:
         judge = self._judge
         if isinstance(after, StepError):
             yield Hit("evaluation", ClaimKind.EVALUATION, (), after.message)
@@ -102,22 +92,20 @@ class Target:
             yield from judge.outside(after)[1]
             yield from judge.of_state(after)
 
-    def _of_end(self, state: InternedState) -> Sequence[Hit]:
+    def _of_end(self, state: ModelState) -> Sequence[Hit]:
         """Give what a state shows by having no step."""
-        return [] if list(self._machine.steps(state)) else self._judge.of_stuck(state)
+        return [] if list(self._model.successors(state)) else self._judge.of_stuck(state)
 
 
 def targets(
-    machine: TransitionSystem, findings: HitLog[_W], options: Options, is_over: Callable[[_W], bool]
+    model: Model, findings: HitLog[_W], options: Options, is_over: Callable[[_W], bool]
 ) -> Iterator[Target]:
     """Give what runs are to show of which somebody looks at the best; `is_over` as in `Target`.
 
     Of those without a step the first is the best.
     What raises may be any claim that the search has asked: a cover, until it is reached.
     """
-    module, found = machine.program.module, findings.by_name
-    every = {each.name for each in module.claims}
-    every |= {each.name for each in module.refinements}
+    found, every = findings.by_name, {each.name for each in model.signature.claims}
     for key in findings.looked_at(options):
         finding, asked = found[key], {key[1]}
         if finding.depth == 0:
@@ -130,7 +118,7 @@ def targets(
                 if kind is ClaimKind.COVER and each.depth < finding.depth
             }
         over = is_over(finding.where)
-        yield Target(machine, key, finding.depth, frozenset(asked), is_over=over)
+        yield Target(model, key, finding.depth, frozenset(asked), is_over=over)
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,7 +137,7 @@ class NextStep:
 class PathOracle(Protocol):
     """Knows the shortest ways to a target."""
 
-    def on(self, number: int, at: PyObject, /) -> Sequence[NextStep]:
+    def on(self, number: int, at: ModelState, /) -> Sequence[NextStep]:
         """Give the steps of this number with which a shortest run may go on from a place.
 
         Step 0 is that of `@init`, from `None`; those that come after many others may be missing.
@@ -158,14 +146,14 @@ class PathOracle(Protocol):
 
 
 def steps_on(
-    steps: Iterable[Transition], left: Callable[[Outcome], int | None]
+    steps: Iterable[Transition], left: Callable[[ModelState], int | None]
 ) -> tuple[NextStep, ...]:
     """Give those of some steps after which a shortest run can go on, as `left` tells.
 
     A run stands at its state.
     """
     found: list[NextStep] = []
-    known: dict[InternedState, int | None] = {}
+    known: dict[ModelState, int | None] = {}
     for place, taken in enumerate(list(steps)):
         after = taken[3]
         if isinstance(after, StepError):
@@ -191,28 +179,25 @@ class _Way:
     taken: Transition
     before: _Way | None
     at: Hashable
-    who: PyObject
+    who: object
     changes: int
     order: int
 
 
-_Candidate: TypeAlias = tuple[tuple[int, int], NextStep, "_Way | None", "PyObject", int]
+_Candidate: TypeAlias = tuple[tuple[int, int], NextStep, "_Way | None", "object", int]
 """What orders runs, the last step, the run before it, and `who` and `changes`."""
 
 
-def best_trace(
-    machine: TransitionSystem, depth: int, nearing: PathOracle
-) -> tuple[Transition, ...] | None:
+def best_trace(model: Model, depth: int, nearing: PathOracle) -> tuple[Transition, ...] | None:
     """Give the best of the shortest runs, which have `depth` steps.
 
     It has the fewest faults.  Where more ways lead on at a time than are followed, those are that
     have the fewest changes so far, then the first in order.  `None` where the class does not
     take the same steps again.
-    Requires: the machine's run is the current one.
+    Requires: the model's run is the current one.
     Cost: so many states are asked for their steps as are followed, or one for each step.
     """
     most = max(1, BEAM_WIDTH // max(1, depth))
-    who_acts = _acting(machine.program.module)
     ways: list[_Way | None] = [None]
     for number in range(depth + 1):
         found: list[_Candidate] = []
@@ -220,9 +205,9 @@ def best_trace(
         for way in ways:
             at, order = (None, 0) if way is None else (way.at, way.order)
             if at not in steps:
-                steps[at] = _fewest(machine, nearing.on(number, at))
+                steps[at] = _fewest(model, nearing.on(number, at))
             for each in steps[at]:
-                who = who_acts(each.taken)
+                who = model.actor(each.taken)
                 is_other = way is not None and number > 1 and who != way.who
                 changes = is_other + (0 if way is None else way.changes)
                 found.append(((order, each.place), each, way, who, changes))
@@ -230,16 +215,16 @@ def best_trace(
     return _steps(ways[0]) if ways else None
 
 
-def _fewest(machine: TransitionSystem, steps: Sequence[NextStep]) -> Sequence[NextStep]:
+def _fewest(model: Model, steps: Sequence[NextStep]) -> Sequence[NextStep]:
     """Give the steps with which the fewest faults are taken from here on."""
-    faults = [each.left + machine.is_fault(each.taken) for each in steps]
+    faults = [each.left + model.is_fault(each.taken) for each in steps]
     return [each for each, here in zip(steps, faults, strict=True) if here == min(faults)]
 
 
 def _best(candidates: Iterable[_Candidate], most: int) -> list[_Way]:
     """Give the best ways, one to each place for each who acted last."""
     orders = count()
-    found: dict[tuple[Hashable, PyObject], _Way] = {}
+    found: dict[tuple[Hashable, object], _Way] = {}
     for _, on, before, who, changes in sorted(candidates, key=lambda each: each[0]):
         key = on.at, who
         known = found.get(key)
@@ -256,39 +241,14 @@ def _steps(way: _Way | None) -> tuple[Transition, ...]:
     return tuple(reversed(steps))
 
 
-def _acting(module: Module) -> Callable[[Transition], PyObject]:
-    """Give what tells who acts in a step: an argument, whom the action names, or nobody."""
-    places = [
-        {parameter.name: place for place, parameter in enumerate(each.function.parameters)}
-        for each in module.actions
-    ]
-
-    def acting(taken: Transition) -> PyObject:
-        at, arguments = taken[:2]
-        if at == INIT_ACTION:
-            return None
-        action = module.actions[at]
-        if action.by is None:
-            return action.actor
-        parameter, *fields = action.by.split(".")
-        place = places[at][parameter]
-        if place >= len(arguments):  # its domain has raised
-            return None
-        return reduce(getattr, fields, arguments[place])
-
-    return acting
-
-
-def best_shown(
-    machine: TransitionSystem, target: Target, nearing: PathOracle
-) -> tuple[Trace, Hit] | None:
+def best_shown(model: Model, target: Target, nearing: PathOracle) -> tuple[Trace, Hit] | None:
     """Give the best of the shortest runs to a target, and what it shows; `None` as `best_trace`."""
-    run = best_trace(machine, target.depth, nearing)
+    run = best_trace(model, target.depth, nearing)
     if run is None:
         return None
     before, after = run[-2][3], run[-1][3]
     hit = None if isinstance(before, StepError) else target.shown(before, after)
-    return None if hit is None else (Trace(tuple(map(machine.step, run))), hit)
+    return None if hit is None else (Trace(tuple(map(model.to_step, run))), hit)
 
 
 class ReferencePathOracle:
@@ -296,14 +256,14 @@ class ReferencePathOracle:
 
     def __init__(
         self,
-        machine: TransitionSystem,
+        model: Model,
         steps_of: StepsOf,
         target: Target,
-        levels: Sequence[Sequence[InternedState]],
+        levels: Sequence[Sequence[ModelState]],
     ) -> None:
         """Look back from a target; `levels` has the states by their distance from a start."""
-        self._machine, self._target = machine, target
-        self._ways: list[dict[InternedState, tuple[NextStep, ...]]] = [
+        self._model, self._target = model, target
+        self._ways: list[dict[ModelState, tuple[NextStep, ...]]] = [
             {} for _ in range(target.depth + 1)
         ]
         for number in reversed(range(1, target.depth + 1)):
@@ -312,7 +272,7 @@ class ReferencePathOracle:
                 if ways:
                     self._ways[number][state] = ways
 
-    def _left(self, number: int, before: InternedState | None, after: Outcome) -> int | None:
+    def _left(self, number: int, before: ModelState | None, after: ModelState) -> int | None:
         """Give the fewest faults still to come after the step of this number."""
         if number == self._target.depth:
             return None if self._target.shown(before, after) is None else 0
@@ -321,11 +281,11 @@ class ReferencePathOracle:
         ):
             return None
         ways = self._ways[number + 1].get(after, ())
-        is_fault = self._machine.is_fault
+        is_fault = self._model.is_fault
         return min((each.left + is_fault(each.taken) for each in ways), default=None)
 
-    def on(self, number: int, at: PyObject) -> Sequence[NextStep]:
+    def on(self, number: int, at: ModelState) -> Sequence[NextStep]:
         """Give the steps that go on: see `PathOracle`."""
         if number == 0:
-            return steps_on(self._machine.initial(), partial(self._left, 0, None))
+            return steps_on(self._model.initial_transitions(), partial(self._left, 0, None))
         return self._ways[number].get(at, ())

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
-from modelcheck.explicit.cpython.transition_system import StepError
-from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.model import StepError
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
+    from modelcheck.explicit.model import Model, Transition
 
 _MAX_REPLAYED_STEPS: Final = 4096
 """How many steps are taken again for one run, at the most."""
@@ -22,13 +20,13 @@ _MAX_REPLAYED_STEPS: Final = 4096
 class Shrinker:
     """Leaves steps out of runs, and takes the others again by the class."""
 
-    def __init__(self, machine: TransitionSystem) -> None:
+    def __init__(self, model: Model) -> None:
         """Prepare to take steps.
 
         Requires: the machine's run is the current one while runs are shortened.
         """
-        self._machine = machine
-        self._judge = ClaimEvaluator(machine, None)
+        self._model = model
+        self._judge = model.claims(None)
         self._left = 0
 
     def shortened(self, run: tuple[Transition, ...], hit: Hit) -> tuple[Transition, ...]:
@@ -61,9 +59,9 @@ class Shrinker:
             if self._left == 0 or isinstance(before, StepError):
                 return None
             self._left -= 1
-            at, arguments, choices, _ = step
-            values = tuple(map(to_value, arguments)), tuple(map(to_value, choices))
-            again = self._machine.following(at, *values, before)
+            recorded = self._model.to_step(step)
+            arguments = tuple(value for _, value in recorded.arguments)
+            again = self._model.find_transition(step[0], arguments, recorded.choices, before)
             if again is None:
                 return None
             taken.append(again)
@@ -86,7 +84,7 @@ class Shrinker:
             yield from judge.of_start(last)
         elif not isinstance(before, StepError):
             yield from judge.of_step(before, last)
-        if not list(self._machine.steps(last)):
+        if not list(self._model.successors(last)):
             yield from judge.of_stuck(last)
 
 

@@ -3,94 +3,95 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.hits import Hit
-from modelcheck.explicit.traces.replay import InvalidChoice, Refused, replay
+from modelcheck.explicit.model import StepError
+from modelcheck.explicit.traces.replay import InvalidChoice, Refused, replay_transitions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 
+if TYPE_CHECKING:
+    from modelcheck.explicit.model import Model, Transition
 
-def validate_trace(program: Program, trace: Trace, hit: Hit) -> tuple[Trace, Hit]:
-    """Replay `trace` on a machine of its own, and ask again what was asked at its end.
 
-    Gives both as they came out, their messages included.
-    Raises: `InternalError` if the class does not take these steps, or the answer differs.
+def validate_trace(model: Model, trace: Trace, hit: Hit) -> tuple[Trace, Hit]:
+    """Replay `trace` on a fresh copy of `model`, and check that it ends in `hit`.
+
+    Returns the replayed trace and hit, which include the error messages.
+    Raises: `InternalError` if the model rejects a step or the hit does not recur.
     """
-    machine = TransitionSystem(program)
-    replayed = replay(program, trace, machine)
-    if isinstance(replayed, Refused):
-        message = f"step {replayed.step} of a run for {hit.name}: {replayed.why.message}"
-        raise InternalError(message)
-    again = replayed.trace
-    # What other claims say of the state that a cover asks for is not shown.
+    model = model.fresh_copy()
+    path = _require_accepted(replay_transitions(model, trace), hit.name)
+    replayed = Trace(tuple(map(model.to_step, path)))
+    # Other claims are irrelevant to a cover's witness.
     names = frozenset((hit.name,)) if hit.kind is ClaimKind.COVER and hit.raiser is None else None
-    said = final_hits(program, again, names, machine)
-    hits = [each for each in said if _without_message(each) == _without_message(hit)]
-    if not hits or _steps(again) != _steps(trace):
-        message = f"a run for {hit.name} does not show it when it is replayed"
-        raise InternalError(message)
-    return again, hits[0]
+    if _without_errors(replayed) == _without_errors(trace):
+        for candidate in _hits_at_end(model, path, names):
+            # The engine that found the hit may not know its message.
+            if replace(candidate, message=None) == replace(hit, message=None):
+                return replayed, candidate
+    raise _not_reproduced(hit)
 
 
-def complete_by_replay(program: Program, trace: Trace, hit: Hit) -> tuple[Trace, Hit]:
-    """Give a run with all that the class adds to it, and what it shows at its end.
+def complete_by_replay(model: Model, trace: Trace, hit: Hit) -> tuple[Trace, Hit]:
+    """Replay a trace that may lack choices and messages; return it completed, with its hit.
 
-    The run may lack choices and messages, and what it shows be so for another binding.
-    Raises: `InternalError` if the class does not take these steps, or nothing like `hit` is shown.
+    The returned hit may have a different binding than `hit`.
+    Raises: `InternalError` if the model rejects a step or no such hit occurs.
     """
-    replayed = replay(program, trace)
-    if isinstance(replayed, Refused) and isinstance(replayed.why, InvalidChoice):
-        replayed = replay(program, Trace(tuple(replace(each, choices=()) for each in trace.steps)))
-    if isinstance(replayed, Refused):
-        message = f"step {replayed.step} of a run for {hit.name}: {replayed.why.message}"
-        raise InternalError(message)
-    wanted = hit.name, hit.kind, hit.raiser
-    for each in final_hits(program, replayed.trace):
-        if (each.name, each.kind, each.raiser) == wanted:
-            return replayed.trace, each
-    message = f"a run for {hit.name} does not show it when it is replayed"
-    raise InternalError(message)
+    model = model.fresh_copy()
+    outcome = replay_transitions(model, trace)
+    if isinstance(outcome, Refused) and isinstance(outcome.why, InvalidChoice):
+        without_choices = Trace(tuple(replace(step, choices=()) for step in trace.steps))
+        outcome = replay_transitions(model, without_choices)
+    path = _require_accepted(outcome, hit.name)
+    for candidate in _hits_at_end(model, path, None):
+        if (candidate.name, candidate.kind, candidate.raiser) == (hit.name, hit.kind, hit.raiser):
+            return Trace(tuple(map(model.to_step, path))), candidate
+    raise _not_reproduced(hit)
 
 
-def _without_message(hit: Hit) -> Hit:
-    """Give the hit without its message, which the engine that found it may not know."""
-    return replace(hit, message=None)
+def final_hits(model: Model, trace: Trace) -> list[Hit]:
+    """Return the hits of all claims and covers at the last step and state of a trace.
 
-
-def _steps(trace: Trace) -> Trace:
-    return Trace(tuple(replace(each, error=None) for each in trace.steps))
-
-
-def final_hits(
-    program: Program,
-    trace: Trace,
-    names: frozenset[str] | None = None,
-    machine: TransitionSystem | None = None,
-) -> list[Hit]:
-    """Give what is to be said of the last step of a run and the state that it leads to.
-
-    `names` are the claims and covers that are asked, `deadlock` among them; `None` asks all.
-    Requires: the class takes these steps.
+    Raises: `InternalError` if the model rejects a step.
     """
     last = trace.steps[-1]
     if last.state is None or last.error is not None:
         return [Hit("evaluation", ClaimKind.EVALUATION, (), last.error)]
-    machine = machine or TransitionSystem(program)
-    judge = ClaimEvaluator(machine, names)
-    with use_context(machine.run):
-        packed = machine.instances.packed(last.state)
-        hits = judge.of_state(packed) + judge.outside(packed)[1]
-        if len(trace.steps) > 1:
-            before = machine.instances.packed(trace.steps[-2].state or ())
-            hits += judge.of_step(before, packed)
-        else:
-            hits += judge.of_start(packed)
-        asks_for_steps = names is None or "deadlock" in names
-        if asks_for_steps and not any(True for _ in machine.steps(packed)):
-            hits += judge.of_stuck(packed)
+    return _hits_at_end(model, _require_accepted(replay_transitions(model, trace), "a claim"), None)
+
+
+def _hits_at_end(
+    model: Model, path: tuple[Transition, ...], names: frozenset[str] | None
+) -> list[Hit]:
+    last = path[-1][3]
+    if isinstance(last, StepError):
+        return [Hit("evaluation", ClaimKind.EVALUATION, (), last.message)]
+    claims = model.claims(names)
+    with model.activate():
+        hits = claims.of_state(last) + claims.outside(last)[1]
+        hits += claims.of_step(path[-2][3], last) if len(path) > 1 else claims.of_start(last)
+        checks_deadlock = names is None or "deadlock" in names
+        if checks_deadlock and not any(True for _ in model.successors(last)):
+            hits += claims.of_stuck(last)
     return hits
+
+
+def _require_accepted(
+    outcome: tuple[Transition, ...] | Refused, claim: str
+) -> tuple[Transition, ...]:
+    if isinstance(outcome, Refused):
+        message = f"step {outcome.step} of the trace for {claim}: {outcome.why.message}"
+        raise InternalError(message)
+    return outcome
+
+
+def _not_reproduced(hit: Hit) -> InternalError:
+    return InternalError(f"replaying the trace for {hit.name} does not reproduce the result")
+
+
+def _without_errors(trace: Trace) -> Trace:
+    return Trace(tuple(replace(step, error=None) for step in trace.steps))

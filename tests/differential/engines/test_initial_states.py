@@ -22,13 +22,15 @@ from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.layout import layout_fields
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.reference import Options
 from modelcheck.explicit.engines.reference import explore as explore_in_python
-from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_states import BAD_START, enumerate_initial_states
 from modelcheck.semantics.results.verdict import Result
@@ -149,7 +151,7 @@ def test_what_is_wrong_with_a_start_is_left_to_the_class(body: str, tmp_path: Pa
 @pytest.mark.parametrize("body", [*BODIES.values(), WRONG["raises"]], ids=[*BODIES, "raises"])
 def test_random_runs_begin_where_those_of_the_class_do(body: str, tmp_path: Path) -> None:
     program, runs = lock(tmp_path, body), SimulationOptions(runs=5, max_length=5, seed=3)
-    found = simulate(program, runs, walking=partial(NativeStepper, names=None, native=means()))
+    found = simulate(program, runs, make_stepper=partial(NativeStepper, names=None, native=means()))
     assert replace(found, engine="python") == simulate(program, runs)
 
 

@@ -58,7 +58,7 @@ def test_the_code_of_either_width_is_kept_apart(tmp_path: Path) -> None:
     assert len([each for each in tmp_path.iterdir() if not each.name.startswith(".")]) == 2 * 4
     expected = explore_in_python(program, Options())
     for most in (small, large):
-        with patch("modelcheck.explicit.engines.native.most_bytes", return_value=most):
+        with patch("modelcheck.explicit.engines.native.max_budget_bytes", return_value=most):
             result = explore(program, Options(), native)
         assert replace(result, engine="python") == expected
 

@@ -12,7 +12,8 @@ from support.spec_library import spec_of
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.engines.native_simulation import NativeStepper
-from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.engines.random_walk import SimulationOptions
+from modelcheck.explicit.engines.simulation import simulate
 
 ROOT = Path(__file__).parents[3]
 
@@ -31,6 +32,6 @@ def test_one_seed_gives_one_result_by_either_engine(path: str, name: str) -> Non
     program = loader.program_of(spec_of(ROOT / path, name))
     runs = SimulationOptions(runs=12, max_length=30, seed=5)
     compiled = partial(NativeStepper, names=None, native=means())
-    found = simulate(program, runs, walking=compiled)
+    found = simulate(program, runs, make_stepper=compiled)
     assert found.engine == "native"
     assert replace(found, engine="python") == simulate(program, runs)

@@ -12,8 +12,9 @@ from support.sample_specs import changed
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.reference import Options, explore
-from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
@@ -138,7 +139,7 @@ def test_random_runs_end_where_a_step_is_left_out(tmp_path: Path) -> None:
     program, runs = program_of(tmp_path / "counters.py", "Counters"), SimulationOptions(50, 20, 3)
     by_class = simulate(program, runs)
     compiled = simulate(
-        program, runs, walking=lambda machine: NativeStepper(machine, None, means())
+        program, runs, make_stepper=lambda machine: NativeStepper(machine, None, means())
     )
     assert by_class.figures == compiled.figures
     assert by_class.lengths == compiled.lengths

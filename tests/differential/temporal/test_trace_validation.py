@@ -16,6 +16,7 @@ from support.thoroughness import made_up
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.commands.external_replay import replay_external_trace
 from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import initial_states, successors
 from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
 from modelcheck.explicit.traces.replay import Accepted, replay
@@ -99,7 +100,7 @@ def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path
             verdicts[loop is None, rejected_at is None] += 1
             if rejected_at is None:
                 steps = found.trace.steps
-                assert isinstance(replay(program, found.trace), Accepted)
+                assert isinstance(replay(spec_model(program), found.trace), Accepted)
                 assert loop is None or steps[found.loop].state == steps[-1].state
     assert len(verdicts) == 4
 

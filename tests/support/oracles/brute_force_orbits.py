@@ -14,7 +14,8 @@ from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.cpython.transition_system import StepError, TransitionSystem
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.model import StepError
 from modelcheck.explicit.symmetry.canonical import emit_canonical
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state

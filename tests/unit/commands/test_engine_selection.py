@@ -137,7 +137,7 @@ def test_what_ends_the_telling_of_a_run_leaves_the_figures(
         raise error
 
     monkeypatch.setattr(
-        "modelcheck.explicit.engines.native_counterexamples.confirmed", take_nothing_again
+        "modelcheck.explicit.engines.native_counterexamples.validate_trace", take_nothing_again
     )
     result = explore(spec, Options(), EngineOptions(Engine.NATIVE))
     assert (result.stopped, result.complete) == (reason, False)

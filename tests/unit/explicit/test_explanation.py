@@ -13,6 +13,7 @@ from support.manual_programs import program_of
 
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
     initial_states,
@@ -92,7 +93,7 @@ def run(program: Program, *calls: tuple[Any, ...]) -> Trace:
         Step(name, tuple(zip(parameters[name], values, strict=True)), (), None)
         for name, *values in calls
     ]
-    found = replay(program, Trace((Step(None, (), (), None), *steps)))
+    found = replay(spec_model(program), Trace((Step(None, (), (), None), *steps)))
     assert isinstance(found, Accepted), found
     return found.trace
 
@@ -136,7 +137,9 @@ def test_without_any_step_that_is_needed_a_random_run_breaks_nothing() -> None:
         sizes.add(trace.depth - len(kept))
         for left_out in kept:
             steps = [trace.steps[each] for each in (0, *kept) if each != left_out]
-            again = replay(program, Trace(tuple(replace(each, state=None) for each in steps)))
+            again = replay(
+                spec_model(program), Trace(tuple(replace(each, state=None) for each in steps))
+            )
             last = again.trace.steps[-1].state if isinstance(again, Accepted) else None
             assert last is None or last[3] is False
     assert len(sizes) > 3

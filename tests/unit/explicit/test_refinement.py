@@ -18,8 +18,9 @@ from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.replay import find_trace, stop_at
 from modelcheck.explicit.engines.native import EVERY_STATE
 from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.reference import Options, explore
-from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.traces.debug_entry import DebugCall
 from modelcheck.frontend.loader.loader import load_spec_file

@@ -346,7 +346,7 @@ def test_a_step_that_cannot_be_repeated_is_not_shown() -> None:
         def natural(self) -> bool:
             return sum(self.count.values()) == 0
 
-    with pytest.raises(InternalError, match="step 1 of a run for natural: up"):
+    with pytest.raises(InternalError, match="step 1 of the trace for natural: up"):
         explore(program_of(Fickle))
 
 
@@ -360,7 +360,7 @@ def test_a_claim_that_is_not_broken_again_is_not_shown() -> None:
         def natural(self) -> bool:
             return next(answers, True)
 
-    with pytest.raises(InternalError, match="does not show it when it is replayed"):
+    with pytest.raises(InternalError, match="does not reproduce the result"):
         explore(program_of(Fickle))
 
 
@@ -421,9 +421,10 @@ import sys
 from dataclasses import asdict
 sys.path[:0] = {paths!r}
 from handmade import program_of
-import test_reference_evaluation as errors, test_reference_explore as searches
+import test_evaluation_errors as errors, test_bfs as searches
 from modelcheck.explicit.engines.reference import Options, explore
-from modelcheck.explicit.engines.simulation import Runs, simulate
+from modelcheck.explicit.engines.random_walk import SimulationOptions
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.ir.values import order_key
 from modelcheck.ir.values import show
 
@@ -439,9 +440,9 @@ def shown(value):
 for spec in (searches.Choices, searches.Counters, searches.Jugs, errors.Claims):
     program = program_of(spec)
     print(shown(explore(program, Options(keep_going=True))))
-    print(shown(simulate(program, Runs(runs=20, max_length=9, seed=7))))
+    print(shown(simulate(program, SimulationOptions(runs=20, max_length=9, seed=7))))
 network = program_of(searches.Network, {{("receive", "m"): searches.network_of}})
-print(shown(simulate(network, Runs(runs=20, max_length=9, seed=7))))
+print(shown(simulate(network, SimulationOptions(runs=20, max_length=9, seed=7))))
 """
 
 

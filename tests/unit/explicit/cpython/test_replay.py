@@ -10,6 +10,7 @@ from annotated_types import Interval
 from support.manual_programs import program_of
 
 from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_step
 from modelcheck.explicit.traces.replay import Accepted, Refused, replay
@@ -89,23 +90,23 @@ def program() -> Program:
 
 
 def test_a_trace_of_the_class_is_accepted(program: Program) -> None:
-    assert replay(program, RUN) == Accepted(RUN)
+    assert replay(spec_model(program), RUN) == Accepted(RUN)
 
 
 def test_a_trace_without_choices_makes_those_that_lead_to_its_states(program: Program) -> None:
     without = Trace(tuple(replace(each, choices=()) for each in RUN.steps))
-    assert replay(program, without) == Accepted(RUN)
+    assert replay(spec_model(program), without) == Accepted(RUN)
 
 
 def test_a_trace_without_states_makes_the_choices_that_let_it_go_on(program: Program) -> None:
     without = Trace(tuple(replace(each, choices=(), state=None) for each in RUN.steps))
-    assert replay(program, without) == Accepted(RUN)
+    assert replay(spec_model(program), without) == Accepted(RUN)
 
 
 def test_every_counterexample_is_accepted(program: Program) -> None:
     for each in explore(program, Options(keep_going=True)).properties:
         assert isinstance(each.verdict, Violated)
-        assert replay(program, each.verdict.trace) == Accepted(each.verdict.trace)
+        assert replay(spec_model(program), each.verdict.trace) == Accepted(each.verdict.trace)
 
 
 @pytest.mark.parametrize(
@@ -165,7 +166,7 @@ def test_every_counterexample_is_accepted(program: Program) -> None:
 def test_the_first_step_that_is_not_allowed_is_named(
     program: Program, steps: tuple[Step, ...], number: int, message: str
 ) -> None:
-    refused = replay(program, Trace(steps))
+    refused = replay(spec_model(program), Trace(steps))
     assert isinstance(refused, Refused)
     assert (refused.step, refused.action) == (number, steps[number].action)
     assert refused.why.message == message
@@ -228,7 +229,7 @@ class Board(Spec):
 def test_choices_that_a_trace_names_are_taken_without_a_look_at_all_others() -> None:
     settings = tuple(number % 3 == 0 for number in range(40))
     trace = Trace((Step(None, (), (), None), Step("set_all", (), settings, None)))
-    taken = replay(program_of(Board), trace)
+    taken = replay(spec_model(program_of(Board)), trace)
     assert isinstance(taken, Accepted)
     last = taken.trace.steps[-1]
     assert last.choices == settings

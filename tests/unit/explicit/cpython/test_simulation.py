@@ -9,7 +9,9 @@ from typing import Annotated
 from annotated_types import Interval
 from support.manual_programs import program_of
 
-from modelcheck.explicit.engines.simulation import SimulationOptions, simulate
+from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.engines.random_walk import SimulationOptions
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.traces.replay import Accepted, replay
 from modelcheck.lang import (
     Ordered,
@@ -90,7 +92,7 @@ def test_a_simulation_claims_nothing_but_what_it_saw() -> None:
     near, stuck = verdicts(result)["near"], verdicts(result)["deadlock"]
     assert isinstance(near, Violated)
     assert isinstance(stuck, Violated)
-    assert replay(program_of(Walk), near.trace) == Accepted(near.trace)
+    assert replay(spec_model(program_of(Walk)), near.trace) == Accepted(near.trace)
     assert result.covers[0].witness is not None
 
 

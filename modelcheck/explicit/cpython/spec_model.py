@@ -1,0 +1,113 @@
+"""The `Model` of a spec: its class run by CPython, described by its IR."""
+
+from __future__ import annotations
+
+from functools import reduce
+from typing import TYPE_CHECKING
+
+from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.hits import ClaimInfo
+from modelcheck.explicit.model import INIT_ACTION, ActionInfo, Model, Signature
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from contextlib import AbstractContextManager
+
+    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.transition_system import Transition
+    from modelcheck.ir.module import Module
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.results.verdict import AssumptionResult
+    from modelcheck.semantics.trace import Step
+
+
+def module_signature(module: Module) -> Signature:
+    """Return the fields, actions, safety claims and covers of a module."""
+    actions = (
+        ActionInfo(
+            action.name, tuple(each.name for each in action.function.parameters), action.fault
+        )
+        for action in module.actions
+    )
+    claims = (ClaimInfo(each.name, each.kind) for each in (*module.claims, *module.refinements))
+    return Signature(tuple(each.name for each in module.fields), tuple(actions), tuple(claims))
+
+
+def spec_model(program: Program) -> SpecModel:
+    """Return the model of `program`, on a new transition system."""
+    return SpecModel(TransitionSystem(program))
+
+
+class SpecModel(Model):
+    """Adapts a `TransitionSystem` to `Model`; both have the same states and transitions."""
+
+    def __init__(self, system: TransitionSystem) -> None:
+        """Wrap `system`."""
+        self.system = system
+        self._signature = module_signature(system.program.module)
+
+    @property
+    def signature(self) -> Signature:
+        """The spec's fields, actions and claims."""
+        return self._signature
+
+    def initial_transitions(self) -> Iterator[Transition]:
+        """Yield the outcomes of `@init`."""
+        return self.system.initial()
+
+    def successors(self, state: InternedState, /) -> Iterator[Transition]:
+        """Yield the transitions ordered by action, arguments and choices."""
+        return self.system.steps(state)
+
+    def claims(self, names: frozenset[str] | None, /) -> ClaimEvaluator:
+        """Return an evaluator that calls the spec's claim methods."""
+        return ClaimEvaluator(self.system, names)
+
+    def to_step(self, transition: Transition, /) -> Step:
+        """Convert Python objects and an interned state to values."""
+        return self.system.step(transition)
+
+    def activate(self) -> AbstractContextManager[None]:
+        """Route `oneof`, `old` and the like to this model."""
+        return use_context(self.system.run)
+
+    def fresh_copy(self) -> SpecModel:
+        """Return a model of the same program with empty intern tables."""
+        return spec_model(self.system.program)
+
+    def action_successors(self, action: int, state: InternedState, /) -> Iterator[Transition]:
+        """Run only this action."""
+        return self.system.steps_by(action, state)
+
+    def find_transition(
+        self,
+        action: int,
+        arguments: tuple[Value, ...],
+        choices: tuple[Value, ...],
+        state: InternedState | None,
+        /,
+    ) -> Transition | None:
+        """Run the action once, with its choices forced."""
+        return self.system.following(action, arguments, choices, state)
+
+    def actor(self, transition: Transition, /) -> object:
+        """Return the argument that the action's `by` names, or else its fixed actor."""
+        index, arguments = transition[:2]
+        if index == INIT_ACTION:
+            return None
+        action = self.system.program.module.actions[index]
+        if action.by is None:
+            return action.actor
+        parameter, *fields = action.by.split(".")
+        position = self._signature.actions[index].parameters.index(parameter)
+        if position >= len(arguments):  # the parameter's domain raised
+            return None
+        return reduce(getattr, fields, arguments[position])
+
+    def check_assumptions(self) -> tuple[AssumptionResult, ...]:
+        """Evaluate the `@assume` methods."""
+        return check_assumptions(self.system.program)

@@ -1,0 +1,288 @@
+"""Random simulation of a `Model`: seeded uniform random walks that check claims on the way."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import islice
+from random import Random
+from typing import Final, Protocol, TypeAlias
+
+from modelcheck.explicit.engines.sequential_bfs import check_safety
+from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, reason_of
+from modelcheck.explicit.model import INIT_ACTION, Model, ModelState, StepError, Transition
+from modelcheck.explicit.options import Options
+from modelcheck.explicit.traces.shrinker import Shrinker
+from modelcheck.explicit.traces.validation import complete_by_replay
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.results.verdict import (
+    NO_LIMITS,
+    ActionCount,
+    Limits,
+    Method,
+    Reason,
+    Result,
+    Statistics,
+    Violated,
+)
+from modelcheck.semantics.trace import Trace
+
+_SHORTCUT_STATE_LIMIT: Final = 1000
+"""How many states a BFS visits in search of traces shorter than those of the walks."""
+
+Successor: TypeAlias = tuple[int, Hashable | None]
+"""An action's index and the next state, which is `None` after an evaluation error."""
+
+_Walk: TypeAlias = tuple[int, ...]
+"""A trace as the index of each step among the successors of its state."""
+
+
+@dataclass(frozen=True, slots=True)
+class SimulationOptions:
+    """The number of walks, their maximum length, and the random seed.
+
+    `properties` selects claims and covers; `None` selects all.  The depth and state limits do not
+    apply.
+    """
+
+    runs: int
+    max_length: int
+    seed: int
+    limits: Limits = NO_LIMITS
+    properties: frozenset[str] | None = None
+
+
+class Stepper(Protocol):
+    """The inner loop of a walk, which compiled code can take over.  It has its own state type."""
+
+    @property
+    def engine(self) -> str:
+        """The engine's name in reports."""
+        ...
+
+    def starts(self) -> Sequence[Successor]:
+        """Return the initial states, in the model's order."""
+        ...
+
+    def steps(self, state: Hashable, /) -> Sequence[Successor]:
+        """Return the successors of a state, in the model's order."""
+        ...
+
+    def look(self, before: Hashable | None, after: Hashable, /) -> tuple[Sequence[Hit], bool]:
+        """Return the hits of a step and its target, and whether a constraint excludes either.
+
+        `before` is `None` for an initial state.  The hits may lack their bindings.
+        """
+        ...
+
+    def stuck(self, state: Hashable, /) -> Sequence[Hit]:
+        """Return the hits of a state without successors."""
+        ...
+
+
+class ReferenceStepper:
+    """The `Stepper` that runs the model itself."""
+
+    engine = "python"
+
+    def __init__(self, model: Model, names: frozenset[str] | None) -> None:
+        """Select the claims in `names`, or all."""
+        self._model = model
+        self._claims = model.claims(names)
+
+    def starts(self) -> Sequence[Successor]:
+        """Return the initial states."""
+        return [_to_successor(each) for each in self._model.initial_transitions()]
+
+    def steps(self, state: ModelState, /) -> Sequence[Successor]:
+        """Return the successors of a state."""
+        return [_to_successor(each) for each in self._model.successors(state)]
+
+    def look(self, before: ModelState, after: ModelState, /) -> tuple[Sequence[Hit], bool]:
+        """Return the hits of a step and its target, and whether a constraint excludes either."""
+        claims, hits = self._claims, list[Hit]()
+        if before is None:
+            hits += claims.of_start(after)
+        elif claims.looks_at_steps:
+            hits += claims.of_step(before, after)
+        errors = claims.outside(after)[1]
+        return hits + errors + claims.of_state(after), claims.leaves(before, after)
+
+    def stuck(self, state: ModelState, /) -> Sequence[Hit]:
+        """Return the hits of a state without successors."""
+        return self._claims.of_stuck(state)
+
+
+def _to_successor(transition: Transition) -> Successor:
+    action, _, _, after = transition
+    return action, None if isinstance(after, StepError) else after
+
+
+def run_random_walks(
+    model: Model,
+    options: SimulationOptions,
+    monitor: LimitMonitor | None = None,
+    stepper: Stepper | None = None,
+) -> Result:
+    """Take random walks, drawing each step uniformly from those that change the state.
+
+    A walk ends after `max_length` steps, without such a step, outside a constraint, or at a
+    violation.  The shortest trace of each claim and cover is shrunk and replayed; a claim that no
+    walk violates is inconclusive.  The statistics count the distinct states and the steps that
+    were drawn, and the length of the longest walk.  A `stepper` does not change the result.
+    Raises: `InternalError` if a trace fails to replay.
+    Cost: the number of steps times the branching factor.
+    """
+    monitor = monitor or LimitMonitor(options.limits, None)
+    with model.activate():
+        stepper = stepper or ReferenceStepper(model, options.properties)
+        walker = _RandomWalker(model, stepper, options, monitor)
+        return walker.build_result(walker.run())
+
+
+class _RandomWalker:
+    def __init__(
+        self, model: Model, stepper: Stepper, options: SimulationOptions, monitor: LimitMonitor
+    ) -> None:
+        self._model = model
+        self._stepper = stepper
+        self._options = options
+        self._monitor = monitor
+        self._random = Random(options.seed)  # noqa: S311  # to be repeatable, not secret
+        self._hits: HitLog[_Walk] = HitLog()
+        self._shrunk: dict[tuple[ClaimKind, str], tuple[Trace, Hit]] = {}
+        self._visited: set[Hashable] = set()
+        self._lengths: Counter[int] = Counter()
+        self._action_counts = [0] * len(model.signature.actions)
+        self._generated = 0
+
+    def run(self) -> Reason:
+        """Take all walks; return why the simulation ended."""
+        try:
+            return self._monitor.bounded(self._take_all_walks)
+        except STOP_EXCEPTIONS as error:
+            return reason_of(error)
+
+    def _take_all_walks(self) -> Reason:
+        initial = list(enumerate(self._stepper.starts()))
+        for _ in range(self._options.runs):
+            reason = self._take_walk(initial)
+            if reason is not None:
+                return reason
+        return Reason.SIMULATION
+
+    def _take_walk(self, initial: list[tuple[int, Successor]]) -> Reason | None:
+        """Take one walk; return the limit that it reached, if any."""
+        walk: list[int] = []
+        candidates, before = initial, None
+        while candidates:
+            index, successor = self._random.choice(candidates)
+            walk.append(index)
+            after = self._check_last_step(walk, before, successor)
+            if after is None or len(walk) > self._options.max_length:
+                break
+            successors = self._stepper.steps(after)
+            if not successors:
+                self._record(self._stepper.stuck(after), walk)
+            candidates = [each for each in enumerate(successors) if each[1][1] != after]
+            before = after
+            reason = self._monitor.reached(self._progress)
+            if reason is not None:
+                return reason
+        self._lengths[len(walk) - 1] += 1
+        return None
+
+    def _check_last_step(
+        self, walk: list[int], before: Hashable | None, successor: Successor
+    ) -> Hashable | None:
+        """Record the hits of the walk's last step; return its state if the walk can continue."""
+        action, after = successor
+        if after is None:
+            self._record([Hit("evaluation", ClaimKind.EVALUATION)], walk)
+            return None
+        self._generated += 1
+        self._visited.add(after)
+        if action != INIT_ACTION:
+            self._action_counts[action] += 1
+        hits, is_excluded = self._stepper.look(before, after)
+        self._record(hits, walk)
+        is_violation = any(hit.kind.has_counterexamples for hit in hits)
+        return None if is_excluded or is_violation else after
+
+    def _record(self, hits: Sequence[Hit], walk: list[int]) -> None:
+        for hit in hits:
+            self._hits.add(hit, len(walk) - 1, tuple(walk))
+
+    def _progress(self, seconds: float) -> Progress:
+        longest = max(self._lengths, default=0)
+        return Progress(len(self._visited), self._generated, 0, longest, seconds)
+
+    def _shrink_traces(self) -> None:
+        """Find shorter traces by a small BFS, or else by shrinking the walks."""
+        located_hits = self._hits.by_name
+        raisers = {each.hit.raiser for each in located_hits.values() if each.hit.raiser is not None}
+        names = frozenset(name for _, name in located_hits) | raisers
+        options = Options(Limits(states=_SHORTCUT_STATE_LIMIT), keep_going=True, properties=names)
+        nearby = check_safety(self._model.fresh_copy(), options)
+        for claim in nearby.properties:
+            if isinstance(claim.verdict, Violated):
+                # A different claim may be the first to raise on this trace.
+                hit = Hit(claim.name, claim.kind, raiser=claim.verdict.raiser)
+                self._shrunk[claim.kind, claim.name] = claim.verdict.trace, hit
+        for cover in nearby.covers:
+            if cover.witness is not None:
+                hit = Hit(cover.name, ClaimKind.COVER)
+                self._shrunk[ClaimKind.COVER, cover.name] = cover.witness, hit
+        shrinker = Shrinker(self._model)
+        for key, located in located_hits.items():
+            shortcut = self._shrunk.get(key)
+            if shortcut is None or shortcut[0].depth > located.depth:
+                path = shrinker.shortened(self._retrace(located.where), located.hit)
+                self._shrunk[key] = Trace(tuple(map(self._model.to_step, path))), located.hit
+
+    def build_result(self, stopped: Reason) -> Result:
+        """Return the verdicts with every trace replayed, or only statistics if that is cut off."""
+        if self._hits.by_name:
+            with suppress(*STOP_EXCEPTIONS):  # report the walks unshrunk
+                self._monitor.bounded(self._shrink_traces)
+        try:
+            return self._monitor.telling(lambda: self._result_from(self._hits, stopped))
+        except STOP_EXCEPTIONS as error:
+            return self._result_from(HitLog(), reason_of(error))
+
+    def _result_from(self, hits: HitLog[_Walk], stopped: Reason) -> Result:
+        signature, names = self._model.signature, self._options.properties
+        counts = zip(signature.actions, self._action_counts, strict=True)
+        longest = max(self._lengths, default=0)
+        return Result(
+            method=Method.SIMULATION,
+            figures=Statistics(len(self._visited), self._generated, longest),
+            complete=False,
+            stopped=stopped,
+            properties=hits.properties(signature.claims, names, stopped, self._replay_hit),
+            covers=hits.covers(signature.claims, names, self._replay_hit),
+            actions=tuple(ActionCount(action.name, count) for action, count in counts),
+            assumptions=self._model.check_assumptions(),
+            engine=self._stepper.engine,
+            lengths=tuple(sorted(self._lengths.items())),
+        )
+
+    def _replay_hit(self, located: LocatedHit[_Walk]) -> tuple[Trace, Hit]:
+        shrunk = self._shrunk.get((located.hit.kind, located.hit.name))
+        if shrunk is not None:
+            return complete_by_replay(self._model, *shrunk)
+        trace = Trace(tuple(map(self._model.to_step, self._retrace(located.where))))
+        return complete_by_replay(self._model, trace, located.hit)
+
+    def _retrace(self, walk: _Walk) -> tuple[Transition, ...]:
+        model, path = self._model, list[Transition]()
+        for index in walk:
+            before = path[-1][3] if path else None
+            if isinstance(before, StepError):
+                break
+            candidates = model.initial_transitions() if before is None else model.successors(before)
+            path.append(next(islice(candidates, index, None)))
+        return tuple(path)
