@@ -50,7 +50,7 @@ _WORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom: "yield f
 
 
 def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
-    """Give the expression with its type: see `dispatch.lower_expr`."""
+    """Implement `dispatch.lower_expr`."""
     span = scope.span(node)
     match node:
         case ast.Constant(value=value):
@@ -77,8 +77,8 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
             return _conditional(node, test, body, orelse, scope, expected)
         case ast.Call():
             return lower_call(node, scope, expected)
-        case ast.Set() | ast.List() | ast.Dict() if joined := desugar_star_unpacking(node):
-            return lower_expression(joined, scope, expected)
+        case ast.Set() | ast.List() | ast.Dict() if desugared := desugar_star_unpacking(node):
+            return lower_expression(desugared, scope, expected)
         case ast.Set() | ast.List() | ast.Dict() | ast.Tuple():
             return lower_collection_literal(node, scope, expected)
         case ast.SetComp() | ast.ListComp() | ast.DictComp() | ast.GeneratorExp():

@@ -64,45 +64,45 @@ _UNSUPPORTED: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
 }
 
 Block = tuple[tuple[Stmt, ...], bool]
-"""Statements, and whether the body may go on after them."""
+"""Lowered statements, and whether control can fall through them."""
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
-    """Give the statements, and whether the body may go on after the last.
+    """Return the lowered statements and whether control can fall through the last.
 
-    A statement with a finding is left out, and the names that it assigns to are poisoned:
-    what reads them is not reported again.
+    A statement with an error is dropped and the names it assigns are poisoned, so that their uses
+    are not reported again.
     """
     statements: list[Stmt] = []
-    goes_on = True
-    leaves_round = False
+    is_reachable = True
+    exits_iteration = False
     for node in nodes:
-        if not goes_on:
-            what = "the loop's round" if leaves_round else "the body"
-            why = f"the statement before leaves {what}"
-            scope.report(UnreachableStatement(why, span=scope.span(node)))
+        if not is_reachable:
+            construct = "the loop's round" if exits_iteration else "the body"
+            message = f"the statement before leaves {construct}"
+            scope.report(UnreachableStatement(message, span=scope.span(node)))
             break
-        leaves_round = isinstance(node, ast.Break | ast.Continue)
+        exits_iteration = isinstance(node, ast.Break | ast.Continue)
         try:
-            lowered, falls = lower_statement(node, scope)
-        except LoweringError as found:
-            scope.context.keep(found)
+            lowered, falls_through = lower_statement(node, scope)
+        except LoweringError as error:
+            scope.context.keep(error)
             for name in assigned_names(node):
                 if name not in scope.locals:
                     scope.poisoned.add(name)
                 scope.assigned.add(name)
             if isinstance(node, ast.Return):
-                goes_on = False
+                is_reachable = False
             continue
         statements += lowered
-        goes_on = falls
-    return tuple(statements), goes_on
+        is_reachable = falls_through
+    return tuple(statements), is_reachable
 
 
 def lower_statement(node: ast.stmt, scope: Scope) -> Block:
-    """Give the statements that one statement of Python stands for.
+    """Lower one Python statement to zero or more IR statements.
 
-    Raises: `LoweringError` when it is outside of the language.
+    Raises: `LoweringError` if it is unsupported.
     """
     span = scope.span(node)
     match node:
@@ -148,8 +148,8 @@ def _unsupported_error(node: ast.stmt, scope: Scope) -> Diagnostic:
         case ast.FunctionDef() | ast.ClassDef():
             return NestedDefinition(node.name, span=scope.unit.source.name_span(node))
         case ast.Global() | ast.Nonlocal():
-            word = "global" if isinstance(node, ast.Global) else "nonlocal"
-            return GlobalStatement(word, span=span)
+            keyword = "global" if isinstance(node, ast.Global) else "nonlocal"
+            return GlobalStatement(keyword, span=span)
         case ast.AsyncFor() | ast.AsyncWith() | ast.AsyncFunctionDef():
             return AsynchronousCode("async", span=span)
         case _ if type(node) in _UNSUPPORTED:
@@ -159,10 +159,10 @@ def _unsupported_error(node: ast.stmt, scope: Scope) -> Diagnostic:
 
 
 def _unused_value_error(value: ast.expr, scope: Scope) -> LoweringError:
-    instead = "assign it, `require` it, or leave it out"
+    hint = "assign it, `require` it, or leave it out"
     if scope.result is not None:
-        instead = f"write `return {ast.unparse(value)}`, assign it to a local, or leave it out"
-    return LoweringError(ExpressionWithoutEffect(instead, span=scope.span(value)))
+        hint = f"write `return {ast.unparse(value)}`, assign it to a local, or leave it out"
+    return LoweringError(ExpressionWithoutEffect(hint, span=scope.span(value)))
 
 
 def _expression(value: ast.expr, scope: Scope) -> Block:
@@ -172,71 +172,71 @@ def _expression(value: ast.expr, scope: Scope) -> Block:
     if not isinstance(value, ast.Call):
         dispatch.lower_expr(value, scope)
         raise _unused_value_error(value, scope)
-    thing = lookup_qualified(value.func, scope)
-    if thing is require:
+    callee = lookup_qualified(value.func, scope)
+    if callee is require:
         (condition,), _ = match_arguments(value, scope, "require(condition)", least=1)
         test = dispatch.lower_condition(condition, scope)
         scope.facts = {**scope.facts, **narrowing_maps(test)[0]}
-        ends = isinstance(condition, ast.Constant) and condition.value is False
-        return (Require(test, span=span),), not ends
-    if thing is fail:
+        is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
+        return (Require(test, span=span),), not is_always_disabled
+    if callee is fail:
         match value:
-            case ast.Call(args=[ast.Constant(value=str(why))], keywords=[]):
-                return (Fail(why, span=span),), False
+            case ast.Call(args=[ast.Constant(value=str(message))], keywords=[]):
+                return (Fail(message, span=span),), False
             case ast.Call(args=[other, *_]) if not isinstance(other, ast.Constant):
                 raise LoweringError(FailWithoutMessage(span=scope.span(other)))
             case _:
                 raise LoweringError(FailWithoutMessage(span=span))
     if isinstance(value.func, ast.Attribute) and is_mutating_call(value, scope):
-        changes = lower_mutation(value, value.func, scope)
-        invalidate_mutated(changes, scope)
-        return changes, True
-    called = _call_statement(value, scope)
-    if isinstance(called, Call) and has_effect(called.function):
+        mutations = lower_mutation(value, value.func, scope)
+        invalidate_mutated(mutations, scope)
+        return mutations, True
+    call = _call_statement(value, scope)
+    if isinstance(call, Call) and has_effect(call.function):
         scope.forget_fields()
-        return (CallStmt(called, None, span=span),), True
-    if isinstance(called, Call) and called.function.result is None:
-        return (CallStmt(called, None, span=span),), True
+        return (CallStmt(call, None, span=span),), True
+    if isinstance(call, Call) and call.function.result is None:
+        return (CallStmt(call, None, span=span),), True
     raise _unused_value_error(value, scope)
 
 
 def _call_statement(value: ast.Call, scope: Scope) -> Expr:
     try:
         return lower_call_or_helper(value, scope, None)
-    except LoweringError as found:
-        changed = value.func
-        if not isinstance(found.diagnostic, MutationInExpression) or not (
-            isinstance(changed, ast.Attribute)
-            and found.diagnostic.span == scope.attribute_span(changed)
+    except LoweringError as error:
+        callee = value.func
+        if not isinstance(error.diagnostic, MutationInExpression) or not (
+            isinstance(callee, ast.Attribute)
+            and error.diagnostic.span == scope.attribute_span(callee)
         ):
             raise
         verb = "changed in place"
-        if (foreign := encapsulation_error(changed.value, scope, verb)) is not None:
-            raise LoweringError(foreign) from None
-        instead = "change a field, what is under a key of a field, or a local"
-        finding = InvalidAssignmentTarget(verb, instead, span=scope.span(changed.value))
-        raise LoweringError(finding) from None
+        if (violation := encapsulation_error(callee.value, scope, verb)) is not None:
+            raise LoweringError(violation) from None
+        hint = "change a field, what is under a key of a field, or a local"
+        diagnostic = InvalidAssignmentTarget(verb, hint, span=scope.span(callee.value))
+        raise LoweringError(diagnostic) from None
 
 
 def _assertion(node: ast.Assert, scope: Scope) -> Block:
-    """Give what `assert` does: it fails where the condition is false, which is then known."""
+    """Lower `assert` to a conditional failure, and narrow by its condition."""
     span = scope.span(node)
-    why = f"`{ast.unparse(node.test)}` is false"
+    message = f"`{ast.unparse(node.test)}` is false"
     match node.msg:
         case None:
             pass
-        case ast.Constant(value=str(said)):
-            why = said
+        case ast.Constant(value=str(text)):
+            message = text
         case other:
             raise LoweringError(FailWithoutMessage(span=scope.span(other)))
     if isinstance(node.test, ast.Constant) and node.test.value is False:
-        return (Fail(why, asserted=True, span=span),), False
+        return (Fail(message, asserted=True, span=span),), False
     test = dispatch.lower_condition(node.test, scope)
     when_true, when_false = narrowing_maps(test)
     scope.facts = {**scope.facts, **when_true}
-    if NEVER in when_false.values():  # only a type checker has to be told
+    if NEVER in when_false.values():  # the assertion only serves type checkers
         return (), True
-    return (If(test, (), (Fail(why, asserted=True, span=span),), span=span),), True
+    return (If(test, (), (Fail(message, asserted=True, span=span),), span=span),), True
 
 
 def _return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stmt, ...]:
@@ -246,12 +246,10 @@ def _return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stm
             return (Return(None, span=span),)
         if not isinstance(value, ast.Call):
             dispatch.lower_expr(value, scope)
-        instead = "end it with `return` alone, or write its effect as assignments"
+        hint = "end it with `return` alone, or write its effect as assignments"
         if scope.body is FunctionKind.HELPER:
-            instead = "annotate its result with the type of what it returns"
-        raise LoweringError(
-            UnexpectedReturnValue(scope.body.value, instead, span=scope.span(value))
-        )
+            hint = "annotate its result with the type of what it returns"
+        raise LoweringError(UnexpectedReturnValue(scope.body.value, hint, span=scope.span(value)))
     if value is None:
         raise LoweringError(MissingReturn(scope.calls[-1].rpartition(".")[2], span=span))
     return (Return(dispatch.lower_as(value, scope, scope.result), span=span),)

@@ -22,16 +22,16 @@ _OPERATORS: Final[Mapping[type[ast.operator], ArithOp]] = {
 
 
 def synthetic_literal(value: int) -> Literal:
-    """Give the literal that stands for `value`, which nobody wrote."""
+    """Return an integer literal without a source location."""
     return Literal(value, IntType(value, value))
 
 
 @dataclass(frozen=True)
 class ConstantExprLowerer:
-    """Reads the expressions of a file, whose `integers` are given by name and value.
+    """Lowers arithmetic over a file's integer constants, whose values are in `integers`.
 
-    `unknown` has those by which nothing may be divided, since they may be 0; `sorts` those sorts
-    that may have any size.
+    `symbolic` names those that may be 0 and so cannot be divisors; `sorts` has the sorts of
+    symbolic size.
     """
 
     source: SourceFile
@@ -40,7 +40,7 @@ class ConstantExprLowerer:
     sorts: Mapping[str, SortType] = field(default_factory=dict[str, SortType])
 
     def lower(self, node: ast.expr) -> Expr | None:
-        """Give the integer that `node` computes; `None` where it is more than arithmetic."""
+        """Lower `node`, or return `None` if it is not plain integer arithmetic."""
         span = self.source.span(node)
         match node:
             case ast.Constant(value=int(value)) if not isinstance(value, bool):
@@ -56,9 +56,11 @@ class ConstantExprLowerer:
             case ast.UnaryOp(op=ast.USub(), operand=inner):
                 operand = self.lower(inner)
                 return None if operand is None else Negate(operand, span=span)
-            case ast.BinOp(left=before, op=operator, right=after) if type(operator) in _OPERATORS:
+            case ast.BinOp(left=left_node, op=operator, right=right_node) if (
+                type(operator) in _OPERATORS
+            ):
                 op = _OPERATORS[type(operator)]
-                left, right = self.lower(before), self.lower(after)
+                left, right = self.lower(left_node), self.lower(right_node)
                 if left is None or right is None or not self._is_defined(op, right):
                     return None
                 return Arith(op, left, right, span=span)

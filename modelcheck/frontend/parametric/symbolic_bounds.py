@@ -30,15 +30,15 @@ _SIDES: Final[dict[str, tuple[_Side, int]]] = {
     "le": ("high", 0),
     "lt": ("high", -1),
 }
-"""The end of an interval that each word bounds, and what makes the bound inclusive."""
+"""For each keyword, the end that it bounds and the offset that makes it inclusive."""
 
 
-def field_bounds(field: Field, annotation: ast.expr | None, dependence: Dependencies) -> Bounds:
-    """Give the bounds of a field; `annotation` is `None` where another file has it.
+def field_bounds(field: Field, annotation: ast.expr | None, dependencies: Dependencies) -> Bounds:
+    """Return a field's bounds; `annotation` is `None` if the field is declared in another file.
 
-    Raises: `LoweringError` with MC344 when they depend on an unknown, and it is not a counter.
+    Raises: `LoweringError` (MC344) if they are symbolic and the field is not a counter.
     """
-    return _BoundsExtractor(field, dependence).read(annotation, field.type)
+    return _BoundsExtractor(field, dependencies).read(annotation, field.type)
 
 
 @dataclass(frozen=True)
@@ -76,12 +76,12 @@ class _BoundsExtractor:
         )
 
     def _annotated(self, base: ast.expr, metadata: list[ast.expr], type_: Type) -> Bounds:
-        is_fixed = not any(self.dependence.of(each) for each in metadata)
-        is_half = is_fixed or not self.dependence.of(base)
-        if is_half and isinstance(type_, IntType) and _last_name(base) != "int":
-            # An integer keeps both bounds, and which of them is narrower depends.
+        is_concrete = not any(self.dependence.of(each) for each in metadata)
+        is_partly_concrete = is_concrete or not self.dependence.of(base)
+        if is_partly_concrete and isinstance(type_, IntType) and _last_name(base) != "int":
+            # Both bounds apply, and which is tighter depends on the parameters.
             raise LoweringError(self._no(f"bounds stand in `{ast.unparse(base)}` and beside it"))
-        if is_fixed:
+        if is_concrete:
             return self.read(base, type_)
         depends = self._depend(*metadata)
         match type_:
@@ -96,21 +96,21 @@ class _BoundsExtractor:
 
     def _interval(self, metadata: list[ast.expr]) -> IntBounds:
         ends: dict[_Side, Expr] = {}
-        for word, node in [pair for each in metadata for pair in self._bounds(each)]:
-            side, step = _SIDES[word]
+        for keyword, node in [pair for each in metadata for pair in self._bounds(each)]:
+            side, offset = _SIDES[keyword]
             bound = self.dependence.arithmetic.lower(node)
             if bound is None or side in ends:
                 raise LoweringError(self._unread(node))
-            ends[side] = Arith(ArithOp.ADD, bound, synthetic_literal(step)) if step else bound
+            ends[side] = Arith(ArithOp.ADD, bound, synthetic_literal(offset)) if offset else bound
         return IntBounds(ends.get("low"), ends.get("high"))
 
     def _bounds(self, node: ast.expr) -> Iterator[tuple[str, ast.expr]]:
-        """Give the words and bounds of `Interval(ge=0, le=N)`, or of `Ge(0)` and the like."""
+        """Yield (keyword, bound) for `Interval(ge=0, le=N)`, `Ge(0)` and the like."""
         match node:
-            case ast.Call(func=function, args=[], keywords=words) if (
+            case ast.Call(func=function, args=[], keywords=keywords) if (
                 _last_name(function) == "Interval"
             ):
-                for each in words:
+                for each in keywords:
                     if each.arg not in _SIDES:
                         raise LoweringError(self._unread(each))
                     yield each.arg, each.value
@@ -124,8 +124,8 @@ class _BoundsExtractor:
     def _unread(self, bound: ast.AST) -> NotCounters:
         return self._no(f"the bound `{ast.unparse(bound)}` is not followed")
 
-    def _no(self, why: str) -> NotCounters:
-        return NotCounters(self.field.name, why, span=self.field.span)
+    def _no(self, reason: str) -> NotCounters:
+        return NotCounters(self.field.name, reason, span=self.field.span)
 
     def _depend(self, *nodes: ast.expr) -> str:
         names = frozenset[str]().union(*(self.dependence.of(each) for each in nodes))
@@ -133,7 +133,7 @@ class _BoundsExtractor:
 
 
 def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
-    """Give the fields that a class declares, and the annotation of each."""
+    """Yield the name and annotation of each field that a class declares."""
     for statement in node.body:
         match statement:
             case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation):
@@ -143,7 +143,7 @@ def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
 
 
 def _last_name(node: ast.expr) -> str:
-    """Give the last part of a dotted name."""
+    """Return the last component of a dotted name."""
     match node:
         case ast.Name(id=name) | ast.Attribute(attr=name):
             return name
@@ -152,7 +152,7 @@ def _last_name(node: ast.expr) -> str:
 
 
 def _of_type(type_: Type) -> Bounds:
-    """Give the bounds of a type in which nothing is unknown."""
+    """Return the bounds of a type that has no symbolic parameter."""
     match type_:
         case IntType(low, high):
             ends = (None if each is None else synthetic_literal(each) for each in (low, high))

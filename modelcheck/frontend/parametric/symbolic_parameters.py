@@ -1,7 +1,7 @@
 """Make `--for-all` integer parameters symbolic, with the definitions derived from them.
 
-Nothing that depends on an unknown keeps the value that it has under the parameters: what is not
-understood is refused.
+Nothing that depends on a symbolic parameter may keep its concrete value: a dependency that cannot
+be followed is rejected.
 """
 
 from __future__ import annotations
@@ -45,44 +45,44 @@ _HERE: Final = "prove the spec in the file that declares it, or declare the cons
 def analyse_symbolic_parameters(
     loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]
 ) -> SymbolicParameters:
-    """Give what of `spec`, a class of the file `loaded`, follows from the parameters `names`.
+    """Return the definitions and field bounds of `spec` that depend on the parameters `names`.
 
-    Raises: `ConfigError` with every finding: a name is not an integer parameter (MC340, MC341);
-    when a sort's size depends on one (MC342), a constant does in a way that is not followed
-    (MC343), a field is not a counter (MC344), a parameter of an action or claim has unknown bounds
-    (MC345), or a constant of another file has the name of one (MC346).
+    Raises: `ConfigError` with all diagnostics, if a name is not an integer parameter (MC340,
+    MC341), a sort's size depends on one (MC342), a constant does so in an unsupported way (MC343),
+    a field is not a counter (MC344), a parameter of an action or claim has symbolic bounds (MC345),
+    or a constant of another file has the same name as one (MC346).
     """
     names = tuple(dict.fromkeys(names))
-    dependence = dependencies_of(loaded, names, {})
-    findings = [*dependence.findings]
+    dependencies = dependencies_of(loaded, names, {})
+    diagnostics = [*dependencies.findings]
     bounds: list[tuple[str, Bounds]] = []
-    annotations = _annotations(loaded, spec, dependence)
+    annotations = _annotations(loaded, spec, dependencies)
     for field in spec.module.fields:
         try:
             bounds.append(
-                (field.name, field_bounds(field, annotations.get(field.name), dependence))
+                (field.name, field_bounds(field, annotations.get(field.name), dependencies))
             )
-        except LoweringError as found:
-            findings += [each for each in [found.diagnostic] if each is not None]
-    findings += _components(spec, loaded.source, annotations)
-    if not any(isinstance(each, UnknownSize) for each in findings):
-        findings += _symbolic_domains(loaded, spec, dependence)
-    constants = {*names, *(name for name, _ in dependence.definitions)}
-    findings += find_name_collisions(spec.module, constants)
-    if findings:
-        raise ConfigError(*findings)
-    return SymbolicParameters(names, dependence.definitions, tuple(bounds))
+        except LoweringError as error:
+            diagnostics += [each for each in [error.diagnostic] if each is not None]
+    diagnostics += _components(spec, loaded.source, annotations)
+    if not any(isinstance(each, UnknownSize) for each in diagnostics):
+        diagnostics += _symbolic_domains(loaded, spec, dependencies)
+    constants = {*names, *(name for name, _ in dependencies.definitions)}
+    diagnostics += find_name_collisions(spec.module, constants)
+    if diagnostics:
+        raise ConfigError(*diagnostics)
+    return SymbolicParameters(names, dependencies.definitions, tuple(bounds))
 
 
 def dependencies_of(
     loaded: LoadedFile, names: tuple[str, ...], sorts: Mapping[str, SortType]
 ) -> Dependencies:
-    """Give what of a file depends on the parameters `names`, of which some are `sorts`.
+    """Analyse what in a file depends on the parameters `names`, which include `sorts`.
 
-    Raises: `ConfigError` when one of them cannot be unknown (MC340, MC341).
+    Raises: `ConfigError` if one cannot be symbolic (MC340, MC341).
     """
-    if findings := [*_invalid_names(loaded, names)]:
-        raise ConfigError(*findings)
+    if diagnostics := [*_invalid_names(loaded, names)]:
+        raise ConfigError(*diagnostics)
     integers = {name: each for name, each in loaded.namespace.items() if type(each) is int}
     modules = {name: module.namespace for name, module in loaded.imported.items()}
     return analyse_dependencies(loaded.source, names, integers, modules, sorts)
@@ -91,8 +91,8 @@ def dependencies_of(
 def _invalid_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnostic]:
     parameters = {each.name: each for each in loaded.parameters}
     integers = [name for name, each in parameters.items() if _kind(each) is None]
-    present = f"it may name {', '.join(f'`{each}`' for each in integers)}"
-    advice = present if integers else "declare an integer constant: `N: Final[int] = 3`"
+    available = f"it may name {', '.join(f'`{each}`' for each in integers)}"
+    hint = available if integers else "declare an integer constant: `N: Final[int] = 3`"
     declared = find_parameters(loaded.tree, loaded.source)
     computed = declared.computed
     for name in names:
@@ -100,27 +100,29 @@ def _invalid_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagn
             constant = computed[name]
             size = ast.unparse(constant.expression)
             if isinstance(loaded.namespace.get(name), type):
-                what, text = "number of elements", f"it has `{size}`"
-                own = f"give it a size of its own, and an `@assume` of `len({name}) >= {size}`"
+                expected, text = "number of elements", f"it has `{size}`"
+                specific_hint = (
+                    f"give it a size of its own, and an `@assume` of `len({name}) >= {size}`"
+                )
             else:
-                what, text, own = "integer", f"it is computed, as `{size}`", advice
-            yield NoInteger(name, text, own, what, span=constant.span)
+                expected, text, specific_hint = "integer", f"it is computed, as `{size}`", hint
+            yield NoInteger(name, text, specific_hint, expected, span=constant.span)
         elif (module := _module_of(name, loaded, declared)) is not None:
             yield NoInteger(name, f"`{module}` defines it, and this is `{loaded.name}`", _HERE)
         elif name not in parameters:
-            yield NoSuchSymbolicParameter(name, did_you_mean(name, integers) or advice)
+            yield NoSuchSymbolicParameter(name, did_you_mean(name, integers) or hint)
         elif (kind := _kind(parameters[name])) is not None:
-            yield NoInteger(name, kind, advice, span=parameters[name].span)
+            yield NoInteger(name, kind, hint, span=parameters[name].span)
 
 
 def _module_of(name: str, loaded: LoadedFile, declared: Declarations) -> str | None:
-    """Give the module of the author's that `name` is from, if that is not the file itself."""
+    """Return the other user module that defines `name`, or `None`."""
     module = name.rpartition(".")[0] or declared.imported.get(name, "")
     return module if module != loaded.name and loaded.authored(module) is not None else None
 
 
 def _kind(parameter: ParameterValue) -> str | None:
-    """Say what a parameter is, if it is neither an integer nor a sort."""
+    """Describe a parameter that is neither an integer nor a sort, else return `None`."""
     match parameter:
         case ParameterValue(value=bool()):
             return "it is true or false"
@@ -133,56 +135,56 @@ def _kind(parameter: ParameterValue) -> str | None:
 
 
 def _annotations(
-    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependencies
+    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
 ) -> Mapping[str, ast.expr]:
-    """Give the annotations of the spec's fields, as far as they stand in its own file."""
-    found: dict[str, ast.expr] = {}
-    for node in _own_classes(loaded, spec, dependence):
-        found |= dict(field_annotations(node))
-    return found
+    """Return the annotations of the fields that are declared in the spec's own file."""
+    by_field: dict[str, ast.expr] = {}
+    for node in _own_classes(loaded, spec, dependencies):
+        by_field |= dict(field_annotations(node))
+    return by_field
 
 
 def _own_classes(
-    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependencies
+    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
 ) -> Iterator[ast.ClassDef]:
-    """Give the classes of the file that the spec is made of, bases first."""
+    """Yield the spec's classes that are defined in its file, bases first."""
     for cls in reversed(spec.spec_class.__mro__):
-        if cls.__module__ == loaded.name and cls.__name__ in dependence.classes:
-            yield dependence.classes[cls.__name__]
+        if cls.__module__ == loaded.name and cls.__name__ in dependencies.classes:
+            yield dependencies.classes[cls.__name__]
 
 
 def _components(
     spec: LoadedSpec, source: SourceFile, annotations: Mapping[str, ast.expr]
 ) -> Iterator[Diagnostic]:
     for wiring in spec.components:
-        why = f"it is a `{wiring.cls.__name__}`, and what components are given is not followed"
+        reason = f"it is a `{wiring.cls.__name__}`, and what components are given is not followed"
         annotation = annotations.get(wiring.path.partition(".")[0])
         span = spec.module.span if annotation is None else source.span(annotation)
-        yield NotCounters(wiring.path, why, span=span)
+        yield NotCounters(wiring.path, reason, span=span)
 
 
 def _symbolic_domains(
-    loaded: LoadedFile, spec: LoadedSpec, dependence: Dependencies
+    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
 ) -> Iterator[Diagnostic]:
     actions = {each.name for each in spec.module.actions}
     claims = {each.name for each in spec.module.claims}
-    for node in _own_classes(loaded, spec, dependence):
+    for node in _own_classes(loaded, spec, dependencies):
         for method in node.body:
             if not isinstance(method, ast.FunctionDef) or method.name not in actions | claims:
                 continue
             for each in method.args.args:
-                if each.annotation is not None and (found := dependence.of(each.annotation)):
-                    chosen = "choose in the body: `k = oneof(range(N + 1))`"
-                    every = "claim it of the state alone: not every value can be tried"
-                    advice = chosen if method.name in actions else every
+                if each.annotation is not None and (parameters := dependencies.of(each.annotation)):
+                    action_hint = "choose in the body: `k = oneof(range(N + 1))`"
+                    claim_hint = "claim it of the state alone: not every value can be tried"
+                    hint = action_hint if method.name in actions else claim_hint
                     span = loaded.source.span(each)
                     yield SymbolicDomainSize(
-                        each.arg, method.name, format_names(found), advice, span=span
+                        each.arg, method.name, format_names(parameters), hint, span=span
                     )
 
 
 def find_name_collisions(module: Module, constants: set[str]) -> Iterator[Diagnostic]:
-    """Find constants of other files that the IR does not tell from those that are unknown."""
+    """Report constants of other files whose IR names collide with symbolic constants."""
     bodies = [module.init, *(each.function for each in module.actions)]
     bodies += [each.function for each in module.claims]
     for body in (*bodies, *transitive_callees(bodies)):

@@ -1,7 +1,7 @@
 """Check that a spec is uniform in the sizes of its `--for-all` sorts.
 
-A spec is read under sizes that are known.  What follows from these is the same at every size, or
-is refused: two readings are compared, and constants are followed as those of unknown integers.
+A spec is lowered at concrete sizes, so anything that depends on them must be rejected. Two
+lowerings at different sizes are compared, and constants are traced as for symbolic integers.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 @dataclass(frozen=True)
 class UnboundedSorts:
-    """The `sorts` that may have any size, the `integers` that may be any, and what follows.
+    """The sorts of symbolic size, the symbolic integers, and the constants derived from them.
 
-    `definitions` are the constants that are computed from them, each after those it reads.
+    `definitions` is in dependency order.
     """
 
     sorts: Mapping[str, SortType]
@@ -40,7 +40,7 @@ class UnboundedSorts:
 
 
 def sorts_among(module: Module, names: tuple[str, ...]) -> Mapping[str, SortType]:
-    """Give those of the names that are sorts of the spec."""
+    """Return the spec's sorts that are among `names`."""
     sorts = {each.type.name: each.type for each in module.named if isinstance(each.type, SortType)}
     return {name: sorts[name] for name in names if name in sorts}
 
@@ -48,75 +48,85 @@ def sorts_among(module: Module, names: tuple[str, ...]) -> Mapping[str, SortType
 def analyse_unbounded_sorts(
     loaded: LoadedFile, module: Module, names: tuple[str, ...]
 ) -> UnboundedSorts:
-    """Give what follows from the parameters `names`, sorts among them.
+    """Analyse what depends on the parameters `names`, some of which are sorts.
 
-    Raises: `ConfigError` when one cannot be unknown (MC340, MC341), something depends on one in a
-    way that is not followed (MC342, MC343), or another constant has the name of one (MC346).
+    Raises: `ConfigError` if one cannot be symbolic (MC340, MC341), has an unsupported dependant
+    (MC342, MC343), or shares its name with another constant (MC346).
     """
     sorts = sorts_among(module, names)
-    dependence = dependencies_of(loaded, names, sorts)
-    findings = [*dependence.findings, *_dependent_bounds(loaded, dependence, sorts)]
+    dependencies = dependencies_of(loaded, names, sorts)
+    diagnostics = [*dependencies.findings, *_dependent_bounds(loaded, dependencies, sorts)]
     integers = tuple(name for name in names if name not in sorts)
-    findings += find_name_collisions(
-        module, {*integers, *(name for name, _ in dependence.definitions)}
+    diagnostics += find_name_collisions(
+        module, {*integers, *(name for name, _ in dependencies.definitions)}
     )
-    if findings:
-        raise ConfigError(*findings)
-    return UnboundedSorts(sorts, integers, dependence.definitions)
+    if diagnostics:
+        raise ConfigError(*diagnostics)
+    return UnboundedSorts(sorts, integers, dependencies.definitions)
 
 
 def _dependent_bounds(
-    loaded: LoadedFile, dependence: Dependencies, sorts: Mapping[str, SortType]
+    loaded: LoadedFile, dependencies: Dependencies, sorts: Mapping[str, SortType]
 ) -> Iterator[Diagnostic]:
-    """Find types with bounds that follow from a parameter: they are read with one value of it."""
+    """Report types whose bounds depend on a parameter: they were lowered at one value of it."""
     tree = normalise_annotations(parse(loaded.source))
-    numbers = {name for name, roots in dependence.roots.items() if roots - sorts.keys()}
-    numbers |= {name for name, _ in dependence.definitions}
+    dependent_names = {
+        name for name, parameters in dependencies.roots.items() if parameters - sorts.keys()
+    }
+    dependent_names |= {name for name, _ in dependencies.definitions}
 
-    def follows(part: ast.expr) -> bool:
-        calls = (each for each in ast.walk(part) if isinstance(each, ast.Call))
-        return bool(_names(part) & numbers) or any(_names(each) & sorts.keys() for each in calls)
+    def is_dependent(expression: ast.expr) -> bool:
+        calls = (each for each in ast.walk(expression) if isinstance(each, ast.Call))
+        return bool(_names(expression) & dependent_names) or any(
+            _names(each) & sorts.keys() for each in calls
+        )
 
-    for name, value in dependence.aliases.items():
-        if follows(value):
-            numbers.add(name)
+    for name, value in dependencies.aliases.items():
+        if is_dependent(value):
+            dependent_names.add(name)
     for node in ast.walk(tree):
         match node:
-            case ast.AnnAssign(target=target, annotation=annotation) if follows(annotation):
-                what = f"the type of `{ast.unparse(target)}`"
-            case ast.arg(arg=name, annotation=ast.expr() as annotation) if follows(annotation):
-                what = f"the type of `{name}`"
+            case ast.AnnAssign(target=target, annotation=annotation) if is_dependent(annotation):
+                description = f"the type of `{ast.unparse(target)}`"
+            case ast.arg(arg=name, annotation=ast.expr() as annotation) if is_dependent(annotation):
+                description = f"the type of `{name}`"
             case _:
                 continue
-        roots = symbolic_dependencies(annotation, dependence.roots)
+        parameters = symbolic_dependencies(annotation, dependencies.roots)
         text, span = ast.unparse(annotation), loaded.source.span(annotation)
-        if roots <= sorts.keys():
-            yield SizeDependentSpec(what, format_names(roots), text, min(roots), span=span)
+        if parameters <= sorts.keys():
+            yield SizeDependentSpec(
+                description, format_names(parameters), text, min(parameters), span=span
+            )
         else:
-            yield UnsupportedDependency(what, format_names(roots), text, span=span)
+            yield UnsupportedDependency(description, format_names(parameters), text, span=span)
 
 
-def _names(part: ast.expr) -> frozenset[str]:
-    return frozenset(each.id for each in ast.walk(part) if isinstance(each, ast.Name))
+def _names(expression: ast.expr) -> frozenset[str]:
+    return frozenset(each.id for each in ast.walk(expression) if isinstance(each, ast.Name))
 
 
 def check_size_independent(
-    one: NormalModule, other: NormalModule, sorts: Mapping[str, SortType]
+    first: NormalModule, second: NormalModule, sorts: Mapping[str, SortType]
 ) -> None:
-    """Make sure that two readings differ in the sizes of the sorts only.
+    """Check that two lowerings of a spec differ only in the sizes of `sorts`.
 
-    Raises: `ConfigError` (MC347) with the first thing that does not.
+    Raises: `ConfigError` (MC347) at the first other difference.
     """
-    for (what, text), (_, instead) in zip(_definitions(one), _definitions(other), strict=True):
-        if text != instead:
-            lines = zip(text.splitlines(), instead.splitlines(), strict=False)
-            shown = next((mine for mine, theirs in lines if mine != theirs), text)
-            named = ", ".join(f"`{name}`" for name in sorts)
-            raise ConfigError(SizeDependentSpec(what, named, shown.strip(), next(iter(sorts))))
+    for (description, text), (_, other_text) in zip(
+        _definitions(first), _definitions(second), strict=True
+    ):
+        if text != other_text:
+            lines = zip(text.splitlines(), other_text.splitlines(), strict=False)
+            difference = next((line for line, other_line in lines if line != other_line), text)
+            sort_names = ", ".join(f"`{name}`" for name in sorts)
+            raise ConfigError(
+                SizeDependentSpec(description, sort_names, difference.strip(), next(iter(sorts)))
+            )
 
 
 def _definitions(normal: NormalModule) -> Iterator[tuple[str, str]]:
-    """Give everything that a spec says, by what it is."""
+    """Yield a description and the printed IR of every type, step and claim."""
     for field in normal.module.fields:
         yield f"the type of `{field.name}`", show_type(field.type)
     for step in (normal.init, *normal.actions):

@@ -45,52 +45,50 @@ _STDLIB_HINTS: Final = {
     "copy": "write `x.copy()` for a set, dict, list or Counter; other values are never changed",
     "typing": "import `Counter` from `collections`",
 }
-"""What to write instead of calling functions of some of Python's modules."""
+"""Hints for calls into unsupported standard library modules."""
 
 
 def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    """Give the value of a call.
+    """Lower a call in expression position.
 
-    Raises: `LoweringError` when the call is outside of the language, or has an effect: those are
-    statements.
+    Raises: `LoweringError` if the call is unsupported or has side effects.
     """
     result = lower_call_or_helper(node, scope, expected)
     if isinstance(result, Call):
         check_result(result, node, scope)
         if has_effect(result.function):
-            does = "changes the state" if may_mutate(result.function) else "has a `require`"
+            effect = "changes the state" if may_mutate(result.function) else "has a `require`"
             raise LoweringError(
-                ImpureCallInExpression(ast.unparse(node.func), does, span=scope.span(node))
+                ImpureCallInExpression(ast.unparse(node.func), effect, span=scope.span(node))
             )
     return result
 
 
 def check_result(call: Call, node: ast.Call, scope: Scope) -> None:
-    """Check that a helper whose value is used gives one.
+    """Check that a helper whose result is used returns a value.
 
-    Raises: `LoweringError` with MC228 when it gives none: an action, or a helper annotated `->
-    None`.
+    Raises: `LoweringError` (MC228) for an action or a helper annotated `-> None`.
     """
     if call.function.result is not None:
         return
     name = ast.unparse(node.func)
-    marked = getattr(call_target(node, scope), MARK, None) is not None
-    what = "an action" if marked else "a helper annotated `-> None`"
-    instead = f"{what} is called in a statement of its own: `{name}(...)`"
-    if marked and scope.body in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
-        word = "happened" if scope.over_steps else "possible"
-        instead = f"a claim takes no step: ask `{word}({name}, ...)`"
-    raise LoweringError(VoidResultUsed(name, instead, span=scope.span(node)))
+    is_decorated = getattr(call_target(node, scope), MARK, None) is not None
+    description = "an action" if is_decorated else "a helper annotated `-> None`"
+    hint = f"{description} is called in a statement of its own: `{name}(...)`"
+    if is_decorated and scope.body in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
+        intrinsic = "happened" if scope.over_steps else "possible"
+        hint = f"a claim takes no step: ask `{intrinsic}({name}, ...)`"
+    raise LoweringError(VoidResultUsed(name, hint, span=scope.span(node)))
 
 
 def call_target(node: ast.Call, scope: Scope) -> object:
-    """Give the method of the spec that a call names, if it names one."""
-    part = scope.instance_of(node.func.value) if isinstance(node.func, ast.Attribute) else None
-    return getattr((part or scope.part).cls, getattr(node.func, "attr", ""), None)
+    """Return the spec or component method that a call names, or `None`."""
+    instance = scope.instance_of(node.func.value) if isinstance(node.func, ast.Attribute) else None
+    return getattr((instance or scope.part).cls, getattr(node.func, "attr", ""), None)
 
 
 def lower_call_or_helper(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    """Give the value of a call; of a helper also where it has an effect (see `Perform`)."""
+    """Lower a call, allowing helpers with side effects (see `CallStmt`)."""
     for argument in node.args:
         if isinstance(argument, ast.Starred):
             raise LoweringError(StarredArgument(span=scope.span(argument)))
@@ -98,41 +96,45 @@ def lower_call_or_helper(node: ast.Call, scope: Scope, expected: Type | None) ->
         if keyword.arg is None:
             raise LoweringError(StarredArgument(span=scope.span(keyword)))
     if isinstance(node.func, ast.Attribute):
-        part = scope.instance_of(node.func.value)
-        if part is not None:
-            _check_method(node.func, part, scope)
+        instance = scope.instance_of(node.func.value)
+        if instance is not None:
+            _check_method(node.func, instance, scope)
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
         return helper_calls.call_helper(helper, node, scope)
-    thing = lookup_qualified(node.func, scope)
+    callee = lookup_qualified(node.func, scope)
     return (
         _call_on_value(node, scope, expected)
-        if thing is MISSING
-        else _call_on_global(node, thing, scope, expected)
+        if callee is MISSING
+        else _call_on_global(node, callee, scope, expected)
     )
 
 
 def _not_a_record_error(cls: type, node: ast.Call, scope: Scope) -> LoweringError:
-    """Give the finding that a class of the author's is not a record, if no field has had it."""
+    """Build the error for instantiating a non-record user class, unless already reported."""
     try:
         analyse_annotation(cls, scope.context, scope.span(node.func), bounded=False)
-    except LoweringError as found:
-        said = [each for each in scope.context.findings if isinstance(each, UnsupportedType)]
-        return LoweringError(None) if any(each.type == cls.__name__ for each in said) else found
+    except LoweringError as error:
+        reported = [each for each in scope.context.findings if isinstance(each, UnsupportedType)]
+        return LoweringError(None) if any(each.type == cls.__name__ for each in reported) else error
     return LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
 
 
-def _check_method(function: ast.Attribute, part: Instance, scope: Scope) -> None:
-    spec = part.cls
-    if function.attr in part.broken:
+def _check_method(function: ast.Attribute, instance: Instance, scope: Scope) -> None:
+    spec = instance.cls
+    if function.attr in instance.broken:
         raise LoweringError(None)
-    if hasattr(spec, function.attr) or function.attr in {*part.fields, *part.given, *part.parts}:
+    if hasattr(spec, function.attr) or function.attr in {
+        *instance.fields,
+        *instance.given,
+        *instance.parts,
+    }:
         return
-    advice = suggestion(function.attr, [name for name in dir(spec) if not name.startswith("_")])
-    if not advice.startswith("did you"):
-        advice = f"define it in the class: `def {function.attr}(self, ...)`"
+    hint = suggestion(function.attr, [name for name in dir(spec) if not name.startswith("_")])
+    if not hint.startswith("did you"):
+        hint = f"define it in the class: `def {function.attr}(self, ...)`"
     span = scope.attribute_span(function)
-    raise LoweringError(UnknownField(function.attr, spec.__name__, advice, span=span))
+    raise LoweringError(UnknownField(function.attr, spec.__name__, hint, span=span))
 
 
 def _call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -146,39 +148,39 @@ def _call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         case ast.Attribute():
             return lower_method(node, node.func, scope, expected)
         case ast.Name(id=name) if name not in scope.locals:
-            advice = suggestion(name, [each for each in scope.unit.namespace if each[0] != "_"])
-            meant = suggest_self_member(name, scope)
-            if meant is not None:
-                advice = f"write `{meant}`"
-            elif word := to_import(name):
-                advice = word
-            elif not advice.startswith("did you"):
-                advice = f"define it as a method, or as a function of the module: `def {name}(...)`"
-                advice = REPLACEMENTS.get(name, advice)
-            raise LoweringError(UnknownName(name, advice, span=scope.span(node.func)))
+            hint = suggestion(name, [each for each in scope.unit.namespace if each[0] != "_"])
+            member = suggest_self_member(name, scope)
+            if member is not None:
+                hint = f"write `{member}`"
+            elif import_hint := to_import(name):
+                hint = import_hint
+            elif not hint.startswith("did you"):
+                hint = f"define it as a method, or as a function of the module: `def {name}(...)`"
+                hint = REPLACEMENTS.get(name, hint)
+            raise LoweringError(UnknownName(name, hint, span=scope.span(node.func)))
         case _:
             raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
 
 
-def _call_on_global(node: ast.Call, thing: object, scope: Scope, expected: Type | None) -> Expr:
+def _call_on_global(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
     name = ast.unparse(node.func)
-    for known, lower in (*INTRINSICS, *BUILTINS):
-        if thing is known:
+    for primitive, lower in (*INTRINSICS, *BUILTINS):
+        if callee is primitive:
             return lower(node, scope, expected)
-    if is_domain(thing):
-        of = lower_domain(thing, scope, scope.span(node.func)).of
-        raise LoweringError(element_by_number(of, scope.span(node)))
-    if is_record(thing):
-        return lower_constructor(thing, node, scope)
-    for builtin, instead in UNSUPPORTED_BUILTINS:
-        if thing is builtin:
-            raise LoweringError(UnsupportedBuiltin(name, instead, span=scope.span(node)))
-    if scope.context.loaded.source_of(getattr(thing, "__module__", "")):
-        if isinstance(thing, type):
-            raise _not_a_record_error(thing, node, scope)
+    if is_domain(callee):
+        domain_type = lower_domain(callee, scope, scope.span(node.func)).of
+        raise LoweringError(element_by_number(domain_type, scope.span(node)))
+    if is_record(callee):
+        return lower_constructor(callee, node, scope)
+    for builtin, hint in UNSUPPORTED_BUILTINS:
+        if callee is builtin:
+            raise LoweringError(UnsupportedBuiltin(name, hint, span=scope.span(node)))
+    if scope.context.loaded.source_of(getattr(callee, "__module__", "")):
+        if isinstance(callee, type):
+            raise _not_a_record_error(callee, node, scope)
         raise LoweringError(NotAFunction(name, span=scope.span(node)))
-    library = getattr(thing, "__module__", None) or getattr(
-        getattr(thing, "__self__", None), "__module__", ""
+    library = getattr(callee, "__module__", None) or getattr(
+        getattr(callee, "__self__", None), "__module__", ""
     )
     if library in _STDLIB_HINTS:
         raise LoweringError(UnsupportedCall(name, _STDLIB_HINTS[library], span=scope.span(node)))

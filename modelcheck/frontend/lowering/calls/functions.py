@@ -18,7 +18,7 @@ from modelcheck.lang import Component
 
 
 def _shadowed_globals(definition: ast.FunctionDef, scope: Scope) -> Iterator[ShadowedConstant]:
-    """Find the first local of each name that means a value in the whole module (MC283)."""
+    """Yield MC283 for the first binding of each local that shadows a module constant."""
     for name, node in first_bindings(definition):
         meaning = constant_meaning(name, scope)
         if meaning is not None:
@@ -34,9 +34,9 @@ def _has_diagnostic(node: ast.stmt, scope: Scope) -> bool:
 
 
 def _qualified_name(definition: ast.FunctionDef, scope: Scope) -> str:
-    """Give the name by which the spec knows a body: `links.send` for one of a component."""
-    of_component = scope.owner is not None and issubclass(scope.owner, Component)
-    return scope.part.path(definition.name) if of_component else definition.name
+    """Return the function's name relative to the spec: `links.send` for a component's method."""
+    is_component_method = scope.owner is not None and issubclass(scope.owner, Component)
+    return scope.part.path(definition.name) if is_component_method else definition.name
 
 
 def lower_function(
@@ -46,16 +46,16 @@ def lower_function(
     scope: Scope,
     domains: dict[str, Expr] | None = None,
 ) -> Function:
-    """Give the function, its body lowered in `scope`; findings go to the scope's context.
+    """Lower a function in `scope`, reporting diagnostics to the scope's context.
 
-    `result` is what it returns, `None` for nothing; `domains` bounds record parameters.
+    `result` is the return type, or `None`; `domains` bounds record parameters.
     """
     scope.parameters = frozenset(name for name, _ in parameters)
     scope.result = result
     scope.own = function_locals(definition) - scope.parameters
     scope.statements = definition.body
-    for finding in _shadowed_globals(definition, scope):
-        scope.report(finding)
+    for diagnostic in _shadowed_globals(definition, scope):
+        scope.report(diagnostic)
     for name, type_ in parameters:
         scope.declare(name, type_)
     body, falls_through = dispatch.lower_block(definition.body, scope)

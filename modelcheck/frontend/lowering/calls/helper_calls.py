@@ -49,10 +49,10 @@ from modelcheck.source.span import Span
 
 @dataclass(frozen=True)
 class Helper:
-    """A function that a call names: a method (of `owner`) or a function of a module.
+    """A resolved callee: a method of `owner`, or a module-level function.
 
-    `part` is its `self`, unless `first` is: the record whose method it is.  `old` says that it
-    runs on the state before.
+    `self` is bound to `receiver` for a record's method, and to `instance` otherwise.
+    `reads_pre_state` is set for a call through `old(self)`.
     """
 
     function: Callable[..., object]
@@ -63,53 +63,57 @@ class Helper:
 
 
 def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
-    """Give the helper that a call names, `None` if it names something else.
+    """Resolve the callee to a user function, or return `None` if it is not one.
 
-    Raises: `LoweringError` when `super()` is used otherwise than to call a method.
+    Raises: `LoweringError` if `super()` is used other than to call an inherited method.
     """
     match node.func:
-        case ast.Attribute(value=value, attr=name) if seen := resolve_instance(value, scope):
-            return _method(name, *seen)
-        case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=given), attr=name):
+        case ast.Attribute(value=value, attr=name) if resolved := resolve_instance(value, scope):
+            return _method(name, *resolved)
+        case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=super_args), attr=name):
             mro = scope.part.cls.__mro__
-            after = mro[mro.index(scope.owner) + 1 :] if scope.owner in mro else ()
-            owner = _owner(name, after)
-            if given or owner is None or not issubclass(owner, Spec | Component):
+            bases = mro[mro.index(scope.owner) + 1 :] if scope.owner in mro else ()
+            owner = _owner(name, bases)
+            if super_args or owner is None or not issubclass(owner, Spec | Component):
                 raise LoweringError(_no_parent(name, node, scope))
             return Helper(vars(owner)[name], owner, scope.part, old=scope.old)
         case ast.Name(id="super") if lookup_qualified(node.func, scope) is super:
             problem = "`super()` is only for calling a method"
-            instead = "call the method that this one overrides, as `super().name(...)`"
-            raise LoweringError(UnsupportedSuper(problem, instead, span=scope.span(node)))
+            hint = "call the method that this one overrides, as `super().name(...)`"
+            raise LoweringError(UnsupportedSuper(problem, hint, span=scope.span(node)))
         case _:
-            thing = lookup_qualified(node.func, scope)
-            if isinstance(thing, FunctionType) and scope.context.loaded.source_of(thing.__module__):
-                return Helper(thing, None, scope.part)
+            callee = lookup_qualified(node.func, scope)
+            if isinstance(callee, FunctionType) and scope.context.loaded.source_of(
+                callee.__module__
+            ):
+                return Helper(callee, None, scope.part)
             return None
 
 
-def _method(name: str, part: Instance, old: bool) -> Helper | None:  # one of a pair
-    """Give the method `name` of a part; of what it was given, the method of its owner."""
-    given = part.given.get(name)
-    if isinstance(given, Callback):
-        part, name = given.of, given.name
-    owner = _owner(name, part.cls.__mro__)
-    return Helper(vars(owner)[name], owner, part, old=old) if owner is not None else None
+def _method(name: str, instance: Instance, old: bool) -> Helper | None:  # unpacked from a tuple
+    """Look up a method of an instance; a callback resolves to the method that was passed."""
+    argument = instance.given.get(name)
+    if isinstance(argument, Callback):
+        instance, name = argument.of, argument.name
+    owner = _owner(name, instance.cls.__mro__)
+    return Helper(vars(owner)[name], owner, instance, old=old) if owner is not None else None
 
 
 def _no_parent(name: str, node: ast.Call, scope: Scope) -> UnsupportedSuper:
-    given = isinstance(node.func, ast.Attribute) and ast.unparse(node.func.value) != "super()"
-    if given:
+    has_arguments = (
+        isinstance(node.func, ast.Attribute) and ast.unparse(node.func.value) != "super()"
+    )
+    if has_arguments:
         problem = "`super` takes no arguments here"
         return UnsupportedSuper(problem, f"write `super().{name}(...)`", span=scope.span(node))
     owner = scope.owner.__name__ if scope.owner else scope.part.cls.__name__
     problem = f"no parent spec of `{owner}` has a method `{name}`"
-    instead = "leave it out, or call another method of this class, as `self.name(...)`"
-    return UnsupportedSuper(problem, instead, span=scope.span(node))
+    hint = "leave it out, or call another method of this class, as `self.name(...)`"
+    return UnsupportedSuper(problem, hint, span=scope.span(node))
 
 
 def record_helper(operand: Expr, cls: type, name: str, scope: Scope) -> Helper | None:
-    """Give the method `name` of a record's class, if the author defined one."""
+    """Return the user-defined method `name` of a record class, or `None`."""
     function = vars(cls).get(name)
     if not isinstance(function, FunctionType):
         return None
@@ -122,7 +126,7 @@ def _owner(name: str, mro: tuple[type, ...]) -> type | None:
 
 @dataclass(frozen=True)
 class CallFrame:
-    """A helper that is called: its definition, what it is given, and the scope of its body."""
+    """A call of a helper: its definition, its arguments and the scope of its body."""
 
     definition: ast.FunctionDef
     parameters: tuple[tuple[str, Type], ...]
@@ -131,45 +135,49 @@ class CallFrame:
 
 
 def enter_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
-    """Give what the body of a helper begins with that is called by `node`.
+    """Bind the arguments of a call and create the callee's scope.
 
-    Raises: `LoweringError` when the arguments do not fit, or the helper is recursive.
+    Raises: `LoweringError` if the arguments do not match or the helper is recursive.
     """
-    called = _called(helper, node, scope)
+    bound_call = _called(helper, node, scope)
     call = helper.part.path(qualified_name(helper.function))
-    unit, definition = called.unit, called.definition
-    own = scope.inside(helper.part, unit, definition, helper.owner, old=helper.old, call=call)
-    for name, type_ in called.parameters:
-        own.declare(name, type_)
-    return CallFrame(definition, called.parameters, called.arguments, own)
+    unit, definition = bound_call.unit, bound_call.definition
+    callee_scope = scope.inside(
+        helper.part, unit, definition, helper.owner, old=helper.old, call=call
+    )
+    for name, type_ in bound_call.parameters:
+        callee_scope.declare(name, type_)
+    return CallFrame(definition, bound_call.parameters, bound_call.arguments, callee_scope)
 
 
 def call_helper(helper: Helper, node: ast.Call, scope: Scope) -> Call:
-    """Give the call, its helper lowered for the types of these arguments.
+    """Lower a call, specialising the helper for the argument types.
 
-    Raises: `LoweringError` when the arguments do not fit, or the helper is recursive.
+    Raises: `LoweringError` if the arguments do not match or the helper is recursive.
     """
     span = scope.span(node)
-    called = _called(helper, node, scope)
-    if called.result is Formula:
+    bound_call = _called(helper, node, scope)
+    if bound_call.result is Formula:
         raise LoweringError(FormulaAsValue(ast.unparse(node), span=span))
-    result = _result(called.result, called.variables, scope, called.definition, called.unit)
-    function = _lowered(helper, called, result, scope)
+    result = _result(
+        bound_call.result, bound_call.variables, scope, bound_call.definition, bound_call.unit
+    )
+    function = _lowered(helper, bound_call, result, scope)
     if helper.part not in {scope.part, scope.context.root}:
-        why = violated_precondition(function, called.arguments)
-        if why is not None:
+        reason = violated_precondition(function, bound_call.arguments)
+        if reason is not None:
             component = helper.part.cls.__name__
             raise LoweringError(
-                PreconditionAlwaysFails(ast.unparse(node), component, why, span=span)
+                PreconditionAlwaysFails(ast.unparse(node), component, reason, span=span)
             )
-    first = () if helper.first is None else (helper.first,)
-    arguments = (*first, *called.arguments)
+    receiver = () if helper.first is None else (helper.first,)
+    arguments = (*receiver, *bound_call.arguments)
     return Call(function, arguments, helper.old, function.result or NONE, span=span)
 
 
 @dataclass(frozen=True)
 class _BoundCall:
-    """Where a helper is defined, and what a call gives it; `result` is its annotation."""
+    """A helper's definition with a call's arguments bound to its parameters."""
 
     unit: SourceUnit
     definition: ast.FunctionDef
@@ -188,16 +196,18 @@ def _called(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
         path = " -> ".join(each.rpartition(".")[2] for each in calls)
         raise LoweringError(RecursiveHelper(definition.name, path, span=span))
     hints = _hints(helper.function, definition, names, unit, scope)
-    variables = dict(helper.part.variables)
+    type_arguments = dict(helper.part.variables)
     spans = annotation_spans(definition, unit)
-    arguments, types = _arguments(helper, node, scope, names, hints, variables, spans)
+    arguments, types = _arguments(helper, node, scope, names, hints, type_arguments, spans)
     parameters = tuple(zip(names, types, strict=True))
-    return _BoundCall(unit, definition, parameters, tuple(arguments), variables, hints["return"])
+    return _BoundCall(
+        unit, definition, parameters, tuple(arguments), type_arguments, hints["return"]
+    )
 
 
 def _result(
     annotation: object,
-    variables: dict[object, Type],
+    type_arguments: dict[object, Type],
     scope: Scope,
     definition: ast.FunctionDef,
     unit: SourceUnit,
@@ -206,14 +216,14 @@ def _result(
         return None
     span = annotation_spans(definition, unit)["return"]
     return erase_bounds(
-        analyse_annotation(annotation, scope.context, span, bounded=False, variables=variables)
+        analyse_annotation(annotation, scope.context, span, bounded=False, variables=type_arguments)
     )
 
 
 def _names(definition: ast.FunctionDef, unit: SourceUnit, *, is_method: bool) -> list[str]:
-    """Give the names of the parameters that arguments are given for."""
-    given = check_positional_parameters(definition, unit, is_method=is_method)
-    names = [each.arg for each in given.args]
+    """Return the parameter names, without `self`."""
+    parameters = check_positional_parameters(definition, unit, is_method=is_method)
+    names = [each.arg for each in parameters.args]
     return names[1:] if is_method else names
 
 
@@ -228,8 +238,8 @@ def _hints(
     hints = annotations_of(function, scope.context)
     for name in (*names, "return"):
         if name not in hints:
-            what = "a result" if name == "return" else f"the parameter `{name}`"
-            problem = f"`{definition.name}` has {what} without a type"
+            subject = "a result" if name == "return" else f"the parameter `{name}`"
+            problem = f"`{definition.name}` has {subject} without a type"
             raise LoweringError(
                 WrongSignature(problem, "annotate parameters and result", span=span)
             )
@@ -242,80 +252,84 @@ def _arguments(
     scope: Scope,
     names: list[str],
     hints: dict[str, object],
-    variables: dict[object, Type],
+    type_arguments: dict[object, Type],
     spans: dict[str, Span],
 ) -> tuple[list[Expr], list[Type]]:
-    takes = ", ".join(names)
+    usage = ", ".join(names)
     name = ast.unparse(node.func)
     span = scope.span(node)
     if len(node.args) > len(names):
         problem = f"`{name}` takes {len(names)} arguments, and is given {len(node.args)}"
-        raise LoweringError(WrongArguments(problem, takes, span=span))
-    given = dict(zip(names, node.args, strict=False))
+        raise LoweringError(WrongArguments(problem, usage, span=span))
+    argument_nodes = dict(zip(names, node.args, strict=False))
     for keyword in node.keywords:
-        if keyword.arg not in names or keyword.arg in given:
-            twice = keyword.arg in names
+        if keyword.arg not in names or keyword.arg in argument_nodes:
+            is_duplicate = keyword.arg in names
             problem = (
-                f"`{name}` {'is given' if twice else 'has no parameter'} `{keyword.arg}`"
-                f"{' twice' if twice else ''}"
+                f"`{name}` {'is given' if is_duplicate else 'has no parameter'} `{keyword.arg}`"
+                f"{' twice' if is_duplicate else ''}"
             )
-            raise LoweringError(WrongArguments(problem, takes, span=scope.span(keyword)))
-        given[keyword.arg] = keyword.value
+            raise LoweringError(WrongArguments(problem, usage, span=scope.span(keyword)))
+        argument_nodes[keyword.arg] = keyword.value
     arguments: list[Expr] = []
     types: list[Type] = []
     for parameter in names:
-        argument = _argument(helper, parameter, given, scope, node)
+        argument = _argument(helper, parameter, argument_nodes, scope, node)
         annotation = hints[parameter]
-        unify(annotation, argument.type, variables)
-        variables |= helper.part.variables
+        unify(annotation, argument.type, type_arguments)
+        type_arguments |= helper.part.variables
         if not is_abstract(annotation):
-            where = spans[parameter]
+            annotation_span = spans[parameter]
             declared = analyse_annotation(
-                annotation, scope.context, where, bounded=False, variables=variables
+                annotation, scope.context, annotation_span, bounded=False, variables=type_arguments
             )
-            if parameter in given and not getattr(annotation, "__parameters__", ()):
-                argument = dispatch.lower_expr(given[parameter], scope, declared)
+            if parameter in argument_nodes and not getattr(annotation, "__parameters__", ()):
+                argument = dispatch.lower_expr(argument_nodes[parameter], scope, declared)
             types.append(erase_bounds(declared))
             dispatch.check_type(argument, declared)
         else:
             types.append(argument.type)
         arguments.append(argument)
-    check_evaluation_order(node, scope, given, dict(zip(names, arguments, strict=True)))
+    check_evaluation_order(node, scope, argument_nodes, dict(zip(names, arguments, strict=True)))
     return arguments, types
 
 
 def _argument(
-    helper: Helper, parameter: str, given: dict[str, ast.expr], scope: Scope, node: ast.Call
+    helper: Helper,
+    parameter: str,
+    argument_nodes: dict[str, ast.expr],
+    scope: Scope,
+    node: ast.Call,
 ) -> Expr:
-    if parameter in given:
-        return dispatch.lower_expr(given[parameter], scope)
+    if parameter in argument_nodes:
+        return dispatch.lower_expr(argument_nodes[parameter], scope)
     span = scope.span(node)
     declared = signature(helper.function).parameters
-    given_default: object = declared[parameter].default
-    has_default = given_default is not Parameter.empty
-    default = to_ir_constant(given_default, scope.context, span) if has_default else None
+    default_value: object = declared[parameter].default
+    has_default = default_value is not Parameter.empty
+    default = to_ir_constant(default_value, scope.context, span) if has_default else None
     if default is None:
         problem = f"`{ast.unparse(node.func)}` needs `{parameter}`"
-        takes = ", ".join(name for name in declared if helper.owner is None or name != "self")
-        raise LoweringError(WrongArguments(problem, takes, span=span))
+        usage = ", ".join(name for name in declared if helper.owner is None or name != "self")
+        raise LoweringError(WrongArguments(problem, usage, span=span))
     return Literal(*default, span=span)
 
 
-def _lowered(helper: Helper, called: _BoundCall, result: Type | None, scope: Scope) -> Function:
-    definition, parameters = called.definition, called.parameters
-    first = () if helper.first is None else (_first(helper.first, definition),)
-    key = (helper.function, helper.part, first + parameters, helper.old, scope.over_steps)
-    known = scope.context.functions.get(key)
-    if known is None:
+def _lowered(helper: Helper, bound_call: _BoundCall, result: Type | None, scope: Scope) -> Function:
+    definition, parameters = bound_call.definition, bound_call.parameters
+    receiver = () if helper.first is None else (_first(helper.first, definition),)
+    key = (helper.function, helper.part, receiver + parameters, helper.old, scope.over_steps)
+    function = scope.context.functions.get(key)
+    if function is None:
         call = helper.part.path(qualified_name(helper.function))
-        own = scope.inside(
-            helper.part, called.unit, definition, helper.owner, old=helper.old, call=call
+        callee_scope = scope.inside(
+            helper.part, bound_call.unit, definition, helper.owner, old=helper.old, call=call
         )
         if helper.first is not None:
-            own.self_name = None
-        known = functions.lower_function(definition, first + parameters, result, own)
-        scope.context.functions[key] = known
-    return known
+            callee_scope.self_name = None
+        function = functions.lower_function(definition, receiver + parameters, result, callee_scope)
+        scope.context.functions[key] = function
+    return function
 
 
 def _variables(annotation: object) -> set[object]:
@@ -325,37 +339,36 @@ def _variables(annotation: object) -> set[object]:
 
 
 def lower_instantiation(target: ast.expr, node: ast.stmt, scope: Scope) -> list[Stmt] | None:
-    """Give what a statement does that makes a component, or keeps what one is given.
+    """Lower a statement that instantiates a component or stores a constructor argument.
 
-    `None` for any other statement.
+    Return `None` for any other statement.
     """
     if not isinstance(target, ast.Attribute) or not scope.is_self(target.value):
         return None
     if scope.given and isinstance(node, ast.Assign) and target.attr in scope.part.given:
         return [] if ast.unparse(node.value) == target.attr else None
-    part = scope.part.parts.get(target.attr)
-    if part is None:
+    instance = scope.part.parts.get(target.attr)
+    if instance is None:
         return None
     span = scope.span(node)
-    if part.made_by is not node:
+    if instance.made_by is not node:
         problem = "another statement makes it"
         raise LoweringError(
-            ComponentNotInstantiated(target.attr, problem, _made_once(part, scope), span=span)
+            ComponentNotInstantiated(target.attr, problem, _made_once(instance, scope), span=span)
         )
-    owner, unit, definition = constructor_of(part, scope.context, span)
-    call = part.path(qualified_name(vars(owner)[CONSTRUCTOR]))
-    own = scope.inside(part, unit, definition, owner, old=False, call=call)
-    own.given = part.given
-    start = functions.lower_function(definition, (), None, own)
-    return [CallStmt(Call(start, (), False, NONE, span=span), None, span=span)]  # `old`
+    owner, unit, definition = constructor_of(instance, scope.context, span)
+    call = instance.path(qualified_name(vars(owner)[CONSTRUCTOR]))
+    callee_scope = scope.inside(instance, unit, definition, owner, old=False, call=call)
+    callee_scope.given = instance.given
+    initialiser = functions.lower_function(definition, (), None, callee_scope)
+    return [CallStmt(Call(initialiser, (), False, NONE, span=span), None, span=span)]  # `old`
 
 
-def _made_once(part: Instance, scope: Scope) -> str:
-    """Give what to do about a second statement that makes a component."""
-    if part.made_in is None or part.made_in is scope.owner:
+def _made_once(instance: Instance, scope: Scope) -> str:
+    if instance.made_in is None or instance.made_in is scope.owner:
         return "leave this out: a component is made once, and changed by its own methods"
     return (
-        f"`{part.made_in.__name__}` makes another one: let it call no `super()` here, "
+        f"`{instance.made_in.__name__}` makes another one: let it call no `super()` here, "
         "and set the other fields in a helper that both call"
     )
 
@@ -365,31 +378,31 @@ def _first(operand: Expr, definition: ast.FunctionDef) -> tuple[str, Type]:
 
 
 def lower_uncalled(method: Method, context: LoweringContext) -> None:
-    """Read a helper that nothing calls, for its findings; a generic one is left alone.
+    """Lower an uncalled helper for its diagnostics only. Generic helpers are skipped.
 
-    Raises: `LoweringError` when its signature is not of the language.
+    Raises: `LoweringError` if its signature is unsupported.
     """
-    read = standalone_signature(method, context)
-    if read is not None:
-        parameters, result, own = read
-        functions.lower_function(method.definition, parameters, result, own)
+    analysed = standalone_signature(method, context)
+    if analysed is not None:
+        parameters, result, callee_scope = analysed
+        functions.lower_function(method.definition, parameters, result, callee_scope)
 
 
 def standalone_signature(
     method: Method, context: LoweringContext
 ) -> tuple[tuple[tuple[str, Type], ...], Type | None, Scope] | None:
-    """Give the parameters, the result and the empty scope of a helper that nothing calls.
+    """Return the parameters, return type and a fresh scope of an uncalled helper.
 
-    `None` if it is generic: what it is given says what it means.
+    Return `None` for a generic helper, whose types depend on the call site.
     """
     names = _names(method.definition, method.unit, is_method=True)
-    part = method.part
+    instance = method.part
     outer = Scope(
-        context, part, method.unit, FunctionKind.HELPER, method.owner, None, over_steps=True
+        context, instance, method.unit, FunctionKind.HELPER, method.owner, None, over_steps=True
     )
     hints = _hints(method.function, method.definition, names, method.unit, outer)
-    known = method.part.variables.keys()
-    if any(is_abstract(each) or not known >= _variables(each) for each in hints.values()):
+    bound_variables = method.part.variables.keys()
+    if any(is_abstract(each) or not bound_variables >= _variables(each) for each in hints.values()):
         return None
     spans = annotation_spans(method.definition, method.unit)
     parameters = tuple(
@@ -397,14 +410,16 @@ def standalone_signature(
             name,
             erase_bounds(
                 analyse_annotation(
-                    hints[name], context, spans[name], bounded=False, variables=part.variables
+                    hints[name], context, spans[name], bounded=False, variables=instance.variables
                 )
             ),
         )
         for name in names
     )
     annotation = None if hints["return"] is Formula else hints["return"]
-    result = _result(annotation, part.variables, outer, method.definition, method.unit)
-    call = part.path(qualified_name(method.function))
-    own = outer.inside(part, method.unit, method.definition, method.owner, old=False, call=call)
-    return parameters, result, own
+    result = _result(annotation, instance.variables, outer, method.definition, method.unit)
+    call = instance.path(qualified_name(method.function))
+    callee_scope = outer.inside(
+        instance, method.unit, method.definition, method.owner, old=False, call=call
+    )
+    return parameters, result, callee_scope

@@ -28,9 +28,9 @@ from modelcheck.ir.values import is_tuple
 def lower_method(
     node: ast.Call, function: ast.Attribute, scope: Scope, expected: Type | None
 ) -> Expr:
-    """Give the value of `operand.method(...)`.
+    """Lower `operand.method(...)` in expression position.
 
-    Raises: `LoweringError` when the operand's type has no such method, or the method changes it.
+    Raises: `LoweringError` if the type has no such method, or the method mutates its receiver.
     """
     del expected
     operand = dispatch.lower_expr(function.value, scope)
@@ -51,23 +51,22 @@ def lower_method(
 
 
 def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
-    """Give the finding that a call changes its operand where a value is needed."""
     function = node.func
     if not isinstance(function, ast.Attribute):
         return LoweringError(None)
     text = ast.unparse(node)
-    instead = f"write it as a statement of its own, `{text}`"
+    hint = f"write it as a statement of its own, `{text}`"
     if function.attr == "pop":
-        instead = f"take the value in a statement of its own before: `x = {text}`"
+        hint = f"take the value in a statement of its own before: `x = {text}`"
     if function.attr == "setdefault":
-        instead = f"write `{text}` as a statement of its own before, and then read the key"
-    what = ast.unparse(function.value)
+        hint = f"write `{text}` as a statement of its own before, and then read the key"
+    receiver = ast.unparse(function.value)
     span = scope.attribute_span(function)
-    return LoweringError(MutationInExpression(function.attr, what, instead, span=span))
+    return LoweringError(MutationInExpression(function.attr, receiver, hint, span=span))
 
 
 def mutating_methods(type_: Type) -> tuple[str, ...]:
-    """Give the names of the methods that change a value of this type in place."""
+    """Return the names of the methods of `type_` that mutate in place."""
     match type_:
         case SetType(frozen=False):
             return tuple(sets.MUTATING_METHODS)
@@ -82,7 +81,6 @@ def mutating_methods(type_: Type) -> tuple[str, ...]:
 
 
 def _pure_methods(type_: Type) -> tuple[str, ...]:
-    """Give the names of the methods that give a value."""
     match type_:
         case SetType():
             return tuple(sets.PURE_METHODS)
@@ -97,19 +95,20 @@ def _pure_methods(type_: Type) -> tuple[str, ...]:
 
 
 def unknown_method(type_: Type, function: ast.Attribute, scope: Scope) -> LoweringError:
-    """Give the finding that values of this type have no such method."""
     span = scope.attribute_span(function)
     if isinstance(type_, UnionType):
-        what = f"a method `{function.attr}`"
-        return LoweringError(NotNarrowed(format_type(type_), what, span=scope.span(function.value)))
-    known = [*_pure_methods(type_), *mutating_methods(type_)]
-    advice = _SPECIAL.get((collection_name(type_), function.attr))
-    if advice is None:
-        advice = suggestion(function.attr, known)
-        if not advice.startswith("did you"):
-            advice = f"it has {', '.join(known)}" if known else "it has no methods"
+        member = f"a method `{function.attr}`"
+        return LoweringError(
+            NotNarrowed(format_type(type_), member, span=scope.span(function.value))
+        )
+    methods = [*_pure_methods(type_), *mutating_methods(type_)]
+    hint = _SPECIAL.get((collection_name(type_), function.attr))
+    if hint is None:
+        hint = suggestion(function.attr, methods)
+        if not hint.startswith("did you"):
+            hint = f"it has {', '.join(methods)}" if methods else "it has no methods"
     return LoweringError(
-        UnknownMethod(format_type_with_article(type_), function.attr, advice, span=span)
+        UnknownMethod(format_type_with_article(type_), function.attr, hint, span=span)
     )
 
 
@@ -127,7 +126,7 @@ _SPECIAL: Final[Mapping[tuple[str, str], str]] = {
 
 
 def _value(name: str, operand: Expr, node: ast.Call, scope: Scope) -> Expr | None:
-    """Give what the reading method `name` gives; `None` if the type has no such method."""
+    """Lower a call of a non-mutating method; return `None` if the type has no such method."""
     match operand.type:
         case SetType() as type_ if name in sets.PURE_METHODS:
             return sets.PURE_METHODS[name](operand, type_, node, scope)
@@ -141,19 +140,19 @@ def _value(name: str, operand: Expr, node: ast.Call, scope: Scope) -> Expr | Non
             return None
 
 
-def lower_mutating_method(name: str, now: Expr, node: ast.Call, scope: Scope) -> Expr | None:
-    """Give the value after the change that the method `name` makes; `None` if it makes none.
+def lower_mutating_method(name: str, receiver: Expr, node: ast.Call, scope: Scope) -> Expr | None:
+    """Return the receiver's value after a mutating call, or `None` if `name` does not mutate.
 
-    Raises: `LoweringError` when its arguments do not fit.
+    Raises: `LoweringError` if the arguments do not match.
     """
-    match now.type:
+    match receiver.type:
         case SetType(frozen=False) as type_ if name in sets.MUTATING_METHODS:
-            return sets.MUTATING_METHODS[name](now, type_, node, scope)
+            return sets.MUTATING_METHODS[name](receiver, type_, node, scope)
         case MapType(frozen=False) as type_ if name in dicts.MUTATING_METHODS:
-            return dicts.MUTATING_METHODS[name](now, type_, node, scope)
+            return dicts.MUTATING_METHODS[name](receiver, type_, node, scope)
         case ListType() as type_ if name in lists.MUTATING_METHODS:
-            return lists.MUTATING_METHODS[name](now, type_, node, scope)
+            return lists.MUTATING_METHODS[name](receiver, type_, node, scope)
         case BagType() as type_ if name in counters.MUTATING_METHODS:
-            return counters.MUTATING_METHODS[name](now, type_, node, scope)
+            return counters.MUTATING_METHODS[name](receiver, type_, node, scope)
         case _:
             return None

@@ -4,9 +4,8 @@
         if source == target:
             fail("a process sends to itself")
 
-What a request begins with in this form is its precondition.  A call that breaks it is an
-evaluation error of the run that makes it; one that breaks it in every run needs none to be
-found.
+Leading statements of this form are a request's precondition. Violating it is normally an evaluation
+error found by the search; a call that always violates it is reported statically.
 """
 
 from __future__ import annotations
@@ -19,17 +18,17 @@ from modelcheck.passes.expr_properties import is_nondeterministic
 
 
 def violated_precondition(request: Function, arguments: tuple[Expr, ...]) -> str | None:
-    """Give why a call of `request` fails always, `None` if it does not, or nothing tells.
+    """Return the failure message if this call provably always fails, else `None`.
 
-    Requires: there is an argument for each parameter.
+    Requires: one argument per parameter.
     """
     names = (each.name for each in request.parameters)
     values = dict(zip(names, arguments, strict=True))
     for statement in request.body:
         match statement:
-            case If(test, (Fail(why),), ()):
+            case If(test, (Fail(message),), ()):
                 if _is_always_true(test, values):
-                    return why
+                    return message
             case _:
                 break
     return None
@@ -37,17 +36,17 @@ def violated_precondition(request: Function, arguments: tuple[Expr, ...]) -> str
 
 def _is_always_true(test: Expr, values: Mapping[str, Expr]) -> bool:
     match test:
-        case Compare(Relation.EQ, Local(one), Local(other)):
-            return _is_same_value(values[one], values[other])
-        case Membership(Local(one), Local(others)):
-            display = values[others]
-            return isinstance(display, SetLiteral) and any(
-                _is_same_value(values[one], each) for each in display.elements
+        case Compare(Relation.EQ, Local(name), Local(other)):
+            return _is_same_value(values[name], values[other])
+        case Membership(Local(name), Local(container)):
+            literal = values[container]
+            return isinstance(literal, SetLiteral) and any(
+                _is_same_value(values[name], each) for each in literal.elements
             )
         case _:
             return False
 
 
 def _is_same_value(left: Expr, right: Expr) -> bool:
-    """Tell whether both are written alike, and evaluated in one state; choices are made anew."""
+    """Return whether two expressions are structurally equal and deterministic."""
     return left == right and not is_nondeterministic(left)

@@ -16,63 +16,73 @@ from modelcheck.ir.expr import Expr
 def match_arguments(
     node: ast.Call,
     scope: Scope,
-    takes: str,
+    usage: str,
     *,
     least: int,
     most: int | None = None,
     named: tuple[str, ...] = (),
 ) -> tuple[list[ast.expr], dict[str, ast.expr]]:
-    """Give the positional and the named arguments of a call.
+    """Check the arity of a call and return its positional and keyword arguments.
 
-    `takes` is how a right call reads, such as `len(x)`; `most` is `least` unless given.
-    Raises: `LoweringError` with MC159 when there are too few, too many, or ones of other names.
+    `usage` shows a valid call, such as `len(x)`. `max_args` defaults to `min_args`.
+    Raises: `LoweringError` (MC159) for a wrong argument count or an unknown keyword.
     """
-    names = {each.arg: each.value for each in node.keywords if each.arg is not None}
+    keyword_args = {each.arg: each.value for each in node.keywords if each.arg is not None}
     count = len(node.args)
-    if not least <= count <= (least if most is None else most) or not names.keys() <= set(named):
-        raise signature_error(node, scope, takes)
-    return node.args, names
+    if not least <= count <= (least if most is None else most) or not keyword_args.keys() <= set(
+        named
+    ):
+        raise signature_error(node, scope, usage)
+    return node.args, keyword_args
 
 
 def check_evaluation_order(
     node: ast.Call, scope: Scope, written: Mapping[str, ast.expr], lowered: Mapping[str, Expr]
 ) -> None:
-    """Make sure that choices are made in the order in which CPython makes them: as written.
+    """Check that lowering keeps nondeterministic arguments in CPython's evaluation order.
 
-    `written` has the arguments as they are given, `lowered` those and others as they are taken.
-    Raises: `LoweringError` with MC219 when one of them chooses, and the two orders differ.
+    `written` is in source order; `lowered` is in parameter order and may have extra entries.
+    Raises: `LoweringError` (MC219) if the orders differ and an argument contains `oneof`.
     """
-    taken = [name for name in lowered if name in written]
-    if list(written) != taken and any(is_nondeterministic(lowered[name]) for name in taken):
+    lowered_order = [name for name in lowered if name in written]
+    if list(written) != lowered_order and any(
+        is_nondeterministic(lowered[name]) for name in lowered_order
+    ):
         problem = "`oneof` stands in arguments that are not in their order"
         raise LoweringError(WrongArguments(problem, ", ".join(lowered), span=scope.span(node)))
 
 
-def signature_error(node: ast.Call, scope: Scope, takes: str) -> LoweringError:
-    """Give the finding that a call is not of the form `takes`.
+def signature_error(node: ast.Call, scope: Scope, usage: str) -> LoweringError:
+    """Build the error for a call that does not match `usage`.
 
-    `takes` may have several forms, `a or b`, and say more after a comma: `a, with a list`.
+    `usage` may list alternatives (`a or b`) and end in a remark (`a, with a list`).
     """
-    forms, comma, more = takes.partition(", with")
+    forms, comma, remark = usage.partition(", with")
     quoted = " or ".join(f"`{form}`" for form in forms.split(" or "))
-    text = f"{quoted}{comma}{more}"
+    text = f"{quoted}{comma}{remark}"
     return LoweringError(
         InvalidBuiltinArguments(ast.unparse(node.func), text, span=scope.span(node))
     )
 
 
 def require_deterministic(operand: Expr, node: ast.Call, scope: Scope) -> Expr:
-    """Give an operand that is looked at more than once.
+    """Return `operand`, which the lowered code evaluates more than once.
 
-    Raises: `LoweringError` with MC159 if there is a choice in it, which is made once.
+    Raises: `LoweringError` (MC159) if it contains a choice, which must not be duplicated.
     """
     if is_nondeterministic(operand):
-        takes = f"{ast.unparse(node.func)}(...), with what was chosen in a line before"
-        raise signature_error(node, scope, takes)
+        usage = f"{ast.unparse(node.func)}(...), with what was chosen in a line before"
+        raise signature_error(node, scope, usage)
     return operand
 
 
-def has_one_parameter(given: ast.arguments) -> bool:
-    """Tell whether a lambda has one plain parameter."""
-    others = given.posonlyargs or given.kwonlyargs or given.vararg or given.kwarg or given.defaults
-    return len(given.args) == 1 and not others
+def has_one_parameter(parameters: ast.arguments) -> bool:
+    """Return whether a lambda takes exactly one ordinary parameter, without a default."""
+    others = (
+        parameters.posonlyargs
+        or parameters.kwonlyargs
+        or parameters.vararg
+        or parameters.kwarg
+        or parameters.defaults
+    )
+    return len(parameters.args) == 1 and not others

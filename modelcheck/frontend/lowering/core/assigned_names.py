@@ -12,19 +12,18 @@ from modelcheck.frontend.syntax.traversal import child_nodes, walk
 _Binding: TypeAlias = ast.Name | ast.MatchAs | ast.arg
 
 _CACHE_SIZE: Final = 512
-"""Of how many functions the names are kept: they are read anew for each spec that has them."""
+"""Number of functions cached. A function is lowered again for each spec that inherits it."""
 _NESTED_SCOPES: Final = (
     *(ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp),
     *(ast.Lambda, ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef),
 )
-"""What has names of its own."""
 
 
 def assigned_names(node: ast.AST) -> list[str]:
-    """Give the local names that a statement assigns to, inner statements included."""
+    """Return the names that a statement binds, including in nested statements."""
     names: list[str] = []
-    for each in ast.walk(node):
-        match each:
+    for child in ast.walk(node):
+        match child:
             case ast.Name(id=name, ctx=ast.Store()):
                 names.append(name)
             case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
@@ -42,35 +41,35 @@ def assigned_names(node: ast.AST) -> list[str]:
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def function_locals(definition: ast.FunctionDef) -> frozenset[str]:
-    """Give the names that the statements of a function assign to, as `block_locals` does."""
+    """Return the names that a function's body assigns, excluding nested scopes."""
     return frozenset(block_locals(definition.body))
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def first_bindings(definition: ast.FunctionDef) -> tuple[tuple[str, _Binding], ...]:
-    """Give the names that a function binds anywhere, each with the first node that does so.
+    """Return each name bound anywhere in a function, with the first node that binds it.
 
-    Left out are those that a `case` takes everything as: these are refused in words of their own.
+    Names of bare capture patterns (`case x:`) are omitted: they have their own diagnostic.
     """
-    refused: set[str] = set()
-    found: dict[str, _Binding] = {}
+    captured: set[str] = set()
+    bindings: dict[str, _Binding] = {}
     for node in walk(definition):
         match node:
             case ast.match_case(pattern=ast.MatchAs(pattern=None, name=str(name))):
-                refused.add(name)
+                captured.add(name)
             case (
                 ast.Name(id=name, ctx=ast.Store()) | ast.MatchAs(name=str(name)) | ast.arg(arg=name)
-            ) if name not in refused:
-                found.setdefault(name, node)
+            ) if name not in captured:
+                bindings.setdefault(name, node)
             case _:
                 pass
-    return tuple(found.items())
+    return tuple(bindings.items())
 
 
 def block_locals(nodes: Iterable[ast.AST]) -> Iterator[str]:
-    """Give the names that statements assign to; those of comprehensions are theirs alone."""
+    """Yield the names that statements assign, excluding nested scopes such as comprehensions."""
     pending = [*nodes]
-    for node in pending:  # which gets longer meanwhile
+    for node in pending:  # grows during iteration
         if isinstance(node, _NESTED_SCOPES):
             continue
         match node:

@@ -17,38 +17,38 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import HasLocation, SourceFile, Span
 
 
-class LoweringError(Exception):  # carries a finding up to the statement it belongs to
-    """A finding that ends the lowering of the statement at hand; the next one goes on."""
+class LoweringError(Exception):
+    """Aborts lowering of the current statement; lowering resumes at the next one."""
 
     def __init__(self, diagnostic: Diagnostic | None) -> None:
-        """Carry a finding; `None` where the finding was made before (a poisoned name)."""
+        """`diagnostic` is `None` if the cause was already reported (a poisoned name)."""
         super().__init__(diagnostic)
         self.diagnostic = diagnostic
 
 
 @dataclass
 class SourceUnit:
-    """One source file that bodies come from."""
+    """A parsed source file and its module namespace."""
 
     source: SourceFile
     tree: ast.Module
     namespace: Mapping[str, object]
 
     def span(self, node: HasLocation) -> Span:
-        """Give the span of an AST node of this file."""
         return self.source.span(node)
 
 
 SpecialisationKey: TypeAlias = tuple[object, Instance, tuple[tuple[str, Type], ...], bool, bool]
-"""What a helper is lowered for: its function and `self`, its parameters, whether it looks at the
-state before, whether in a claim over steps."""
+"""Cache key of a specialised helper: the function, its `self`, its parameter types, whether it
+reads the pre-state, and whether it is called from a step claim.
+"""
 
 
 @dataclass(frozen=True)
 class Visitors:
-    """What lowers an expression of any kind, and a block of statements.
+    """The expression and block visitors, injected to avoid an import cycle.
 
-    `Any` is a `Scope`, which is made of what stands here; `dispatch` calls them with one.
+    `Any` stands for `Scope`, which depends on this module. Call them through `dispatch`.
     """
 
     expression: Callable[[ast.expr, Any, Type | None], Expr]
@@ -57,12 +57,12 @@ class Visitors:
 
 @dataclass
 class LoweringContext:
-    """The lowering of one spec class: what it has collected, and where it looks things up."""
+    """State shared by all function bodies while one spec class is lowered."""
 
     loaded: LoadedFile
     spec_class: type[Spec]
     root: Instance
-    """The spec as its own methods know it; the components are in it."""
+    """The spec itself, at the root of the component tree."""
     kinds: Visitors
     named: dict[str, TypeDeclaration] = field(default_factory=dict[str, TypeDeclaration])
     classes: dict[str, type] = field(default_factory=dict[str, type])
@@ -70,15 +70,15 @@ class LoweringContext:
     functions: dict[SpecialisationKey, Function] = field(
         default_factory=dict["SpecialisationKey", Function]
     )
-    """Helpers that are lowered already, by what they were lowered for."""
+    """Cache of lowered helpers."""
     open_records: tuple[type, ...] = ()
 
     def report(self, diagnostic: Diagnostic) -> None:
-        """Keep a finding; the same one of a body that is lowered twice is kept once."""
+        """Record a diagnostic, dropping duplicates from a body that is lowered twice."""
         if diagnostic not in self.findings:
             self.findings.append(diagnostic)
 
-    def keep(self, found: LoweringError) -> None:
-        """Report what has ended the lowering of a statement, a method or a field."""
-        if found.diagnostic is not None:
-            self.report(found.diagnostic)
+    def keep(self, error: LoweringError) -> None:
+        """Record the diagnostic of `error`, if it has one."""
+        if error.diagnostic is not None:
+            self.report(error.diagnostic)

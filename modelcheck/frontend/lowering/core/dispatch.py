@@ -1,6 +1,6 @@
 """Recursive entry points of lowering, with expected-type checks and truthiness.
 
-The files of the kinds ask here, not each other, for what is inside of theirs.
+The modules for individual node kinds lower child nodes through this one, not through each other.
 """
 
 from __future__ import annotations
@@ -40,40 +40,38 @@ from modelcheck.ir.types import (
 
 
 def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Expr:
-    """Give the expression with its type; `expected` says what empty displays hold.
+    """Lower an expression and infer its type.
 
-    The result need not be of the expected type: see `lower_as`.
-    Raises: `LoweringError` at the first thing in it that is outside of the language.
+    `expected` is only a hint, for empty collection literals; `lower_as` enforces a type.
+    Raises: `LoweringError` at the first unsupported construct.
     """
     return scope.context.kinds.expression(node, scope, expected)
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Give the statements, and whether the body may go on after the last.
+    """Return the lowered statements and whether control can fall through the last.
 
-    Findings go to the scope's context.
+    Diagnostics are reported to the scope's context.
     """
     return scope.context.kinds.block(nodes, scope)
 
 
 def lower_as(node: ast.expr, scope: Scope, type_: Type) -> Expr:
-    """Give the expression, which must be of `type_`.
+    """Lower an expression that must be assignable to `type_`.
 
-    Raises: `LoweringError` with MC210 (or MC221 for a `bool` as an integer) when it is not.
+    Raises: `LoweringError` (MC210, or MC221 for a `bool` used as an integer) otherwise.
     """
     return check_type(lower_expr(node, scope, type_), type_)
 
 
 def lower_int(node: ast.expr, scope: Scope) -> Expr:
-    """Give the expression, which must be an integer."""
     return lower_as(node, scope, INT)
 
 
 def lower_condition(node: ast.expr, scope: Scope) -> Expr:
-    """Give what is only asked whether it is true: a test, or an operand of `not`.
+    """Lower an expression in a Boolean context: a test or an operand of `not`.
 
-    Raises: `LoweringError` with MC214 when that is not a `bool`, and not what Python takes for one
-    either.
+    Raises: `LoweringError` (MC214) if its type has no supported truth value.
     """
     if isinstance(node, ast.BoolOp):
         return lower_bool_op(node, scope, is_test=True)
@@ -85,10 +83,10 @@ def lower_condition(node: ast.expr, scope: Scope) -> Expr:
 
 
 def lower_bool_op(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
-    """Give `a and b` or `a or b`; each operand knows what those before it have shown.
+    """Lower `a and b` or `a or b`, narrowing each operand by the preceding ones.
 
-    Unless it `is_test`, Python gives one of the operands, which may be no condition.
-    Raises: `LoweringError` with MC214 when some are conditions and some are not.
+    Outside a test, the result is one of the operands and need not be Boolean.
+    Raises: `LoweringError` (MC214) if Boolean and non-Boolean operands are mixed.
     """
     operands: list[Expr] = []
     is_and = isinstance(node.op, ast.And)
@@ -106,20 +104,22 @@ def lower_bool_op(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
 
 
 def _lower_coalescing_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
-    """Give `leader or other`, of which the first is not a condition: one of the two."""
+    """Lower `a or b` or `a and b` with a non-Boolean `a` to a conditional expression."""
     test = truthiness(first)
     if test is None or is_nondeterministic(first):
         raise _no_condition(first, node.values[0])
     others = node.values[1:]
     rest = others[0] if len(others) == 1 else ast.copy_location(ast.BoolOp(node.op, others), node)
-    kept_if, goes_on_if = narrowing_maps(test)
+    if_short_circuits, if_continues = narrowing_maps(test)
     if isinstance(node.op, ast.And):
-        kept_if, goes_on_if = goes_on_if, kept_if
-    with scope.bound({}, kept_if):
-        kept = apply_narrowing(first, scope)
-    with scope.bound({}, goes_on_if):
-        other = lower_expr(rest, scope, kept.type)
-    then, otherwise = (other, kept) if isinstance(node.op, ast.And) else (kept, other)
+        if_short_circuits, if_continues = if_continues, if_short_circuits
+    with scope.bound({}, if_short_circuits):
+        narrowed_first = apply_narrowing(first, scope)
+    with scope.bound({}, if_continues):
+        other = lower_expr(rest, scope, narrowed_first.type)
+    then, otherwise = (
+        (other, narrowed_first) if isinstance(node.op, ast.And) else (narrowed_first, other)
+    )
     type_ = assignable_join(then.type, otherwise.type)
     return Conditional(test, then, otherwise, type_, span=scope.span(node))
 
@@ -130,10 +130,10 @@ def _no_condition(value: Expr, node: ast.expr) -> LoweringError:
 
 
 def truthiness(value: Expr) -> Expr | None:
-    """Give whether Python takes a value for true; `None` where that says nothing, or too much.
+    """Return the truth test of `value`, or `None` if it is unsupported or ambiguous.
 
-    What holds elements is true if there are some, a number if it is not 0, and what may be `None`
-    if it is not, unless the others may be false as well.
+    A collection is true if non-empty, and an integer if non-zero. An optional is true if not
+    `None`, provided that its other members are always truthy.
     """
     span, zero = value.span, IntType(0, 0)
     match value.type:
@@ -173,9 +173,9 @@ def _comparison(node: ast.expr, type_: Type) -> str:
 
 
 def check_type(expr: Expr, type_: Type) -> Expr:
-    """Give `expr` again if it is of `type_`.
+    """Return `expr` if it is assignable to `type_`.
 
-    Raises: `LoweringError` when it is not.
+    Raises: `LoweringError` otherwise.
     """
     reject_tuple_constant(expr)
     if is_assignable(expr.type, type_):
@@ -192,8 +192,8 @@ def check_type(expr: Expr, type_: Type) -> Expr:
 
 
 def apply_narrowing(expr: Expr, scope: Scope) -> Expr:
-    """Narrow a place to the type that the tests before it have shown it to have."""
-    fact = scope.facts.get(expr)
-    if fact is None or fact == expr.type:
+    """Wrap `expr` in `Narrow` if preceding tests have narrowed its type."""
+    narrowed_type = scope.facts.get(expr)
+    if narrowed_type is None or narrowed_type == expr.type:
         return expr
-    return Narrow(expr, fact, span=expr.span)
+    return Narrow(expr, narrowed_type, span=expr.span)

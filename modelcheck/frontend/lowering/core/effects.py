@@ -20,29 +20,28 @@ from modelcheck.ir.traversal import walk
 
 
 def is_nondeterministic(node: Expr | Stmt) -> bool:
-    """Tell whether evaluating the node may make a choice."""
-    for each in walk(node):
-        if isinstance(each, OneOf):
+    for child in walk(node):
+        if isinstance(child, OneOf):
             return True
-        if isinstance(each, Call) and any(
-            is_nondeterministic(inner) for inner in each.function.body
+        if isinstance(child, Call) and any(
+            is_nondeterministic(inner) for inner in child.function.body
         ):
             return True
     return False
 
 
 def root_of(place: Place) -> FieldPlace | LocalPlace:
-    """Give the field or local that a place is in."""
+    """Return the field or local at the base of an lvalue."""
     return root_of(place.base) if isinstance(place, KeyPlace) else place
 
 
 def has_effect(function: Function) -> bool:
-    """Tell whether the helper may change the state or its arguments, or disable the step."""
+    """Return whether a helper may mutate the state or its arguments, or disable the step."""
     return _any_statement(function, guards=True)
 
 
 def may_mutate(function: Function) -> bool:
-    """Tell whether the helper, or one that it runs, may change the state or its arguments."""
+    """Return whether a helper or its callees may mutate the state or its arguments."""
     return _any_statement(function, guards=False)
 
 

@@ -1,7 +1,7 @@
 """The instance tree of a spec and its components, flattened to dotted field names.
 
-The state of a component is part of the spec's: what its methods know as `self.net` is the
-spec's field `links.net`, where `links` is the component.
+A component's state is part of the spec's: `self.net` in the component `links` is the spec's field
+`links.net`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from modelcheck.lang.components import Wiring
 
 @dataclass(frozen=True, eq=False)
 class Callback:
-    """A method that a component was given: the method `name` of the part `of`."""
+    """A bound method passed to a component's constructor."""
 
     of: Instance
     name: str
@@ -24,35 +24,35 @@ class Callback:
 
 @dataclass(eq=False)
 class Instance:
-    """The spec, or a component in it, made in one place: one class may be several parts."""
+    """The spec or one instantiation of a component; a class may have several instances."""
 
     cls: type
     wiring: Wiring | None = None
-    """How it is made; `None` for the spec."""
+    """How the component is instantiated; `None` for the spec."""
     variables: dict[object, Type] = field(default_factory=dict[object, Type])
-    """What the type variables of a generic component stand for."""
+    """Type arguments of a generic component."""
     fields: dict[str, Type] = field(default_factory=dict[str, Type])
-    """The fields of its own, by the names that its methods know them by."""
+    """The instance's own fields, by unqualified name."""
     broken: set[str] = field(default_factory=set[str])
-    """Members that have a finding: what uses them is not reported again."""
+    """Members that already have a diagnostic; their uses are not reported again."""
     given: dict[str, object] = field(default_factory=dict[str, object])
-    """What it was given when it was made, as `Callback` if it is a method."""
+    """Constructor arguments; a method is stored as a `Callback`."""
     names: dict[str, str] = field(default_factory=dict[str, str])
-    """By what name the spec knows each constant that it was given."""
+    """The name in the spec of each constant argument."""
     named_in: dict[str, str] = field(default_factory=dict[str, str])
-    """The file in which it has that name."""
+    """The file that defines each of those names."""
     parts: dict[str, Instance] = field(default_factory=dict[str, "Instance"])
     made_by: ast.Assign | None = None
-    """The statement that makes it."""
+    """The statement that instantiates the component."""
     made_in: type | None = None
-    """The class that this statement stands in."""
+    """The class that contains that statement."""
 
     def path(self, name: str) -> str:
-        """Give the name by which the whole spec knows the member `name` of this part."""
+        """Return the dotted name of the member `name`, relative to the spec."""
         return f"{self.wiring.path}.{name}" if self.wiring else name
 
     def child(self) -> Iterator[Instance]:
-        """Give the components in it, each before those that are in it in turn."""
-        for part in self.parts.values():
-            yield part
-            yield from part.child()
+        """Yield all nested components in pre-order."""
+        for component in self.parts.values():
+            yield component
+            yield from component.child()

@@ -23,11 +23,11 @@ from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import NEVER, NONE, Type, UnionType
 
 TypeMap: TypeAlias = dict[Expr, Type]
-"""Places, as expressions, and the types that they are known to have."""
+"""Narrowed types, by reference expression."""
 
 
 def narrowing_maps(condition: Expr) -> tuple[TypeMap, TypeMap]:
-    """Give what is known where the condition is true, and where it is false."""
+    """Return the narrowed types if `condition` is true, and if it is false."""
     match condition:
         case Not(operand=operand):
             when_true, when_false = narrowing_maps(operand)
@@ -47,11 +47,11 @@ def narrowing_maps(condition: Expr) -> tuple[TypeMap, TypeMap]:
             return {}, {}
 
 
-def _and_maps(facts: list[TypeMap]) -> TypeMap:
-    known: TypeMap = {}
-    for each in facts:
-        known.update(each)
-    return known
+def _and_maps(maps: list[TypeMap]) -> TypeMap:
+    merged: TypeMap = {}
+    for type_map in maps:
+        merged.update(type_map)
+    return merged
 
 
 def _split(operand: Expr, options: tuple[Type, ...]) -> tuple[TypeMap, TypeMap]:
@@ -60,10 +60,10 @@ def _split(operand: Expr, options: tuple[Type, ...]) -> tuple[TypeMap, TypeMap]:
         inner = inner.operand
     if not is_place(inner):
         return {}, {}
-    have = union_members(operand.type)
+    members = union_members(operand.type)
     return (
-        {inner: _union(tuple(each for each in have if each in options))},
-        {inner: _union(tuple(each for each in have if each not in options))},
+        {inner: _union(tuple(each for each in members if each in options))},
+        {inner: _union(tuple(each for each in members if each not in options))},
     )
 
 
@@ -78,7 +78,7 @@ def _union(options: tuple[Type, ...]) -> Type:
 
 
 def is_place(expr: Expr) -> bool:
-    """Tell whether the expression names a place that keeps its value while nothing is assigned."""
+    """Return whether `expr` is a reference whose value only an assignment can change."""
     match expr:
         case FieldRead() | Local():
             return True
@@ -91,7 +91,7 @@ def is_place(expr: Expr) -> bool:
 
 
 def roots_of(place: Expr) -> frozenset[tuple[str, str]]:
-    """Give the fields and locals that a place is made of, as ("field" or "local", name)."""
+    """Return the variables that a reference depends on, as ("field" or "local", name)."""
     match place:
         case FieldRead(name=name):
             return frozenset({("field", name)})

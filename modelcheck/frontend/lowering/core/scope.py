@@ -18,7 +18,7 @@ from modelcheck.source.span import HasLocation, Span
 
 
 class FunctionKind(Enum):
-    """What a body belongs to, in the words of messages."""
+    """The role of a function body. The values appear in diagnostics."""
 
     INIT = "@init"
     STEP = "an action"
@@ -29,97 +29,95 @@ class FunctionKind(Enum):
 
 @dataclass(frozen=True)
 class RefinementTarget:
-    """What a mapping sets: the state of the spec `spec`, which its body calls `name`."""
+    """The abstract state that a refinement mapping assigns through its parameter `name`."""
 
     name: str
     spec: str
     fields: Mapping[str, Type]
 
     def local(self, field_name: str) -> str:
-        """Give the local that stands for a field; no local of a body has a dot in its name."""
+        """Return the local that represents an abstract field. The dot avoids name clashes."""
         return f"{self.name}.{field_name}"
 
 
 @dataclass
 class Scope:
-    """The names of one body while it is lowered, statement by statement."""
+    """The symbol table and flow state of the function body being lowered."""
 
     context: LoweringContext
     part: Instance
-    """What `self` is: the spec, or a component in it."""
+    """The instance that `self` refers to."""
     unit: SourceUnit
     body: FunctionKind
     owner: type | None
-    """The class whose method this is; `None` for a function of a module."""
+    """The class that defines the method; `None` for a module-level function."""
     self_name: str | None
     old: bool = False
-    """The body looks at the state before the step."""
+    """Whether field reads refer to the pre-state."""
     over_steps: bool = False
-    """`old(self)` may be used."""
+    """Whether `old(self)` is allowed."""
     result: Type | None = None
-    """What `return` must give; `None` where it gives nothing."""
+    """The declared return type; `None` if the function returns nothing."""
     parameters: frozenset[str] = frozenset()
     own: frozenset[str] = frozenset()
-    """The names that some statement of the body assigns to: Python takes them as locals of all."""
+    """Names assigned anywhere in the body, which Python treats as local throughout."""
     statements: Sequence[ast.stmt] = ()
-    """The whole body."""
     locals: dict[str, Type] = field(default_factory=dict[str, Type])
     assigned: set[str] = field(default_factory=set[str])
     poisoned: set[str] = field(default_factory=set[str])
     facts: TypeMap = field(default_factory=dict[Expr, Type])
     wider: dict[str, Type] = field(default_factory=dict[str, Type])
-    """Of locals whose first value was shown to be of a part of its type: that type.  Type checkers
-    may not know what was shown, and ask for the test again."""
+    """The unnarrowed type of each local initialised from a narrowed value. Type checkers may not
+    track the narrowing and require the test again.
+    """
     calls: tuple[str, ...] = ()
-    """The helpers that are being unfolded, outermost first."""
+    """The helpers being lowered, outermost first."""
     given: Mapping[str, object] = field(default_factory=dict[str, object])
-    """In the `__init__` of a component: what its parameters stand for."""
+    """In a component's `__init__`, the values of its parameters."""
     mapped: RefinementTarget | None = None
-    """In a mapping: the abstract state that it sets."""
+    """In a refinement mapping, the abstract state that it assigns."""
 
     def span(self, node: HasLocation) -> Span:
-        """Give the span of a node of this body."""
         return self.unit.span(node)
 
     def attribute_span(self, node: ast.Attribute) -> Span:
-        """Give the span of the name after the dot."""
-        whole = self.unit.span(node)
-        start = whole.end_column - len(node.attr)
-        return Span(whole.path, whole.end_line, start, whole.end_line, whole.end_column)
+        """Return the span of the name after the dot."""
+        node_span = self.unit.span(node)
+        start = node_span.end_column - len(node.attr)
+        return Span(
+            node_span.path, node_span.end_line, start, node_span.end_line, node_span.end_column
+        )
 
     def report(self, diagnostic: Diagnostic) -> None:
-        """Keep a finding."""
         self.context.report(diagnostic)
 
     def is_self(self, node: ast.expr) -> bool:
-        """Tell whether the expression is the body's `self`."""
         return (
             isinstance(node, ast.Name) and self.self_name is not None and node.id == self.self_name
         )
 
     def is_abstract_state(self, node: ast.expr) -> bool:
-        """Tell whether the expression is the abstract state that the body sets."""
         return (
             isinstance(node, ast.Name) and self.mapped is not None and node.id == self.mapped.name
         )
 
     def declare(self, name: str, type_: Type) -> None:
-        """Give a local its type, and take it as assigned."""
+        """Declare a local and mark it as assigned."""
         self.locals[name] = type_
         self.assigned.add(name)
         self.poisoned.discard(name)
 
     def invalidate(self, kind: str, name: str) -> None:
-        """Drop what tests have shown about places made of a field or local."""
-        kept = {
+        """Discard narrowed types that depend on the given field or local."""
+        still_valid = {
             place: type_
             for place, type_ in self.facts.items()
             if (kind, name) not in roots_of(place)
         }
-        self.facts = kept
+        self.facts = still_valid
 
     def forget_fields(self) -> None:
-        """Drop what tests have shown about the state: a helper may have changed it."""
+        """Discard narrowed types that depend on the state, which a helper may have mutated."""
         self.facts = {
             place: type_
             for place, type_ in self.facts.items()
@@ -127,7 +125,7 @@ class Scope:
         }
 
     def instance_of(self, node: ast.expr) -> Instance | None:
-        """Give the part that an expression names: `self`, or a component as `self.links`."""
+        """Return the instance that `node` refers to: `self`, or a component like `self.links`."""
         if self.is_self(node):
             return self.part
         match node:
@@ -138,7 +136,7 @@ class Scope:
                 return None
 
     def has_helpers(self, node: ast.expr) -> bool:
-        """Tell whether an expression names a part, or is `super()`: its methods are helpers."""
+        """Return whether `node` is an instance or `super()`, whose methods are helpers."""
         match node:
             case ast.Call(func=ast.Name(id="super")):
                 return True
@@ -147,7 +145,7 @@ class Scope:
 
     def inside(
         self,
-        part: Instance,
+        instance: Instance,
         unit: SourceUnit,
         definition: ast.FunctionDef,
         owner: type | None,
@@ -155,10 +153,10 @@ class Scope:
         old: bool,
         call: str,
     ) -> Scope:
-        """Give an empty scope for the body of a helper that is called from here."""
+        """Return a fresh scope for the body of a helper called from this scope."""
         return Scope(
             self.context,
-            part,
+            instance,
             unit,
             FunctionKind.HELPER,
             owner,
@@ -169,18 +167,18 @@ class Scope:
         )
 
     @contextmanager
-    def bound(self, names: dict[str, Type], facts: TypeMap | None = None) -> Generator[None]:
-        """Bind a comprehension's variables, or add facts, for the inner expressions alone."""
+    def bound(self, names: dict[str, Type], narrowed: TypeMap | None = None) -> Generator[None]:
+        """Temporarily bind comprehension variables or add narrowed types."""
         outer = (self.locals, self.assigned, self.poisoned, self.facts, self.parameters)
         self.locals = {**self.locals, **names}
         self.assigned = self.assigned | names.keys()
         self.poisoned = self.poisoned - names.keys()
-        shadowed = {
+        unshadowed = {
             place: type_
             for place, type_ in self.facts.items()
             if not any(kind == "local" and name in names for kind, name in roots_of(place))
         }
-        self.facts = {**shadowed, **(facts or {})}
+        self.facts = {**unshadowed, **(narrowed or {})}
         try:
             yield
         finally:

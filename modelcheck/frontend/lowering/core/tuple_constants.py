@@ -10,7 +10,7 @@ from modelcheck.ir.types import ListType
 
 
 def is_tuple_constant(expr: Expr) -> bool:
-    """Tell whether the value is a tuple in CPython: never equal to a list, and none to store."""
+    """Return whether `expr` is a tuple in CPython, so not equal to a list nor storable as one."""
     match expr:
         case Constant(type=ListType()):
             return True
@@ -23,11 +23,11 @@ def is_tuple_constant(expr: Expr) -> bool:
 
 
 def reject_tuple_constant(expr: Expr) -> Expr:
-    """Give `expr` again, which is to be kept or handed on, if it is not a tuple.
+    """Return `expr`, a value that will be stored or passed on.
 
-    Raises: `LoweringError` with MC210 for a tuple.
+    Raises: `LoweringError` (MC210) if it is a tuple constant.
     """
     if is_tuple_constant(expr):
-        advice = "write `list(...)` around it"
-        raise LoweringError(Mismatch(format_type(expr.type), "a tuple", advice, span=expr.span))
+        hint = "write `list(...)` around it"
+        raise LoweringError(Mismatch(format_type(expr.type), "a tuple", hint, span=expr.span))
     return expr

@@ -58,75 +58,74 @@ from modelcheck.lang.marks import Mark
 from modelcheck.passes.stuttering import is_step_dependent
 
 PyDomain = Callable[..., Iterable[object]]
-"""The container of a record parameter, as a function of the instance and earlier arguments."""
+"""Computes a record parameter's domain from the spec instance and the preceding arguments."""
 
 _MAX_POWERSET_BASE: Final = 12
-"""Of how many elements all subsets are tried, as values of a parameter."""
+"""Maximum size of a set whose subsets are enumerated as the values of a parameter."""
 
 _WITHOUT_PARAMETERS: Final = {ClaimKind.FINAL, ClaimKind.ASSUME, ClaimKind.CONSTRAINT}
 
 
 @dataclass(frozen=True)
 class LoweredAction:
-    """An action, and the containers of its record parameters as CPython evaluates them."""
+    """An action, and the domains of its record parameters as Python callables."""
 
     action: Action
     domains: dict[tuple[str, str], PyDomain]
 
 
 def scope_of(
-    method: Method, context: LoweringContext, body: FunctionKind, *, over_steps: bool = False
+    method: Method, context: LoweringContext, kind: FunctionKind, *, over_steps: bool = False
 ) -> Scope:
-    """Give the scope in which a marked method's body is lowered.
+    """Create the scope for the body of a decorated method.
 
-    Raises: `LoweringError` when the method does not take `self`, or takes more than plain
-    parameters.
+    Raises: `LoweringError` unless it takes `self` and plain parameters without defaults.
     """
-    given = check_positional_parameters(method.definition, method.unit, is_method=True)
-    if given.defaults:
+    parameters = check_positional_parameters(method.definition, method.unit, is_method=True)
+    if parameters.defaults:
         problem = f"`{method.name}` has a parameter with a default"
-        instead = "leave the default out: every value of the parameter is tried"
+        hint = "leave the default out: every value of the parameter is tried"
         raise LoweringError(
-            WrongSignature(problem, instead, span=method.unit.span(given.defaults[0]))
+            WrongSignature(problem, hint, span=method.unit.span(parameters.defaults[0]))
         )
     return Scope(
         context,
         method.part,
         method.unit,
-        body,
+        kind,
         method.owner,
-        given.args[0].arg,
+        parameters.args[0].arg,
         over_steps=over_steps,
         calls=(method.part.path(qualified_name(method.function)),),
     )
 
 
 def lower_init(method: Method, context: LoweringContext) -> Function:
-    """Give the body that makes the initial states.
+    """Lower the `@init` method.
 
-    Raises: `LoweringError` when it takes parameters.
+    Raises: `LoweringError` if it takes parameters.
     """
     scope = scope_of(method, context, FunctionKind.INIT)
     parameters = parameters_of(method, context, None)
     if parameters:
         problem = f"`{method.name}` is marked @init and takes parameters"
-        instead = "choose inside of it: `x = oneof(...)`"
-        raise LoweringError(WrongSignature(problem, instead, span=method.span))
+        hint = "choose inside of it: `x = oneof(...)`"
+        raise LoweringError(WrongSignature(problem, hint, span=method.span))
     return functions.lower_function(method.definition, (), None, scope)
 
 
 def lower_action(method: Method, mark: Mark, context: LoweringContext) -> LoweredAction:
-    """Give an action.
+    """Lower an `@action` method.
 
-    Raises: `LoweringError` when its parameters are not bounded.
+    Raises: `LoweringError` if a parameter is unbounded.
     """
     scope = scope_of(method, context, FunctionKind.STEP)
     parameters = parameters_of(method, context, None)
-    leading = _domains_from_guards(method, dict(parameters), scope)
+    guard_domains = _domains_from_guards(method, dict(parameters), scope)
     for name, type_ in parameters:
-        if name not in leading:
+        if name not in guard_domains:
             check_enumerable(name, type_, method, records=True)
-    domains = {name: expr for name, (_, expr) in leading.items()}
+    domains = {name: expr for name, (_, expr) in guard_domains.items()}
     function = functions.lower_function(method.definition, parameters, None, scope, domains)
     sorts = [name for name, type_ in parameters if isinstance(type_, SortType)]
     by = mark.by
@@ -136,54 +135,56 @@ def lower_action(method: Method, mark: Mark, context: LoweringContext) -> Lowere
         span = decorator_argument_span(decorators, by, method.unit.source) or method.span
         context.report(UnknownActor(by, method.name, span=span))
     _check_fairness(mark.fair, method, context)
-    named = replace(function, name=method.path)
-    acting = None if actor else by or (sorts[0] if sorts else None)
-    action = Action(named, mark.fair, acting, mark.fault, actor, mark.hears)
-    return LoweredAction(action, _compiled(method, leading))
+    qualified = replace(function, name=method.path)
+    actor_parameter = None if actor else by or (sorts[0] if sorts else None)
+    action = Action(qualified, mark.fair, actor_parameter, mark.fault, actor, mark.hears)
+    return LoweredAction(action, _compiled(method, guard_domains))
 
 
 def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:
-    """Check that `path` is a parameter, or a field that each of its values has: `m.node`."""
+    """Return whether `path` is a parameter, or a field of all its union members: `m.node`."""
     parameter, *fields = path.split(".")
     types = [parameters.get(parameter)]
     for name in fields:
         types = [
-            option.field_type(name) if isinstance(option, RecordType) else None
+            member.field_type(name) if isinstance(member, RecordType) else None
             for type_ in types
-            for option in union_members(type_ or NEVER)
+            for member in union_members(type_ or NEVER)
         ]
     return None not in types and all(name.isidentifier() for name in fields)
 
 
 def _check_fairness(fair: object, method: Method, context: LoweringContext) -> None:
-    """Report a fairness that there is not; type checkers would, but nobody has to run them."""
+    """Report an invalid `fair` argument, since the user may not run a type checker."""
     if fair not in {None, "weak", "strong"}:
         span = decorator_argument_span(
             method.definition.decorator_list, str(fair), method.unit.source
         )
         problem = f"`fair` is `{fair}`, and an action is fair in no such way"
-        instead = 'write `fair="weak"` or `fair="strong"`, or leave it out'
-        context.report(InvalidDecoratorArguments(problem, instead, span=span or method.span))
+        hint = 'write `fair="weak"` or `fair="strong"`, or leave it out'
+        context.report(InvalidDecoratorArguments(problem, hint, span=span or method.span))
 
 
 def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Claim:
-    """Give a claim.
+    """Lower a claim.
 
-    Raises: `LoweringError` when its parameters cannot be enumerated, or it is called as what every
-    spec is asked (MC165): results tell claims by name.
+    Raises: `LoweringError` if a parameter is not enumerable, or if the claim has the name of an
+    implicit claim (MC165): results identify claims by name.
     """
     if method.path in IMPLICIT_CLAIMS:
         problem = "what results call something that every spec is asked"
-        instead = "give the claim another name: `mc` tells claims by theirs"
-        raise LoweringError(ReservedMethod(method.name, problem, instead, span=method.span))
-    may_look_back = kind in {ClaimKind.STEP_INVARIANT, ClaimKind.COVER, ClaimKind.CONSTRAINT}
-    body = FunctionKind.STEP_CLAIM if kind is ClaimKind.STEP_INVARIANT else FunctionKind.CLAIM
-    scope = scope_of(method, context, body, over_steps=may_look_back)
+        hint = "give the claim another name: `mc` tells claims by theirs"
+        raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
+    allows_old = kind in {ClaimKind.STEP_INVARIANT, ClaimKind.COVER, ClaimKind.CONSTRAINT}
+    function_kind = (
+        FunctionKind.STEP_CLAIM if kind is ClaimKind.STEP_INVARIANT else FunctionKind.CLAIM
+    )
+    scope = scope_of(method, context, function_kind, over_steps=allows_old)
     parameters = parameters_of(method, context, bool)
     if parameters and kind in _WITHOUT_PARAMETERS:
         problem = f"`{method.name}` is marked @{kind.value} and takes parameters"
-        instead = "quantify inside of it: `all(... for p in Process)`"
-        raise LoweringError(WrongSignature(problem, instead, span=method.span))
+        hint = "quantify inside of it: `all(... for p in Process)`"
+        raise LoweringError(WrongSignature(problem, hint, span=method.span))
     for name, type_ in parameters:
         check_enumerable(name, type_, method, records=False)
     function = functions.lower_function(method.definition, parameters, BOOL, scope)
@@ -196,38 +197,41 @@ def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Cl
 def parameters_of(
     method: Method, context: LoweringContext, returns: type | None
 ) -> tuple[tuple[str, Type], ...]:
-    """Give the parameters of a marked method, which must be annotated to return `returns`.
+    """Return the typed parameters of a decorated method.
 
-    Raises: `LoweringError` when it is not, or a parameter has no type.
+    Raises: `LoweringError` unless all are annotated and the return annotation is `returns`.
     """
     annotations = annotations_of(method.function, context)
     if annotations.get("return", ...) is not returns:
         result = "None" if returns is None else returns.__name__
         problem = f"`{method.name}` must be annotated to return `{result}`"
-        instead = f"write `def {method.name}(self, ...) -> {result}:`"
-        raise LoweringError(WrongSignature(problem, instead, span=method.span))
-    found: list[tuple[str, Type]] = []
-    for each in method.definition.args.args[1:]:
-        span = method.unit.span(each)
-        if each.annotation is None:
-            problem = f"the parameter `{each.arg}` of `{method.name}` has no type"
-            instead = f"write `{each.arg}: Type`: its values are all that the type has"
-            raise LoweringError(WrongSignature(problem, instead, span=span))
-        where = method.unit.span(each.annotation)
-        annotation, known = annotations[each.arg], method.part.variables
-        type_ = analyse_annotation(annotation, context, where, bounded=True, variables=known)
-        found.append((each.arg, type_))
-    return tuple(found)
+        hint = f"write `def {method.name}(self, ...) -> {result}:`"
+        raise LoweringError(WrongSignature(problem, hint, span=method.span))
+    parameters: list[tuple[str, Type]] = []
+    for parameter in method.definition.args.args[1:]:
+        span = method.unit.span(parameter)
+        if parameter.annotation is None:
+            problem = f"the parameter `{parameter.arg}` of `{method.name}` has no type"
+            hint = f"write `{parameter.arg}: Type`: its values are all that the type has"
+            raise LoweringError(WrongSignature(problem, hint, span=span))
+        annotation_span = method.unit.span(parameter.annotation)
+        annotation, type_arguments = annotations[parameter.arg], method.part.variables
+        type_ = analyse_annotation(
+            annotation, context, annotation_span, bounded=True, variables=type_arguments
+        )
+        parameters.append((parameter.arg, type_))
+    return tuple(parameters)
 
 
 def check_enumerable(name: str, type_: Type, method: Method, *, records: bool) -> None:
-    """Make sure that a parameter has values to try; of a record only where `records` says so.
+    """Check that a parameter's values can be enumerated.
 
-    Raises: `LoweringError` when it has not.
+    `allows_records` selects the diagnostic for a record: unbounded rather than unsupported.
+    Raises: `LoweringError` if they cannot.
     """
     span = next(method.unit.span(each) for each in method.definition.args.args if each.arg == name)
-    for option in union_members(type_):
-        match option:
+    for member in union_members(type_):
+        match member:
             case BoolType() | EnumType() | SortType() | IntType() | NoneType():
                 pass
             case SetType(element, frozen=True) if _is_powerset_enumerable(element):
@@ -235,50 +239,41 @@ def check_enumerable(name: str, type_: Type, method: Method, *, records: bool) -
             case RecordType() if records:
                 raise LoweringError(UnboundedParameter(name, format_type(type_), span=span))
             case RecordType():
-                instead = (
+                hint = (
                     "only actions have records as parameters: in a claim, write "
                     f"`all(... for {name} in ... if ...)`, or `any(...)`"
                 )
-                raise LoweringError(
-                    UnsupportedParameter(name, format_type(type_), instead, span=span)
-                )
+                raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
             case SetType(element=element, frozen=False) if _is_powerset_enumerable(element):
-                instead = (
-                    f"write `{name}: frozenset[{format_type(element)}]`: every subset is tried"
-                )
-                raise LoweringError(
-                    UnsupportedParameter(name, format_type(type_), instead, span=span)
-                )
+                hint = f"write `{name}: frozenset[{format_type(element)}]`: every subset is tried"
+                raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
             case _:
-                instead = (
+                hint = (
                     "parameters are sorts, enums, `bool`, bounded integers, unions of these, "
                     f"sets of up to {_MAX_POWERSET_BASE} of them, and, in actions, records"
                 )
-                raise LoweringError(
-                    UnsupportedParameter(name, format_type(type_), instead, span=span)
-                )
+                raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
 
 
 def _is_powerset_enumerable(element: Type) -> bool:
-    """Tell whether every set of such elements can be tried."""
     kinds = BoolType, EnumType, SortType, IntType, NoneType
-    is_listed = all(isinstance(each, kinds) for each in union_members(element))
-    return is_listed and cardinality(element) <= _MAX_POWERSET_BASE
+    is_scalar = all(isinstance(each, kinds) for each in union_members(element))
+    return is_scalar and cardinality(element) <= _MAX_POWERSET_BASE
 
 
 def _domains_from_guards(
     method: Method, parameters: dict[str, Type], scope: Scope
 ) -> dict[str, tuple[ast.expr, Expr]]:
-    """Give, for record parameters, the container that a leading `require(m in ...)` names."""
+    """Infer the domains of record parameters from leading `require(m in ...)` guards."""
     with scope.bound({}):
-        found: dict[str, tuple[ast.expr, Expr]] = {}
+        domains: dict[str, tuple[ast.expr, Expr]] = {}
         names = list(parameters)
         for member, container in _membership_guards(method.definition.body, scope):
             name = member.id
-            if name not in parameters or name in found:
+            if name not in parameters or name in domains:
                 continue
             if not any(
-                isinstance(option, RecordType) for option in union_members(parameters[name])
+                isinstance(member, RecordType) for member in union_members(parameters[name])
             ):
                 continue
             earlier = {each: parameters[each] for each in names[: names.index(name)]}
@@ -287,16 +282,16 @@ def _domains_from_guards(
             lowered = lower_iterable(container, scope)
             element = try_element_type(lowered.type) or NEVER
             if not set(union_members(parameters[name])) <= set(union_members(element)):
-                where = scope.span(member)
-                raise LoweringError(mismatch(element, parameters[name], where))
-            # What is chosen inside of a step bounds nothing outside of it.
+                span = scope.span(member)
+                raise LoweringError(mismatch(element, parameters[name], span))
+            # A choice made during the step cannot bound a parameter of the step.
             if not is_nondeterministic(lowered):
-                found[name] = (container, lowered)
-        return found
+                domains[name] = (container, lowered)
+        return domains
 
 
 def _membership_guards(body: list[ast.stmt], scope: Scope) -> Iterator[tuple[ast.Name, ast.expr]]:
-    """Give the tests `name in container` that the guards at the start of a body begin with."""
+    """Yield the `name in container` conjuncts of a body's leading guards."""
     for statement in body:
         match statement:
             case ast.Expr(value=ast.Constant()):
@@ -320,11 +315,11 @@ def _membership_guards(body: list[ast.stmt], scope: Scope) -> Iterator[tuple[ast
 
 
 def _compiled(
-    method: Method, leading: dict[str, tuple[ast.expr, Expr]]
+    method: Method, guard_domains: dict[str, tuple[ast.expr, Expr]]
 ) -> dict[tuple[str, str], PyDomain]:
     names = [each.arg for each in method.definition.args.args]
     domains: dict[tuple[str, str], PyDomain] = {}
-    for name, (container, _) in leading.items():
+    for name, (container, _) in guard_domains.items():
         earlier = [ast.arg(each) for each in names[: names.index(name)]]
         arguments = ast.arguments([], earlier, None, [], [], None, [])
         function = canonicalise_iteration(
@@ -337,13 +332,13 @@ def _compiled(
 
 def _function(code: CodeType, method: Method) -> PyDomain:
     namespace = dict(method.unit.namespace)
-    function = cast("PyDomain", eval(code, namespace))  # noqa: S307  # the author's own expression
+    function = cast("PyDomain", eval(code, namespace))  # noqa: S307  # the user's own expression
     wiring = method.part.wiring
     return function if wiring is None else _of_component(wiring.path, function)
 
 
 def _of_component(path: str, function: PyDomain) -> PyDomain:
-    """Give the function of the spec's instance, for one of the component's."""
+    """Adapt a domain function that takes a component to take the spec instance."""
     component = attrgetter(path)
 
     @wraps(function)

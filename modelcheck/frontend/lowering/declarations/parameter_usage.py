@@ -22,11 +22,12 @@ ConstantValue: TypeAlias = int | bool | Enum | tuple[int, ...]
 
 @dataclass(frozen=True)
 class ParameterUsage:
-    """What a spec depends on besides the parameters of its file, of which those `idle` do nothing.
+    """What a spec depends on besides the parameters of its own file.
 
-    `imported` has parameters of other modules, under qualified names.  `fixed` has what cannot be
-    set and is not known from the parameters: constants that are read from a file or a variable, or
-    that are not `Final`, and the sizes of sorts that other modules compute.
+    `unused` lists the file's parameters that have no effect. `imported` has parameters of other
+    modules, under qualified names. `fixed` has values that can neither be set nor derived from the
+    parameters: constants read from a file or a variable or not declared `Final`, and sort sizes
+    that other modules compute.
     """
 
     idle: tuple[str, ...]
@@ -35,62 +36,62 @@ class ParameterUsage:
 
 
 def parameter_usage(loaded: LoadedFile, cls: type[Spec]) -> ParameterUsage:
-    """Find on what the spec `cls` of an executed file depends."""
-    authored = cache(loaded.authored)
-    walk = DefinitionGraph(authored, overridden(cls))
-    found = walk.reachable([(cls.__module__, cls.__name__)])
-    own = {each.name for each in loaded.parameters}
-    settable = {(loaded.name, name) for name in own}
+    """Compute which parameters and constants the spec `cls` depends on."""
+    user_module = cache(loaded.authored)
+    graph = DefinitionGraph(user_module, overridden(cls))
+    reachable = graph.reachable([(cls.__module__, cls.__name__)])
+    own_names = {parameter.name for parameter in loaded.parameters}
+    settable = {(loaded.name, name) for name in own_names}
     imported: list[ParameterValue] = []
-    for module in _with_values(found - settable, loaded.name, authored):
-        for each in parameters_of(module):
-            settable.add((module.name, each.name))
-            follows = module.name in loaded.shared and each.name in own
-            if (module.name, each.name) in found and not follows:
-                imported.append(replace(each, name=f"{module.name}.{each.name}"))
+    for module in _with_values(reachable - settable, loaded.name, user_module):
+        for parameter in parameters_of(module):
+            settable.add((module.name, parameter.name))
+            is_shared = module.name in loaded.shared and parameter.name in own_names
+            if (module.name, parameter.name) in reachable and not is_shared:
+                imported.append(replace(parameter, name=f"{module.name}.{parameter.name}"))
     fixed: list[tuple[str, ConstantValue]] = []
-    for name in sorted(found - settable):
-        value = _constant_value(name, authored) if walk.defines(name) else None
+    for name in sorted(reachable - settable):
+        value = _constant_value(name, user_module) if graph.defines(name) else None
         is_elsewhere = name[0] not in {loaded.name, *loaded.shared}
-        is_size = isinstance(_lookup_global(name, authored), type)
+        is_size = isinstance(_lookup_global(name, user_module), type)
         if value is not None and (
-            (is_size and is_elsewhere) or settable.isdisjoint(walk.reachable([name]))
+            (is_size and is_elsewhere) or settable.isdisjoint(graph.reachable([name]))
         ):
-            fixed.append((_display_name(name, loaded, authored), value))
-    used = {name for module, name in found if module in {loaded.name, *loaded.shared}}
-    idle = [each.name for each in loaded.parameters if each.name not in used]
-    known = {*used, *(each.name for each in imported)}
-    idle += [name for name, meant in loaded.given.items() if meant not in known]
-    return ParameterUsage(tuple(dict.fromkeys(idle)), tuple(imported), tuple(fixed))
+            fixed.append((_display_name(name, loaded, user_module), value))
+    used = {name for module, name in reachable if module in {loaded.name, *loaded.shared}}
+    unused = [parameter.name for parameter in loaded.parameters if parameter.name not in used]
+    effective = {*used, *(parameter.name for parameter in imported)}
+    unused += [name for name, target in loaded.given.items() if target not in effective]
+    return ParameterUsage(tuple(dict.fromkeys(unused)), tuple(imported), tuple(fixed))
 
 
 def _with_values(
-    found: set[Name], own: str, authored: Callable[[str], UserModule | None]
+    reachable: set[Name], own_module: str, user_module: Callable[[str], UserModule | None]
 ) -> Iterator[UserModule]:
-    """Give the other modules of which more is reached than functions."""
-    for name in sorted({module for module, _ in found} - {own}):
-        module = authored(name)
-        things = (_lookup_global(each, authored) for each in found if each[0] == name)
-        if module is not None and not all(isinstance(each, FunctionType) for each in things):
+    """Yield the other modules that contribute a reachable definition other than a function."""
+    for name in sorted({module for module, _ in reachable} - {own_module}):
+        module = user_module(name)
+        values = (_lookup_global(each, user_module) for each in reachable if each[0] == name)
+        if module is not None and not all(isinstance(each, FunctionType) for each in values):
             yield module
 
 
-def _lookup_global(name: Name, authored: Callable[[str], UserModule | None]) -> object:
-    module = authored(name[0])
+def _lookup_global(name: Name, user_module: Callable[[str], UserModule | None]) -> object:
+    module = user_module(name[0])
     return None if module is None else module.namespace.get(name[1])
 
 
 def _constant_value(
-    name: Name, authored: Callable[[str], UserModule | None]
+    name: Name, user_module: Callable[[str], UserModule | None]
 ) -> ConstantValue | None:
-    """Give the value of a constant, or the size of a sort."""
-    thing = _lookup_global(name, authored)
-    if isinstance(thing, type):
-        return len(thing) if issubclass(thing, Sort) else None
-    if isinstance(thing, int | Enum):
-        return thing
-    if type(thing) is tuple and thing:
-        items = cast("tuple[object, ...]", thing)
+    """Return the value of a constant, or the size of a sort."""
+    value = _lookup_global(name, user_module)
+    if isinstance(value, type):
+        return len(value) if issubclass(value, Sort) else None
+    if isinstance(value, int | Enum):
+        return value
+    if type(value) is tuple and value:
+        items = cast("tuple[object, ...]", value)
         return tuple(each for each in items if type(each) is int) if _are_numbers(items) else None
     return None
 
@@ -100,11 +101,11 @@ def _are_numbers(items: tuple[object, ...]) -> bool:
 
 
 def _display_name(
-    name: Name, loaded: LoadedFile, authored: Callable[[str], UserModule | None]
+    name: Name, loaded: LoadedFile, user_module: Callable[[str], UserModule | None]
 ) -> str:
-    """Give the name of a thing in the spec's file, or else with that of its module."""
-    module, there = name
-    thing = _lookup_global(name, authored)
-    if isinstance(thing, type) and loaded.namespace.get(there) is thing:
-        return there
-    return there if module == loaded.name else f"{module}.{there}"
+    """Return the name as the spec's file knows it, or else qualified by its module."""
+    module, global_name = name
+    value = _lookup_global(name, user_module)
+    if isinstance(value, type) and loaded.namespace.get(global_name) is value:
+        return global_name
+    return global_name if module == loaded.name else f"{module}.{global_name}"

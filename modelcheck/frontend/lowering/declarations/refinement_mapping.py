@@ -24,10 +24,10 @@ from modelcheck.source.span import Span
 
 
 def decorator_span(method: Method) -> Span:
-    """Give the span of what `@refines` is given."""
+    """Return the span of the argument of `@refines`."""
     match method.definition.decorator_list:
-        case [ast.Call(args=[named])]:
-            return method.unit.span(named)
+        case [ast.Call(args=[argument])]:
+            return method.unit.span(argument)
         case _:
             return method.span
 
@@ -35,66 +35,78 @@ def decorator_span(method: Method) -> Span:
 def resolve_abstract_spec(
     method: Method, mark: Mark, context: LoweringContext
 ) -> tuple[type[Spec], UserModule]:
-    """Give the spec that `@refines` names, and the module that defines it.
+    """Return the spec that `@refines` names, and its defining module.
 
-    Raises: `LoweringError` with MC270 when it is none, or cannot be refined by the spec at hand.
+    Raises: `LoweringError` (MC270) if it is not a spec that this one can refine.
     """
-    named, span = mark.abstract, decorator_span(method)
-    if not isinstance(named, type) or not issubclass(named, Spec) or named is Spec:
+    abstract_class, span = mark.abstract, decorator_span(method)
+    if (
+        not isinstance(abstract_class, type)
+        or not issubclass(abstract_class, Spec)
+        or abstract_class is Spec
+    ):
         line = method.unit.source.line(span.line)
         name = line[span.column - 1 : span.end_column - 1]
         raise LoweringError(
             InvalidRefinementTarget(name, "not a class that derives from `Spec`", span=span)
         )
-    module = context.loaded.source_of(named.__module__)
+    module = context.loaded.source_of(abstract_class.__module__)
     if module is None:
-        what, instead = "defined outside of the spec's folder", "put its file beside this one"
-        raise LoweringError(InvalidRefinementTarget(named.__name__, what, instead, span=span))
-    return named, module
+        problem, hint = "defined outside of the spec's folder", "put its file beside this one"
+        raise LoweringError(
+            InvalidRefinementTarget(abstract_class.__name__, problem, hint, span=span)
+        )
+    return abstract_class, module
 
 
 def lower_refinement_mapping(
-    method: Method, mark: Mark, named: type[Spec], abstract: Typed, context: LoweringContext
+    method: Method,
+    mark: Mark,
+    abstract_class: type[Spec],
+    abstract: Typed,
+    context: LoweringContext,
 ) -> Refinement:
-    """Give the mapping to the states of `abstract`, the typed spec `named`.
+    """Lower the mapping to `abstract`, the typed form of `abstract_class`.
 
-    Raises: `LoweringError` when the method does not take `self` and such a state, or gives
-    something.
+    Raises: `LoweringError` unless the method takes `self` and an abstract state, and returns
+    `None`.
     """
     if any("." in each.name for each in abstract.fields):
-        instead = "refine a spec whose fields are all its own"
+        hint = "refine a spec whose fields are all its own"
         span = decorator_span(method)
         raise LoweringError(
-            InvalidRefinementTarget(named.__name__, "made of components", instead, span=span)
+            InvalidRefinementTarget(abstract_class.__name__, "made of components", hint, span=span)
         )
     scope = scope_of(method, context, FunctionKind.CLAIM)
     fields = {each.name: each.type for each in abstract.fields}
-    scope.mapped = RefinementTarget(_parameter(method, named, context), named.__name__, fields)
+    scope.mapped = RefinementTarget(
+        _parameter(method, abstract_class, context), abstract_class.__name__, fields
+    )
     function = functions.lower_function(method.definition, (), None, scope)
     _check_all_set(method, scope.mapped, scope)
     return Refinement(function, abstract, scope.mapped.name, mark.compares_fairness)
 
 
-def _parameter(method: Method, named: type[Spec], context: LoweringContext) -> str:
+def _parameter(method: Method, abstract_class: type[Spec], context: LoweringContext) -> str:
     annotations = annotations_of(method.function, context)
     parameters = method.definition.args.args[1:]
-    fits = len(parameters) == 1 and annotations.get(parameters[0].arg) is named
-    if not fits or annotations.get("return", ...) is not None:
-        problem = f"`{method.name}` must take `self` and a state of `{named.__name__}`"
-        written = f"def {method.name}(self, abstract: {named.__name__}) -> None:"
-        raise LoweringError(WrongSignature(problem, f"write `{written}`", span=method.span))
+    is_valid = len(parameters) == 1 and annotations.get(parameters[0].arg) is abstract_class
+    if not is_valid or annotations.get("return", ...) is not None:
+        problem = f"`{method.name}` must take `self` and a state of `{abstract_class.__name__}`"
+        expected = f"def {method.name}(self, abstract: {abstract_class.__name__}) -> None:"
+        raise LoweringError(WrongSignature(problem, f"write `{expected}`", span=method.span))
     return parameters[0].arg
 
 
-def _check_all_set(method: Method, mapped: RefinementTarget, scope: Scope) -> None:
-    unset = [each for each in mapped.fields if mapped.local(each) not in scope.assigned]
+def _check_all_set(method: Method, target: RefinementTarget, scope: Scope) -> None:
+    unset = [each for each in target.fields if target.local(each) not in scope.assigned]
     if unset and not _has_diagnostic(method, scope.context):
-        names = ", ".join(f"`{mapped.local(each)}`" for each in unset)
-        scope.report(AbstractFieldsUnset(method.name, names, mapped.spec, span=method.span))
+        names = ", ".join(f"`{target.local(each)}`" for each in unset)
+        scope.report(AbstractFieldsUnset(method.name, names, target.spec, span=method.span))
 
 
 def _has_diagnostic(method: Method, context: LoweringContext) -> bool:
-    """Tell whether a statement of the mapping is wrong: it may be the one that sets a field."""
+    """Return whether the mapping has a diagnostic; that statement may have set the field."""
     first, last = method.definition.lineno, method.definition.end_lineno or 0
     path = method.span.path
     spans = [each.span for each in context.findings]
@@ -102,7 +114,10 @@ def _has_diagnostic(method: Method, context: LoweringContext) -> bool:
 
 
 def as_claim(refinement: Refinement) -> Claim:
-    """Give the mapping as the claim whose rules it keeps; at its end, what it has set is read."""
+    """Wrap the mapping as an invariant, so that the checks on claims apply to it.
+
+    The body ends by reading every abstract field.
+    """
     function = refinement.function
     reads: list[Stmt] = []
     for each in refinement.abstract.fields:

@@ -1,6 +1,6 @@
 """Lower each method of a spec class by its decorator, recovering from errors.
 
-What is wrong in one method is kept, and the next is read.
+An error in one method is recorded, and lowering continues with the next.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _KINDS: Final = {Role(each.value): each for each in ClaimKind if each.has_decora
 
 
 def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext) -> Function | None:
-    """Give what sets the fields of the spec; without it, or with several, there is a finding."""
+    """Lower the spec's `@init`, reporting a diagnostic unless there is exactly one."""
     inits = members.with_role(Role.INIT)
     if not inits:
         if not context.root.broken:
@@ -46,25 +46,25 @@ def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext)
         context.report(SeveralInits(spec.name, names, span=others[0][0].span))
     try:
         return lower_init(first, context)
-    except LoweringError as found:
-        context.keep(found)
+    except LoweringError as error:
+        context.keep(error)
         return None
 
 
 def lower_actions(
     members: Members, spec: SpecClass, context: LoweringContext
 ) -> tuple[tuple[Action, ...], dict[tuple[str, str], PyDomain]]:
-    """Give the actions of the spec, and the domains of their parameters, by both names."""
+    """Return the actions, and their parameter domains keyed by (action, parameter)."""
     actions: list[Action] = []
     domains: dict[tuple[str, str], PyDomain] = {}
-    marked = members.with_role(Role.ACTION)
-    if not marked and not context.root.broken:
+    methods = members.with_role(Role.ACTION)
+    if not methods and not context.root.broken:
         context.report(NoActions(spec.name, span=spec.span))
-    for method, mark in marked:
+    for method, mark in methods:
         try:
             lowered = lower_action(method, mark, context)
-        except LoweringError as found:
-            context.keep(found)
+        except LoweringError as error:
+            context.keep(error)
             continue
         actions.append(lowered.action)
         domains |= lowered.domains
@@ -72,7 +72,7 @@ def lower_actions(
 
 
 def lower_claims(members: Members, context: LoweringContext) -> tuple[Claim, ...]:
-    """Give the claims of the spec, in the order of the source."""
+    """Lower the non-temporal claims, in source order."""
     claims: list[Claim] = []
     for method in members.methods:
         kind = _KINDS.get(method.mark.role) if method.mark else None
@@ -80,33 +80,33 @@ def lower_claims(members: Members, context: LoweringContext) -> tuple[Claim, ...
             continue
         try:
             claims.append(lower_claim(method, kind, context))
-        except LoweringError as found:
-            context.keep(found)
+        except LoweringError as error:
+            context.keep(error)
     return tuple(claims)
 
 
 def lower_temporal_claims(
     members: Members, context: LoweringContext
 ) -> tuple[tuple[Temporal, ...], tuple[FairnessConstraint, ...]]:
-    """Give the claims about whole runs, and the sets of steps that runs are fair to."""
+    """Lower the temporal claims and the fairness constraints."""
     claims: list[Temporal] = []
-    sets: list[FairnessConstraint] = []
+    constraints: list[FairnessConstraint] = []
     for method in members.methods:
         try:
             match method.mark:
                 case Mark(role=Role.TEMPORAL):
                     claims.append(lower_temporal(method, context))
                 case Mark(role=Role.FAIR) as mark:
-                    sets.append(lower_fairness(method, mark, context))
+                    constraints.append(lower_fairness(method, mark, context))
                 case _:
                     pass
-        except LoweringError as found:
-            context.keep(found)
-    return tuple(claims), tuple(sets)
+        except LoweringError as error:
+            context.keep(error)
+    return tuple(claims), tuple(constraints)
 
 
 def check_unused_helpers(members: Members, context: LoweringContext) -> None:
-    """Read helpers that nothing calls as well: what is wrong in them is wrong."""
+    """Lower uncalled helpers too, so that their errors are reported."""
     called = {key[0] for key in context.functions}
     for method in members.methods:
         if method.mark is None and method.function not in called:
@@ -115,5 +115,5 @@ def check_unused_helpers(members: Members, context: LoweringContext) -> None:
                     check_formula_helper(method, context)
                 else:
                     helper_calls.lower_uncalled(method, context)
-            except LoweringError as found:
-                context.keep(found)
+            except LoweringError as error:
+                context.keep(error)

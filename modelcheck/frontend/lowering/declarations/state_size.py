@@ -12,17 +12,17 @@ from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width
 from modelcheck.ir.module import Field
 
 STATE_LIMIT_BITS: Final = 8 << 20
-"""A state of 1 MiB would fill any memory after some thousands."""
+"""With 1 MiB per state, a few thousand states exhaust memory."""
 
 
 def check_state_size(fields: Sequence[Field], spec: SpecClass, context: LoweringContext) -> None:
-    """Report a state that is larger than the limit, at its largest field."""
+    """Report a state that exceeds the limit, pointing at its largest field."""
     sizes = [(bit_width(each.type), each) for each in fields]
     total = min(sum(size for size, _ in sizes), SATURATION_LIMIT)
     if total > STATE_LIMIT_BITS:
-        share, largest = max(sizes, key=lambda pair: pair[0])
-        words = (_size(total), largest.name, _size(share), _size(STATE_LIMIT_BITS))
-        context.report(StateTooLarge(spec.name, *words, span=largest.span))
+        largest_bits, largest = max(sizes, key=lambda pair: pair[0])
+        details = (_size(total), largest.name, _size(largest_bits), _size(STATE_LIMIT_BITS))
+        context.report(StateTooLarge(spec.name, *details, span=largest.span))
 
 
 def _size(count: int) -> str:

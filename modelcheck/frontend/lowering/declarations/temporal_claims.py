@@ -34,15 +34,14 @@ _KINDS: Final = ("weak", "strong")
 
 
 def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
-    """Give a claim about whole runs.
+    """Lower a `@temporal` claim.
 
-    Raises: `LoweringError` when its parameters cannot be enumerated, or it does not return a
-    formula.
+    Raises: `LoweringError` if a parameter is not enumerable or it does not return a formula.
     """
     if method.path in IMPLICIT_CLAIMS:
         problem = "what results call something that every spec is asked"
-        instead = "give the claim another name: `mc` tells claims by theirs"
-        raise LoweringError(ReservedMethod(method.name, problem, instead, span=method.span))
+        hint = "give the claim another name: `mc` tells claims by theirs"
+        raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
     scope = scope_of(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
     parameters = parameters_of(method, context, Formula)
     for name, type_ in parameters:
@@ -61,22 +60,22 @@ def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
 
 
 def check_formula_helper(method: Method, context: LoweringContext) -> None:
-    """Read a method that returns a formula and is not a claim, for its findings.
+    """Lower an undecorated method that returns a formula, for its diagnostics only.
 
-    Raises: `LoweringError` when there is one.
+    Raises: `LoweringError` at the first error.
     """
-    read = standalone_signature(method, context)
-    if read is not None:
-        parameters, _, scope = read
+    analysed = standalone_signature(method, context)
+    if analysed is not None:
+        parameters, _, scope = analysed
         for name, type_ in parameters:
             scope.declare(name, type_)
         lower_formula(method.definition, scope, lambda _: None)
 
 
 def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> FairnessConstraint:
-    """Give the sets of steps that a method tells, one for each value of its parameters.
+    """Lower a `@fair` method, which defines one set of steps per tuple of arguments.
 
-    Raises: `LoweringError` when these cannot be enumerated, or there is no fairness of its kind.
+    Raises: `LoweringError` if a parameter is not enumerable or the fairness kind is unknown.
     """
     kind = mark.fair
     if kind is None or kind not in _KINDS:
@@ -84,8 +83,8 @@ def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> Fair
             method.definition.decorator_list, str(kind), method.unit.source
         )
         problem = f"`@fair` takes `{kind}`, and a run is fair to nothing in such a way"
-        instead = 'write `@fair("weak")` or `@fair("strong")`'
-        raise LoweringError(InvalidDecoratorArguments(problem, instead, span=span or method.span))
+        hint = 'write `@fair("weak")` or `@fair("strong")`'
+        raise LoweringError(InvalidDecoratorArguments(problem, hint, span=span or method.span))
     scope = scope_of(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
     parameters = parameters_of(method, context, bool)
     for name, type_ in parameters:
@@ -95,13 +94,13 @@ def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> Fair
 
 
 def _check_enumerable(name: str, type_: Type, method: Method) -> None:
-    """Make sure that a parameter has values to try, a record one for each of its parts' values.
+    """Check that a parameter is enumerable; a record is if all its fields are.
 
-    Raises: `LoweringError` when it has not.
+    Raises: `LoweringError` otherwise.
     """
-    for option in union_members(type_):
-        if isinstance(option, RecordType):
-            for _, part in option.fields:
-                _check_enumerable(name, part, method)
+    for member in union_members(type_):
+        if isinstance(member, RecordType):
+            for _, field_type in member.fields:
+                _check_enumerable(name, field_type, method)
         else:
-            check_enumerable(name, option, method, records=False)
+            check_enumerable(name, member, method, records=False)

@@ -21,7 +21,7 @@ _JOINED: Final = ((all, "all_of"), (any, "any_of"))
 
 
 def is_formula(node: ast.expr, scope: Scope) -> bool:
-    """Tell whether an expression calls a word, or a helper, that gives a formula."""
+    """Return whether `node` calls a temporal intrinsic or a helper that returns a formula."""
     if not isinstance(node, ast.Call):
         return False
     if any(lookup_qualified(node.func, scope) is each for each in _WORDS):
@@ -31,37 +31,37 @@ def is_formula(node: ast.expr, scope: Scope) -> bool:
 
 
 def is_predicate(node: ast.expr, scope: Scope) -> bool:
-    """Tell whether an expression is a lambda, or a method that is not called."""
+    """Return whether `node` is a lambda or an uncalled method."""
     return isinstance(node, ast.Lambda) or method_of(node, scope) is not None
 
 
 def method_of(node: ast.expr, scope: Scope) -> Callable[..., object] | None:
-    """Give the method that an expression as `self.name` names."""
+    """Return the method that an expression like `self.name` refers to, or `None`."""
     if not isinstance(node, ast.Attribute):
         return None
-    part = scope.instance_of(node.value)
-    method: object = None if part is None else getattr(part.cls, node.attr, None)
+    instance = scope.instance_of(node.value)
+    method: object = None if instance is None else getattr(instance.cls, node.attr, None)
     return method if callable(method) else None
 
 
 def boolean_operator_error(
     node: ast.BoolOp | ast.UnaryOp, scope: Scope
 ) -> BooleanOperatorOnFormula:
-    """Say what to write for `and`, `or` or `not` of formulas, or of conditions."""
+    """Build the diagnostic for `and`, `or` or `not` applied to formulas or predicates."""
     span = scope.span(node)
     if isinstance(node, ast.UnaryOp):
         if is_formula(node.operand, scope):
-            instead = f"implies({ast.unparse(node.operand)}, lambda: False)"
+            hint = f"implies({ast.unparse(node.operand)}, lambda: False)"
         else:
-            instead = f"lambda: not {_predicate_call_text(node.operand, scope)}"
-        return BooleanOperatorOnFormula("not", instead, span=span)
-    operator, word = ("and", "all_of") if isinstance(node.op, ast.And) else ("or", "any_of")
-    parts = ", ".join(_as_claim(each, scope) for each in node.values)
-    return BooleanOperatorOnFormula(operator, f"{word}({parts})", span=span)
+            hint = f"lambda: not {_predicate_call_text(node.operand, scope)}"
+        return BooleanOperatorOnFormula("not", hint, span=span)
+    operator, connective = ("and", "all_of") if isinstance(node.op, ast.And) else ("or", "any_of")
+    operands = ", ".join(_as_claim(each, scope) for each in node.values)
+    return BooleanOperatorOnFormula(operator, f"{connective}({operands})", span=span)
 
 
 def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula | None:
-    """Say why a method that is not called cannot be a condition, if it cannot."""
+    """Return why an uncalled method cannot be a state predicate, or `None` if it can."""
     method = method_of(node, scope)
     if method is None:
         return None
@@ -69,50 +69,52 @@ def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula |
     mark = getattr(method, MARK, None)
     names = ", ".join([*signature(method).parameters][1:])
     if isinstance(mark, Mark) and mark.role is Role.ACTION:
-        problem, instead = "is an action, not a condition", f"lambda: happened({text})"
+        problem, hint = "is an action, not a condition", f"lambda: happened({text})"
     elif returns_formula(method, scope.context):
-        problem, instead = "returns a formula only if it is called", f"{text}({names})"
+        problem, hint = "returns a formula only if it is called", f"{text}({names})"
     elif names:
-        problem, instead = "has parameters, and is given none", f"lambda: {text}({names})"
+        problem, hint = "has parameters, and is given none", f"lambda: {text}({names})"
     else:
         return None
-    return NotAFormula(text, problem, f"write `{instead}`", span=scope.span(node))
+    return NotAFormula(text, problem, f"write `{hint}`", span=scope.span(node))
 
 
 def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
-    """Say why an expression is neither a formula nor a condition.
+    """Build the diagnostic for an expression that is neither a formula nor a predicate.
 
-    Raises: `Found` when something in it is wrong by itself.
+    Raises: `LoweringError` if the expression has an error of its own.
     """
     text, span = ast.unparse(node), scope.span(node)
     match node:
         case ast.GeneratorExp() | ast.ListComp() | ast.List() | ast.Tuple():
             problem = "is a collection, not a formula"
             return NotAFormula(text, problem, f"write `all_of(*{text})`", span=span)
-        case ast.Call(func=function, args=[ast.GeneratorExp(elt=each) | ast.ListComp(elt=each)]):
-            for builtin, word in _JOINED:
-                if lookup_qualified(function, scope) is builtin and is_formula(each, scope):
+        case ast.Call(
+            func=function, args=[ast.GeneratorExp(elt=element) | ast.ListComp(elt=element)]
+        ):
+            for builtin, connective in _JOINED:
+                if lookup_qualified(function, scope) is builtin and is_formula(element, scope):
                     problem = "joins conditions, and these are formulas"
-                    instead = f"write `{word}(*{ast.unparse(node.args[0])})`"
-                    return NotAFormula(text, problem, instead, span=span)
+                    hint = f"write `{connective}(*{ast.unparse(node.args[0])})`"
+                    return NotAFormula(text, problem, hint, span=span)
         case _:
             pass
     dispatch.lower_expr(node, scope)
-    instead = f"write `lambda: {text}`"
+    hint = f"write `lambda: {text}`"
     if isinstance(node, ast.Call) and not node.args and method_of(node.func, scope):
-        instead = f"leave out the call, as `{ast.unparse(node.func)}`, or write `lambda: {text}`"
+        hint = f"leave out the call, as `{ast.unparse(node.func)}`, or write `lambda: {text}`"
     problem = "is evaluated at once, before there is a moment"
-    return NotAFormula(text, problem, instead, span=span)
+    return NotAFormula(text, problem, hint, span=span)
 
 
 def _as_claim(node: ast.expr, scope: Scope) -> str:
     text = ast.unparse(node)
-    claims = is_formula(node, scope) or is_predicate(node, scope)
-    return text if claims else f"lambda: {text}"
+    is_valid_operand = is_formula(node, scope) or is_predicate(node, scope)
+    return text if is_valid_operand else f"lambda: {text}"
 
 
 def _predicate_call_text(node: ast.expr, scope: Scope) -> str:
-    """Give the text of a condition where it is asked."""
+    """Return source text that evaluates the predicate `node`."""
     if isinstance(node, ast.Lambda):
         return f"({ast.unparse(node.body)})"
     return f"{ast.unparse(node)}()" if method_of(node, scope) else ast.unparse(node)

@@ -1,7 +1,7 @@
 """Lower the bodies of `@temporal` claims and their helpers to LTL formulas.
 
-Python runs such a body once, before any moment is looked at.  So it reads the state in
-conditions alone, and these read no variable that changes after they are made.
+Python runs such a body once, before any state exists. So only state predicates may read the state,
+and they must not capture a variable that is rebound after they are created.
 """
 
 from __future__ import annotations
@@ -61,9 +61,9 @@ _CONNECTIVES: Final = ((all_of, Quantifier.ALL), (any_of, Quantifier.ANY))
 
 @dataclass(frozen=True)
 class _Body:
-    """Where a formula is written: its scope, the variables of comprehensions around it.
+    """The scope of a formula and the variables of the enclosing comprehensions.
 
-    `keep` takes each expression as a body of its own.
+    `on_function` receives each embedded expression, wrapped as a function.
     """
 
     scope: Scope
@@ -72,19 +72,19 @@ class _Body:
 
 
 def lower_formula(
-    definition: ast.FunctionDef, scope: Scope, keep: Callable[[Function], None]
+    definition: ast.FunctionDef, scope: Scope, on_function: Callable[[Function], None]
 ) -> Formula:
-    """Give what a body returns, whose parameters the scope has; `keep` is given its expressions.
+    """Lower a function that returns a formula; `scope` already declares its parameters.
 
-    Raises: `LoweringError` at the first thing in it that has no meaning in a formula.
+    `on_function` receives each embedded expression, wrapped as a function.
+    Raises: `LoweringError` at the first construct that is not allowed in a formula.
     """
-    return _returned(definition.body, _Body(scope, keep), definition)
+    return _returned(definition.body, _Body(scope, on_function), definition)
 
 
 def _returned(statements: list[ast.stmt], body: _Body, definition: ast.FunctionDef) -> Formula:
-    """Give what the statements return."""
     scope = body.scope
-    for at, statement in enumerate(statements):
+    for index, statement in enumerate(statements):
         match statement:
             case ast.Expr(value=ast.Constant()) | ast.Pass():
                 continue
@@ -93,7 +93,7 @@ def _returned(statements: list[ast.stmt], body: _Body, definition: ast.FunctionD
                 return _formula(value, body)
             case ast.If(test=test, body=then, orelse=otherwise):
                 condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
-                rest = statements[at + 1 :]
+                rest = statements[index + 1 :]
                 return _either(
                     condition,
                     _returned([*then, *rest], body, definition),
@@ -101,44 +101,47 @@ def _returned(statements: list[ast.stmt], body: _Body, definition: ast.FunctionD
                 )
             case _:
                 raise _beside_formula(statement, scope)
-    problem, instead = "returns no formula on some way", "end every way with `return`"
+    problem, hint = "returns no formula on some way", "end every way with `return`"
     span = scope.unit.source.name_span(definition)
-    raise LoweringError(NotAFormula(definition.name, problem, instead, span=span))
+    raise LoweringError(NotAFormula(definition.name, problem, hint, span=span))
 
 
 def _check_returned(node: ast.expr, scope: Scope) -> None:
-    """Refuse a condition where a formula is returned: nothing says at which moment it is true."""
+    """Reject a bare predicate as the result: no operator says when it must hold."""
     if isinstance(node, ast.IfExp):
         _check_returned(node.body, scope)
         _check_returned(node.orelse, scope)
     elif is_predicate(node, scope):
         problem = "is a condition, and nothing says at which moments it is true"
         text = ast.unparse(node)
-        instead = f"write `always({text})`, or `all_of({text})` for the first moment alone"
-        raise LoweringError(NotAFormula(text, problem, instead, span=scope.span(node)))
+        hint = f"write `always({text})`, or `all_of({text})` for the first moment alone"
+        raise LoweringError(NotAFormula(text, problem, hint, span=scope.span(node)))
 
 
 def _beside_formula(statement: ast.stmt, scope: Scope) -> LoweringError:
-    """Give the finding that a statement has no place in a body that returns a formula."""
+    """Build the error for a statement that is not allowed in a formula's body."""
     text = ast.unparse(statement).split("\n")[0]
     match statement:
         case ast.Expr(value=value) if is_formula(value, scope):
-            problem, instead = "is a formula, and is not returned", f"write `return {text}`"
-            return LoweringError(NotAFormula(text, problem, instead, span=scope.span(statement)))
+            problem, hint = "is a formula, and is not returned", f"write `return {text}`"
+            return LoweringError(NotAFormula(text, problem, hint, span=scope.span(statement)))
         case ast.Assign(value=value) | ast.AnnAssign(value=value) if value is not None:
             if not is_formula(value, scope) and not is_predicate(value, scope):
                 _check_rigid(dispatch.lower_expr(value, scope), value, scope)
         case _:
             pass
     problem = "has no place beside a formula"
-    instead = "a formula is returned at once: write the rest in a condition or a helper"
-    return LoweringError(NotAFormula(text, problem, instead, span=scope.span(statement)))
+    hint = "a formula is returned at once: write the rest in a condition or a helper"
+    return LoweringError(NotAFormula(text, problem, hint, span=scope.span(statement)))
 
 
 def _either(condition: Expr, then: Formula, otherwise: Formula) -> Formula:
     negated = Not(condition, span=condition.span)
-    parts = (Implies(StatePredicate(condition), then), Implies(StatePredicate(negated), otherwise))
-    return Junction(Quantifier.ALL, parts)
+    implications = (
+        Implies(StatePredicate(condition), then),
+        Implies(StatePredicate(negated), otherwise),
+    )
+    return Junction(Quantifier.ALL, implications)
 
 
 def _formula(node: ast.expr, body: _Body) -> Formula:
@@ -147,10 +150,8 @@ def _formula(node: ast.expr, body: _Body) -> Formula:
         case ast.Lambda(args=arguments, body=condition):
             if ast.unparse(arguments):
                 text, problem = ast.unparse(node), "has parameters, and is given none"
-                instead = (
-                    "write `lambda: ...`; a formula with parameters is a method that returns it"
-                )
-                raise LoweringError(NotAFormula(text, problem, instead, span=scope.span(node)))
+                hint = "write `lambda: ...`; a formula with parameters is a method that returns it"
+                raise LoweringError(NotAFormula(text, problem, hint, span=scope.span(node)))
             return _atomic_proposition(dispatch.lower_condition(condition, scope), body)
         case ast.IfExp(test=test, body=then, orelse=otherwise):
             condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
@@ -171,20 +172,22 @@ def _formula(node: ast.expr, body: _Body) -> Formula:
 
 def _call(node: ast.Call, body: _Body) -> Formula:
     scope = body.scope
-    thing = lookup_qualified(node.func, scope)
-    for word, quantifier in _TEMPORAL_OPERATORS:
-        if thing is word:
-            (of,) = _claims(node, body, 1)
-            return TemporalOp(quantifier, of)
-    for word, quantifier in _CONNECTIVES:
-        if thing is word:
+    callee = lookup_qualified(node.func, scope)
+    for intrinsic, quantifier in _TEMPORAL_OPERATORS:
+        if callee is intrinsic:
+            (operand,) = _claims(node, body, 1)
+            return TemporalOp(quantifier, operand)
+    for intrinsic, quantifier in _CONNECTIVES:
+        if callee is intrinsic:
             return _joined(node, quantifier, body)
-    if thing is implies:
-        first, then = _claims(node, body, 2)
-        return Implies(first, then)
-    if thing is leads_to:
-        first, then = _claims(node, body, 2)
-        return TemporalOp(Quantifier.ALL, Implies(first, TemporalOp(Quantifier.ANY, then)))
+    if callee is implies:
+        antecedent, consequent = _claims(node, body, 2)
+        return Implies(antecedent, consequent)
+    if callee is leads_to:
+        antecedent, consequent = _claims(node, body, 2)
+        return TemporalOp(
+            Quantifier.ALL, Implies(antecedent, TemporalOp(Quantifier.ANY, consequent))
+        )
     helper = helper_calls.resolve_helper(node, scope)
     if helper is None or not returns_formula(helper.function, scope.context):
         raise LoweringError(formula_expected_error(node, scope))
@@ -192,60 +195,65 @@ def _call(node: ast.Call, body: _Body) -> Formula:
 
 
 def _claims(node: ast.Call, body: _Body, count: int) -> list[Formula]:
-    takes = f"{ast.unparse(node.func)}({', '.join(['claim', 'claim'][:count])})"
+    usage = f"{ast.unparse(node.func)}({', '.join(['claim', 'claim'][:count])})"
     if node.keywords or len(node.args) != count:
-        raise signature_error(node, body.scope, takes)
+        raise signature_error(node, body.scope, usage)
     return [_formula(each, body) for each in node.args]
 
 
 def _joined(node: ast.Call, quantifier: Quantifier, body: _Body) -> Formula:
-    """Give `all_of` or `any_of`, of claims or of what a comprehension gives."""
+    """Lower `all_of` or `any_of`, over formulas or a starred comprehension."""
     if node.keywords:
         raise signature_error(node, body.scope, f"{ast.unparse(node.func)}(claim, claim, ...)")
-    parts: list[Formula] = []
-    for each in node.args:
-        match each:
-            case ast.Starred(value=ast.GeneratorExp() | ast.ListComp() as spread):
-                parts.append(_each(spread, quantifier, body))
+    operands: list[Formula] = []
+    for argument in node.args:
+        match argument:
+            case ast.Starred(value=ast.GeneratorExp() | ast.ListComp() as comprehension):
+                operands.append(_each(comprehension, quantifier, body))
             case ast.Starred(value=ast.List(elts=items) | ast.Tuple(elts=items)):
-                parts += [_formula(item, body) for item in items]
+                operands += [_formula(item, body) for item in items]
             case ast.Starred():
-                raise LoweringError(StarredArgument(span=body.scope.span(each)))
+                raise LoweringError(StarredArgument(span=body.scope.span(argument)))
             case _:
-                parts.append(_formula(each, body))
-    return parts[0] if len(parts) == 1 else Junction(quantifier, tuple(parts))
+                operands.append(_formula(argument, body))
+    return operands[0] if len(operands) == 1 else Junction(quantifier, tuple(operands))
 
 
-def _each(spread: ast.GeneratorExp | ast.ListComp, quantifier: Quantifier, body: _Body) -> Formula:
+def _each(
+    comprehension: ast.GeneratorExp | ast.ListComp, quantifier: Quantifier, body: _Body
+) -> Formula:
     scope = body.scope
-    stored = (each for node in spread.generators for each in ast.walk(node.target))
+    stored = (each for node in comprehension.generators for each in ast.walk(node.target))
     names = {each.id for each in stored if isinstance(each, ast.Name)}
     inner = _Body(scope, body.keep, body.rounds | names)
-    generators, of = lower_generators(spread.generators, scope, lambda: _formula(spread.elt, inner))
-    for each, node in zip(generators, spread.generators, strict=True):
+    generators, operand = lower_generators(
+        comprehension.generators, scope, lambda: _formula(comprehension.elt, inner)
+    )
+    for each, node in zip(generators, comprehension.generators, strict=True):
         _check_rigid(each.iterable, node.iter, scope, f"{ast.unparse(node.target)} in {{}}")
         for condition, test in zip(each.conditions, node.ifs, strict=True):
             _check_rigid(condition, test, scope)
-    every = Literal(True, BOOL, span=scope.span(spread))  # a value
-    _record_function(Quantified(Quantifier.ALL, every, generators, span=every.span), body)
-    return QuantifiedFormula(quantifier, generators, of)
+    placeholder = Literal(True, BOOL, span=scope.span(comprehension))  # a value
+    _record_function(
+        Quantified(Quantifier.ALL, placeholder, generators, span=placeholder.span), body
+    )
+    return QuantifiedFormula(quantifier, generators, operand)
 
 
 def _applied(helper: helper_calls.Helper, node: ast.Call, body: _Body) -> Formula:
-    """Give what a helper returns, for these arguments."""
     scope = body.scope
-    entered = helper_calls.enter_call(helper, node, scope)
-    for argument, written in zip(entered.arguments, node.args, strict=False):
-        _rigid_expression(argument, written, body)
-    of = lower_formula(entered.definition, entered.scope, body.keep)
-    parameters = tuple(Parameter(name, type_) for name, type_ in entered.parameters)
-    return FormulaCall(entered.definition.name, parameters, entered.arguments, of)
+    frame = helper_calls.enter_call(helper, node, scope)
+    for argument, argument_node in zip(frame.arguments, node.args, strict=False):
+        _rigid_expression(argument, argument_node, body)
+    operand = lower_formula(frame.definition, frame.scope, body.keep)
+    parameters = tuple(Parameter(name, type_) for name, type_ in frame.parameters)
+    return FormulaCall(frame.definition.name, parameters, frame.arguments, operand)
 
 
 def _atomic_proposition(condition: Expr, body: _Body) -> StatePredicate:
-    """Give a condition, which is asked once all names have their last values.
+    """Wrap a condition as a state predicate.
 
-    Raises: `LoweringError` when it reads the variable of a comprehension.
+    Raises: `LoweringError` if it reads a comprehension variable, which Python binds late.
     """
     for each in free_variables(condition):
         if each.name in body.rounds:
@@ -255,7 +263,7 @@ def _atomic_proposition(condition: Expr, body: _Body) -> StatePredicate:
 
 
 def _record_function(expr: Expr, body: _Body) -> None:
-    """Keep an expression as a body whose parameters are the names around it."""
+    """Pass `expr` to `on_function`, as a function of the enclosing locals."""
     scope = body.scope
     parameters = tuple(Parameter(name, type_) for name, type_ in scope.locals.items())
     name = f"a part of {scope.calls[0].rpartition('.')[2]}"
@@ -264,9 +272,9 @@ def _record_function(expr: Expr, body: _Body) -> None:
 
 
 def _rigid_expression(expr: Expr, node: ast.expr, body: _Body) -> Expr:
-    """Give an expression that is evaluated before there is a moment.
+    """Record and return an expression that is evaluated once, without a state.
 
-    Raises: `LoweringError` when it reads the state.
+    Raises: `LoweringError` if it reads the state.
     """
     _check_rigid(expr, node, body.scope)
     _record_function(expr, body)
@@ -274,7 +282,7 @@ def _rigid_expression(expr: Expr, node: ast.expr, body: _Body) -> Expr:
 
 
 def _check_rigid(expr: Expr, node: ast.expr, scope: Scope, example: str = "{}") -> None:
-    """Make sure that an expression reads no state, which a condition as `example` may."""
+    """Check that `expr` does not read the state; `example` formats the suggested predicate."""
     if reads_state(expr):
         text = ast.unparse(node)
         raise LoweringError(

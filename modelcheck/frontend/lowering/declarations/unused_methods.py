@@ -15,30 +15,31 @@ from modelcheck.lang.marks import Role
 from modelcheck.source.span import SourceFile
 
 _CACHE_SIZE: Final = 512
-"""Of how many statements it is kept what they call: the specs of a file have them in common."""
+"""Number of statements whose calls are cached; the specs of a file share them."""
 _ACTION_INTRINSICS: Final = "`@action`"
 
 
 def find_unused_methods(members: Members, context: LoweringContext) -> list[UncalledMethod]:
-    """Find the plain methods of the spec class itself that no class calls (MC280).
+    """Find undecorated methods of the spec class itself that are never called (MC280).
 
-    A call anywhere in the file, or in the author's modules that it imports, will do: a helper
-    that only a variant, or only the spec of a variant, calls is called.
+    A call anywhere in the file or in the user modules that it imports counts, including one from a
+    variant.
     """
-    # Without @init or without @action, a finding says so: a method that should be it is not news.
-    is_whole = bool(members.with_role(Role.INIT) and members.with_role(Role.ACTION))
-    plain = [
+    # A missing @init or @action has its own diagnostic, so do not also report the method that
+    # probably lacks that decorator.
+    has_init_and_action = bool(members.with_role(Role.INIT) and members.with_role(Role.ACTION))
+    undecorated = [
         method
         for method in members.methods
         if method.owner is context.spec_class
         and method.mark is None
-        and (is_whole or _suggested_decorators(method) != _ACTION_INTRINSICS)
+        and (has_init_and_action or _suggested_decorators(method) != _ACTION_INTRINSICS)
         and not _has_finding(method, context)
     ]
-    if not plain:
+    if not undecorated:
         return []
     loaded = context.loaded
-    names = [method.name for method in plain]
+    names = [method.name for method in undecorated]
     files = [(loaded.source, loaded.tree)]
     files += [(each.source, each.tree) for each in loaded.imported.values()]
     called = {
@@ -48,7 +49,7 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
         if _mentions_any(statement, source, names)
         for name in _called(statement)
     }
-    return [_uncalled(method) for method in plain if method.name not in called]
+    return [_uncalled(method) for method in undecorated if method.name not in called]
 
 
 def _uncalled(method: Method) -> UncalledMethod:
@@ -56,7 +57,7 @@ def _uncalled(method: Method) -> UncalledMethod:
 
 
 def _suggested_decorators(method: Method) -> str:
-    """Give the marks that a method may lack, by what it returns."""
+    """Guess the missing decorator from the method's return annotation."""
     match method.definition.returns:
         case ast.Name(id="bool"):
             return "`@invariant`, `@cover`, `@final`, ..."
@@ -67,7 +68,7 @@ def _suggested_decorators(method: Method) -> str:
 
 
 def _has_finding(method: Method, context: LoweringContext) -> bool:
-    """Tell whether something in the method is wrong: that comes first."""
+    """Return whether the method already has a diagnostic, which takes priority."""
     first, last = method.definition.lineno, method.definition.end_lineno or 0
     path = method.span.path
     spans = [each.span for each in context.findings]
@@ -75,32 +76,32 @@ def _has_finding(method: Method, context: LoweringContext) -> bool:
 
 
 def _statements(tree: ast.Module) -> Iterator[ast.stmt]:
-    """Give the statements of a module, and those of its classes in their place."""
+    """Yield a module's statements, replacing each class by its body."""
     for node in tree.body:
         yield from node.body if isinstance(node, ast.ClassDef) else (node,)
 
 
 def _mentions_any(statement: ast.stmt, source: SourceFile, names: list[str]) -> bool:
-    """Tell whether one of the names stands in the text of a statement: most are soon ruled out."""
+    """Return whether any of `names` occurs in the statement's text (a cheap pre-filter)."""
     text = "\n".join(source.lines[statement.lineno - 1 : statement.end_lineno])
     return any(name in text for name in names)
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def _called(tree: ast.stmt) -> frozenset[str]:
-    """Give the names in `self.name`, whatever `self` is called, `super().name`, `old(...).name`."""
-    found: set[str] = set()
+    """Return the names in `self.name` (any first parameter), `super().name` and `old(...).name`."""
+    names: set[str] = set()
     nodes = walk(tree)
     for function in nodes:
         if not isinstance(function, ast.FunctionDef) or not function.args.args:
             continue
-        first = function.args.args[0].arg
+        self_name = function.args.args[0].arg
         for node in nodes if function is tree else walk(function):
             match node:
-                case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == first:
-                    found.add(attribute)
+                case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == self_name:
+                    names.add(attribute)
                 case ast.Attribute(value=ast.Call(), attr=attribute):
-                    found.add(attribute)
+                    names.add(attribute)
                 case _:
                     pass
-    return frozenset(found)
+    return frozenset(names)

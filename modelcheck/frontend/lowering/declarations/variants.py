@@ -13,21 +13,21 @@ from modelcheck.source.spelling import did_you_mean
 
 
 def check_variant(spec: SpecClass, members: Members, context: LoweringContext) -> None:
-    """Report each name in `breaks` that no claim of the variant has."""
+    """Report each name in `breaks` that is not a claim of the variant."""
     if spec.variant is None:
         return
-    known = [each.path for each, _ in members.with_role(Role.INVARIANT)]
-    known += [each.name for each, _ in members.with_role(Role.STEP_INVARIANT)]
-    known += [each.name for each, _ in members.with_role(Role.TEMPORAL)]
-    known += [each.name for each, _ in members.with_role(Role.REFINES)]
+    claim_names = [each.path for each, _ in members.with_role(Role.INVARIANT)]
+    claim_names += [each.name for each, _ in members.with_role(Role.STEP_INVARIANT)]
+    claim_names += [each.name for each, _ in members.with_role(Role.TEMPORAL)]
+    claim_names += [each.name for each, _ in members.with_role(Role.REFINES)]
     for name in spec.variant.breaks:
-        if name in known or name in IMPLICIT_CLAIMS:
+        if name in claim_names or name in IMPLICIT_CLAIMS:
             continue
-        listed = ", ".join(f"`{each}`" for each in [*known, *IMPLICIT_CLAIMS])
-        advice = (
-            did_you_mean(name, known, any_case=False)
+        listed = ", ".join(f"`{each}`" for each in [*claim_names, *IMPLICIT_CLAIMS])
+        hint = (
+            did_you_mean(name, claim_names, any_case=False)
             or f"`breaks` names claims that a run can break; there are {listed}"
         )
         decorators = spec.node.decorator_list
         span = decorator_argument_span(decorators, name, context.loaded.source) or spec.span
-        context.report(UnknownClaim(name, spec.name, advice, span=span))
+        context.report(UnknownClaim(name, spec.name, hint, span=span))

@@ -42,7 +42,7 @@ from modelcheck.source.span import Span
 def lower_collection_literal(
     node: ast.Set | ast.List | ast.Dict | ast.Tuple, scope: Scope, expected: Type | None
 ) -> Expr:
-    """Give a display; its element type is the expected one where the elements fit it."""
+    """Lower a collection literal, using the expected element type if the elements fit it."""
     span = scope.span(node)
     match node:
         case ast.Set(elts=elements):
@@ -52,11 +52,11 @@ def lower_collection_literal(
             check_hashable(type_.element, "a member of a set", items[0])
             return SetLiteral(items, type_, span=span)
         case ast.List(elts=elements):
-            wanted = expected_list(expected)
-            items = _elements(elements, scope, wanted.element if wanted else None)
+            list_hint = expected_list(expected)
+            items = _elements(elements, scope, list_hint.element if list_hint else None)
             return ListLiteral(
                 items,
-                ListType(infer_element_type(items, wanted.element if wanted else None)),
+                ListType(infer_element_type(items, list_hint.element if list_hint else None)),
                 span=span,
             )
         case ast.Dict(keys=keys, values=values):
@@ -66,7 +66,7 @@ def lower_collection_literal(
 
 
 def _tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Span) -> Expr:
-    """Give a tuple, which is a record without a name."""
+    """Lower a tuple literal to an anonymous record."""
     if not nodes:
         raise LoweringError(UnsupportedType("()", "write an empty list", span=span))
     hints: tuple[Type | None, ...] = next(
@@ -78,13 +78,13 @@ def _tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Spa
         (None,) * len(nodes),
     )
     pairs = zip(nodes, hints, strict=True)
-    parts = tuple(
+    items = tuple(
         reject_tuple_constant(dispatch.lower_expr(each, scope, hint)) for each, hint in pairs
     )
-    for part in parts:
-        check_hashable(part.type, "a part of a tuple", part)
-    types = (infer_element_type((part,), hint) for part, hint in zip(parts, hints, strict=True))
-    return MakeRecord(parts, tuple_type(tuple(types)), span=span)
+    for item in items:
+        check_hashable(item.type, "a part of a tuple", item)
+    types = (infer_element_type((item,), hint) for item, hint in zip(items, hints, strict=True))
+    return MakeRecord(items, tuple_type(tuple(types)), span=span)
 
 
 def _map(
@@ -120,22 +120,22 @@ def _elements(nodes: list[ast.expr], scope: Scope, hint: Type | None) -> tuple[E
 
 
 def infer_element_type(items: tuple[Expr, ...], hint: Type | None) -> Type:
-    """Give the type that all items have: the hint where they fit it, otherwise their join."""
-    found: Type = NEVER
+    """Return `hint` if all items are assignable to it, and otherwise the join of their types."""
+    joined: Type = NEVER
     for item in items:
-        found = assignable_join(found, item.type)
-    return hint if hint is not None and is_assignable(found, hint) else found
+        joined = assignable_join(joined, item.type)
+    return hint if hint is not None and is_assignable(joined, hint) else joined
 
 
-def check_hashable(type_: Type, where: str, expr: Expr) -> None:
-    """Check that values of `type_` may be members or keys.
+def check_hashable(type_: Type, role: str, expr: Expr) -> None:
+    """Check that values of `type_` can be set elements or dict keys.
 
-    Raises: `LoweringError` with MC204 when CPython could not hash them.
+    Raises: `LoweringError` (MC204) if they are unhashable in CPython.
     """
     mutable = next((each for each in union_members(type_) if is_mutable(each)), None)
     if mutable is not None:
-        instead = _FROZEN[collection_name(mutable)]
-        raise LoweringError(NestedMutableType(format_type(type_), where, instead, span=expr.span))
+        hint = _FROZEN[collection_name(mutable)]
+        raise LoweringError(NestedMutableType(format_type(type_), role, hint, span=expr.span))
 
 
 _FROZEN: Final = {
@@ -144,21 +144,18 @@ _FROZEN: Final = {
     "list": "a `NamedTuple` with a field per position",
     "Counter": "a `Map` from elements to counts",
 }
-"""What to write for a value that has no hash."""
+"""Hashable replacements for mutable collections."""
 
 
 def expected_set(expected: Type | None) -> SetType | None:
-    """Give the set type among what is expected, if there is one."""
     return next((each for each in _union_members(expected) if isinstance(each, SetType)), None)
 
 
 def expected_list(expected: Type | None) -> ListType | None:
-    """Give the list type among what is expected, if there is one."""
     return next((each for each in _union_members(expected) if isinstance(each, ListType)), None)
 
 
 def expected_map(expected: Type | None) -> MapType | None:
-    """Give the map type among what is expected, if there is one."""
     return next((each for each in _union_members(expected) if isinstance(each, MapType)), None)
 
 
@@ -167,12 +164,12 @@ def _union_members(expected: Type | None) -> tuple[Type, ...]:
 
 
 def desugar_star_unpacking(node: ast.Set | ast.List | ast.Dict) -> ast.expr | None:
-    """Give what joins the parts of a display, in their order; `None` where it spreads nothing."""
+    """Rewrite a literal with `*` or `**` to `+` or `|` of its segments, else return `None`."""
     match node:
         case ast.Dict(keys=keys) if None in keys:
-            parts = _dict_segments(node)
+            segments = _dict_segments(node)
         case ast.List(elts=elements) | ast.Set(elts=elements) if any(map(_is_starred, elements)):
-            parts = _sequence_segments(node)
+            segments = _sequence_segments(node)
         case _:
             return None
     op = ast.Add() if isinstance(node, ast.List) else ast.BitOr()
@@ -180,7 +177,7 @@ def desugar_star_unpacking(node: ast.Set | ast.List | ast.Dict) -> ast.expr | No
     def join(left: ast.expr, right: ast.expr) -> ast.expr:
         return ast.copy_location(ast.BinOp(left, op, right), node)
 
-    return reduce(join, parts)
+    return reduce(join, segments)
 
 
 def _is_starred(element: ast.expr) -> bool:
@@ -188,7 +185,7 @@ def _is_starred(element: ast.expr) -> bool:
 
 
 def _sequence_segments(node: ast.List | ast.Set) -> Iterator[ast.expr]:
-    """Give each collection that is spread, and a display for the elements between."""
+    """Yield a copy of each starred collection, and a literal for the elements in between."""
     for is_spread, group in groupby(node.elts, _is_starred):
         if is_spread:
             name = "list" if isinstance(node, ast.List) else "set"
@@ -197,23 +194,23 @@ def _sequence_segments(node: ast.List | ast.Set) -> Iterator[ast.expr]:
             )
         else:
             elements = [*group]
-            whole = ast.List(elements) if isinstance(node, ast.List) else ast.Set(elements)
-            yield ast.copy_location(whole, elements[0])
+            literal = ast.List(elements) if isinstance(node, ast.List) else ast.Set(elements)
+            yield ast.copy_location(literal, elements[0])
 
 
 def _dict_segments(node: ast.Dict) -> Iterator[ast.expr]:
-    """Give each dict that is spread, and a display for the pairs between."""
+    """Yield a copy of each `**` dict, and a literal for the pairs in between."""
     pairs = [(key is None, key, value) for key, value in zip(node.keys, node.values, strict=True)]
     for is_spread, group in groupby(pairs, itemgetter(0)):
         if is_spread:
             yield from (_copy_call("dict", value) for _, _, value in group)
         else:
-            some = [*group]
-            whole = ast.Dict([key for _, key, _ in some], [value for _, _, value in some])
-            yield ast.copy_location(whole, some[0][2])
+            entries = [*group]
+            literal = ast.Dict([key for _, key, _ in entries], [value for _, _, value in entries])
+            yield ast.copy_location(literal, entries[0][2])
 
 
 def _copy_call(name: str, collection: ast.expr) -> ast.expr:
-    """Give the call that makes a new collection of another one."""
+    """Build the call `name(collection)`."""
     function = ast.copy_location(ast.Name(name), collection)
     return ast.copy_location(ast.Call(function, [collection], []), collection)

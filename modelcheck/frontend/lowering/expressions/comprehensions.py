@@ -62,7 +62,7 @@ def lower_comprehension(
     scope: Scope,
     expected: Type | None,
 ) -> Expr:
-    """Give a comprehension; a generator gives a stream, for another expression to take in."""
+    """Lower a comprehension; a generator expression gets an `IterableType`."""
     span = scope.span(node)
     match node:
         case ast.SetComp(elt=element):
@@ -76,14 +76,16 @@ def lower_comprehension(
             check_hashable(type_.element, "a member of a set", lowered)
             return SetComprehension(lowered, generators, type_, span=span)
         case ast.ListComp(elt=element):
-            wanted = expected_list(expected)
+            list_hint = expected_list(expected)
             generators, lowered = lower_generators(
                 node.generators,
                 scope,
-                lambda: _item(element, scope, wanted.element if wanted else None),
+                lambda: _item(element, scope, list_hint.element if list_hint else None),
             )
-            items = ListType(infer_element_type((lowered,), wanted.element if wanted else None))
-            return ListComprehension(lowered, generators, items, span=span)
+            list_type = ListType(
+                infer_element_type((lowered,), list_hint.element if list_hint else None)
+            )
+            return ListComprehension(lowered, generators, list_type, span=span)
         case ast.GeneratorExp(elt=element):
             generators, lowered = lower_generators(
                 node.generators,
@@ -91,8 +93,8 @@ def lower_comprehension(
                 lambda: _item(element, scope, _inner(expected)),
             )
             in_order = all(has_iteration_order(each.iterable.type) for each in generators)
-            stream = IterableType(lowered.type, ordered=in_order)
-            return ListComprehension(lowered, generators, stream, span=span)
+            iterable_type = IterableType(lowered.type, ordered=in_order)
+            return ListComprehension(lowered, generators, iterable_type, span=span)
         case ast.DictComp():
             return _map(node, scope, expected_map(expected))
 
@@ -122,11 +124,11 @@ def _map(node: ast.DictComp, scope: Scope, hint: MapType | None) -> Expr:
 
 
 def lower_generators(
-    nodes: list[ast.comprehension], scope: Scope, inner: Callable[[], _T]
+    nodes: list[ast.comprehension], scope: Scope, lower_body: Callable[[], _T]
 ) -> tuple[tuple[Generator, ...], _T]:
-    """Give the generators, and what `inner` gives where their variables are bound.
+    """Lower the `for` and `if` clauses, and call `lower_body` with their variables in scope.
 
-    Raises: `LoweringError` when something is iterated that has no elements.
+    Raises: `LoweringError` if an iterable is not iterable.
     """
     with scope.bound({}):
         generators: list[Generator] = []
@@ -136,19 +138,19 @@ def lower_generators(
             iterable = lower_iterable(node.iter, scope)
             if index == 0:
                 _shadow_targets(nodes, scope)
-            names, inside = loop_targets(node.target, iterable, scope)
+            names, nested = loop_targets(node.target, iterable, scope)
             _bind(names, scope)
             generators.append(_generator(node.target, names, iterable, scope))
-            for part, name in inside:
-                one = Local(name, names[name], span=scope.span(part))
-                generators += _nested_target_bindings(part, one, scope)
+            for subtarget, name in nested:
+                value = Local(name, names[name], span=scope.span(subtarget))
+                generators += _nested_target_bindings(subtarget, value, scope)
             conditions: list[Expr] = []
             for test in node.ifs:
                 condition = dispatch.lower_condition(test, scope)
                 conditions.append(condition)
                 scope.facts = {**scope.facts, **narrowing_maps(condition)[0]}
             generators[-1] = replace(generators[-1], conditions=tuple(conditions))
-        return tuple(generators), inner()
+        return tuple(generators), lower_body()
 
 
 def _generator(target: ast.expr, names: dict[str, Type], iterable: Expr, scope: Scope) -> Generator:
@@ -156,20 +158,20 @@ def _generator(target: ast.expr, names: dict[str, Type], iterable: Expr, scope: 
     return Generator(tuple(names), unpack, iterable, (), span=scope.span(target))
 
 
-def _nested_target_bindings(target: ast.expr, one: Expr, scope: Scope) -> Iterator[Generator]:
-    """Yield what binds the names of a target inside of another, each a round over `one`."""
-    only = ListLiteral((one,), ListType(one.type), span=one.span)
-    names, inside = loop_targets(target, only, scope)
+def _nested_target_bindings(target: ast.expr, value: Expr, scope: Scope) -> Iterator[Generator]:
+    """Yield generators that unpack a nested target by iterating over `[value]`."""
+    singleton = ListLiteral((value,), ListType(value.type), span=value.span)
+    names, nested = loop_targets(target, singleton, scope)
     _bind(names, scope)
-    yield _generator(target, names, only, scope)
-    for part, name in inside:
+    yield _generator(target, names, singleton, scope)
+    for subtarget, name in nested:
         yield from _nested_target_bindings(
-            part, Local(name, names[name], span=scope.span(part)), scope
+            subtarget, Local(name, names[name], span=scope.span(subtarget)), scope
         )
 
 
 def _shadow_targets(nodes: list[ast.comprehension], scope: Scope) -> None:
-    """Hide what the variables' names mean outside: only the first iterable is evaluated there."""
+    """Hide outer variables named like the targets; only the first iterable can see them."""
     stored = (each for node in nodes for each in ast.walk(node.target))
     names = {each.id: NEVER for each in stored if isinstance(each, ast.Name)}
     scope.locals = {**scope.locals, **names}
@@ -177,7 +179,7 @@ def _shadow_targets(nodes: list[ast.comprehension], scope: Scope) -> None:
 
 
 def _bind(names: dict[str, Type], scope: Scope) -> None:
-    """Bind names for the rest of a `scope.bound` block."""
+    """Bind names until the enclosing `scope.nested_bindings` block ends."""
     scope.locals = {**scope.locals, **names}
     scope.assigned = scope.assigned | names.keys()
     scope.poisoned = scope.poisoned - names.keys()
@@ -186,9 +188,9 @@ def _bind(names: dict[str, Type], scope: Scope) -> None:
 
 
 def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
-    """Give what a loop or comprehension runs over; a dict gives its keys.
+    """Lower the iterable of a loop or comprehension; a dict yields its keys.
 
-    Raises: `LoweringError` with MC213 when it has no elements.
+    Raises: `LoweringError` (MC213) if the value is not iterable.
     """
     iterable = dispatch.lower_expr(as_list(node), scope)
     iterable = tuple_as_iterable(iterable)
@@ -203,16 +205,18 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
 
 
 def tuple_as_iterable(operand: Expr) -> Expr:
-    """Give a tuple as the list of its parts, to be looked through, and all else as it is."""
+    """Convert a tuple to a list of its items for iteration; return anything else unchanged."""
     type_ = operand.type
     if not (isinstance(type_, RecordType) and is_tuple(type_.name)):
         return operand
-    parts = tuple(Attribute(operand, name, of, span=operand.span) for name, of in type_.fields)
-    return ListLiteral(parts, ListType(infer_element_type(parts, None)), span=operand.span)
+    items = tuple(
+        Attribute(operand, name, item_type, span=operand.span) for name, item_type in type_.fields
+    )
+    return ListLiteral(items, ListType(infer_element_type(items, None)), span=operand.span)
 
 
 def as_list(node: ast.expr) -> ast.expr:
-    """Give a tuple that is only looked through, as in `x in (a, b)`, as the list that it is."""
+    """Rewrite a tuple literal that is only iterated, as in `x in (a, b)`, to a list literal."""
     if isinstance(node, ast.Tuple):
         return ast.copy_location(ast.List(node.elts, ast.Load()), node)
     return node
@@ -221,12 +225,11 @@ def as_list(node: ast.expr) -> ast.expr:
 def loop_targets(
     target: ast.expr, iterable: Expr, scope: Scope
 ) -> tuple[dict[str, Type], list[tuple[ast.expr, str]]]:
-    """Give the names that a round binds with their types, and the targets inside of the target.
+    """Return the typed names that an iteration binds, and the nested targets.
 
-    Each of these, as `(a, b)` in `k, (a, b)`, stands beside the name that its value has got.  Of
-    parts with one name, as in `_, _, c`, the last has it.
-
-    Raises: `LoweringError` when the target is not a name, or the wrong number of names.
+    A nested target, like `(a, b)` in `k, (a, b)`, is paired with the temporary that holds its
+    value. A repeated name, as in `_, _, c`, binds its last occurrence.
+    Raises: `LoweringError` if the target is not made of names, or has the wrong length.
     """
     element = try_element_type(iterable.type) or NEVER
     match target:
@@ -240,15 +243,15 @@ def loop_targets(
                     raise LoweringError(StarredArgument(span=scope.span(each)))
                 if not isinstance(each, ast.Name | ast.Tuple | ast.List):
                     raise LoweringError(
-                        InvalidAssignmentTarget("taken apart into", span=scope.span(each))
+                        InvalidAssignmentTarget("unpacked into", span=scope.span(each))
                     )
-            parts = item_types(element)
-            if parts is None or len(parts) != len(elements):
-                what = f"a value of type {format_type(element)}"
+            types = item_types(element)
+            if types is None or len(types) != len(elements):
+                description = f"a value of type {format_type(element)}"
                 raise LoweringError(
-                    UnpackMismatch(str(len(elements)), what, span=scope.span(target))
+                    UnpackMismatch(str(len(elements)), description, span=scope.span(target))
                 )
-            return _names_of(elements, parts, scope)
+            return _names_of(elements, types, scope)
         case _:
             raise LoweringError(
                 InvalidAssignmentTarget("a loop's variable", span=scope.span(target))
@@ -256,17 +259,17 @@ def loop_targets(
 
 
 def _names_of(
-    elements: list[ast.expr], parts: tuple[Type, ...], scope: Scope
+    elements: list[ast.expr], types: tuple[Type, ...], scope: Scope
 ) -> tuple[dict[str, Type], list[tuple[ast.expr, str]]]:
-    written = [each.id if isinstance(each, ast.Name) else "" for each in elements]
+    written = [element.id if isinstance(element, ast.Name) else "" for element in elements]
     names: dict[str, Type] = {}
-    inside: list[tuple[ast.expr, str]] = []
-    for place, (each, type_) in enumerate(zip(elements, parts, strict=True)):
-        name = written[place]
-        if not name or name in written[place + 1 :]:
+    nested: list[tuple[ast.expr, str]] = []
+    for index, (element, type_) in enumerate(zip(elements, types, strict=True)):
+        name = written[index]
+        if not name or name in written[index + 1 :]:
             name = fresh("part", scope)
             scope.declare(name, type_)
-        if not isinstance(each, ast.Name):
-            inside.append((each, name))
+        if not isinstance(element, ast.Name):
+            nested.append((element, name))
         names[name] = type_
-    return names, inside
+    return names, nested

@@ -40,9 +40,9 @@ _GIVEN: Final = "components, and what they are given, are set where they are mad
 
 
 def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Place:
-    """Give the place that an expression names, for something to be put there, or changed.
+    """Lower the target of an assignment or mutation to a place (an lvalue).
 
-    Raises: `LoweringError` when it is not a place, or one that cannot be changed.
+    Raises: `LoweringError` if it is not a mutable place.
     """
     span = scope.span(node)
     match node:
@@ -70,9 +70,9 @@ def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Plac
 
 
 def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
-    """Give the place of `abstract.field`, which a mapping sets; `None` for everything else.
+    """Return the place of `abstract.field` in a refinement mapping, or `None` for other nodes.
 
-    Raises: `LoweringError` when the abstract spec has no such field.
+    Raises: `LoweringError` if the abstract spec has no such field.
     """
     if scope.mapped is None or not (
         isinstance(node, ast.Attribute) and scope.is_abstract_state(node.value)
@@ -80,65 +80,65 @@ def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
         return None
     fields = scope.mapped.fields
     if node.attr not in fields:
-        advice = suggestion(node.attr, [*fields])
-        if not advice.startswith("did you"):
-            advice = f"its fields are {', '.join(fields)}"
+        hint = suggestion(node.attr, [*fields])
+        if not hint.startswith("did you"):
+            hint = f"its fields are {', '.join(fields)}"
         span = scope.attribute_span(node)
-        raise LoweringError(UnknownField(node.attr, scope.mapped.spec, advice, span=span))
+        raise LoweringError(UnknownField(node.attr, scope.mapped.spec, hint, span=span))
     name = scope.mapped.local(node.attr)
     return LocalPlace(name, fields[node.attr], span=scope.span(node))
 
 
 def _no_place(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
-    """Give the finding that an expression is not a place, with what to write if that is clear."""
-    if (foreign := encapsulation_error(node, scope, verb)) is not None:
-        return LoweringError(foreign)
+    """Build the error for an invalid assignment target, with a hint where one applies."""
+    if (violation := encapsulation_error(node, scope, verb)) is not None:
+        return LoweringError(violation)
     span = scope.span(node)
     match node:
         case ast.Attribute(value=value) if not scope.is_self(value):
             try:
                 owner = dispatch.lower_expr(value, scope)
-            except LoweringError as found:
+            except LoweringError as error:
                 return (
-                    found
-                    if _is_unknown(found)
+                    error
+                    if _is_unknown(error)
                     else LoweringError(InvalidAssignmentTarget(verb, span=span))
                 )
             if isinstance(owner.type, RecordType):
-                instead = f"records are values: {record_update_advice(node, scope)}"
-                return LoweringError(InvalidAssignmentTarget(verb, instead, span=span))
+                hint = f"records are values: {record_update_advice(node, scope)}"
+                return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
         case ast.Name():
             try:
                 dispatch.lower_expr(node, scope)
-            except LoweringError as found:
+            except LoweringError as error:
                 return (
-                    found
-                    if _is_unknown(found)
+                    error
+                    if _is_unknown(error)
                     else LoweringError(InvalidAssignmentTarget(verb, span=span))
                 )
         case ast.Subscript(value=value):
             text = ast.unparse(value)
-            instead = f"make the list anew, as `{text} = {text}[:i] + [x] + {text}[j:]`"
-            return LoweringError(InvalidAssignmentTarget(verb, instead, span=span))
+            hint = f"build a new list, as `{text} = {text}[:i] + [x] + {text}[j:]`"
+            return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
         case _:
             pass
     return LoweringError(InvalidAssignmentTarget(verb, span=span))
 
 
 def encapsulation_error(node: ast.expr, scope: Scope, verb: str) -> EncapsulationViolation | None:
-    """Give the finding that an expression names state of a component that is not `self`."""
+    """Return a diagnostic if `node` refers to the state of a component other than `self`."""
     while isinstance(node, ast.Subscript):
         node = node.value
-    part = scope.instance_of(node.value) if isinstance(node, ast.Attribute) else None
-    if part is None or part is scope.part or not isinstance(node, ast.Attribute):
+    instance = scope.instance_of(node.value) if isinstance(node, ast.Attribute) else None
+    if instance is None or instance is scope.part or not isinstance(node, ast.Attribute):
         return None
-    instead = f"call a method of it that does: `{ast.unparse(node.value)}.request(...)`"
-    return EncapsulationViolation(ast.unparse(node), verb, instead, span=scope.span(node))
+    hint = f"call a method of it that does: `{ast.unparse(node.value)}.request(...)`"
+    return EncapsulationViolation(ast.unparse(node), verb, hint, span=scope.span(node))
 
 
-def _is_unknown(found: LoweringError) -> bool:
-    """Tell whether a finding says more than that its expression is not a place."""
-    return found.diagnostic is None or isinstance(found.diagnostic, UnknownName | UnknownField)
+def _is_unknown(error: LoweringError) -> bool:
+    """Return whether `error` is about an unknown name or field, or was already reported."""
+    return error.diagnostic is None or isinstance(error.diagnostic, UnknownName | UnknownField)
 
 
 def _keyed(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
@@ -158,14 +158,14 @@ def _keyed(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
 
 
 def place_type(place: Place, scope: Scope) -> Type:
-    """Give the type of what is at a place now: narrowed where tests have shown it."""
+    """Return the current, possibly narrowed, type of a place."""
     return scope.facts.get(read_of(place), place.type)
 
 
 def read_of(place: Place) -> Expr:
-    """Give the expression that reads a place.
+    """Return the expression that reads a place.
 
-    Requires: keys make no choice (see `hoist_choices`).
+    Requires: its keys are deterministic (see `hoist_choices`).
     """
     match place:
         case FieldPlace(name=name, type=type_):
@@ -183,9 +183,9 @@ def read_of(place: Place) -> Expr:
 
 
 def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
-    """Give statements that make the choices in a place's keys, and the place without them.
+    """Move the choices in a place's keys into temporaries; return the assignments and new place.
 
-    A place that is read and then written names its keys twice: a choice is made once.
+    A read-modify-write evaluates the keys twice, but each choice must be made once.
     """
     if not isinstance(place, KeyPlace):
         return [], place
@@ -203,15 +203,15 @@ def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
 
 
 def _held(place: KeyPlace, scope: Scope) -> Assign:
-    """Read a place before what comes next: CPython finds out first whether it is there."""
+    """Read a place into a temporary: CPython raises for a missing key before the next choice."""
     name = fresh("held", scope)
     scope.declare(name, place.type)
-    held = LocalPlace(name, place.type, span=place.span)
-    return Assign(held, read_of(place), span=place.span)
+    temporary = LocalPlace(name, place.type, span=place.span)
+    return Assign(temporary, read_of(place), span=place.span)
 
 
 def fresh(name: str, scope: Scope) -> str:
-    """Give a name like `name` that the body does not use."""
+    """Return a variation of `name` that the body does not use."""
     index = 1
     while (
         name in scope.locals
@@ -225,15 +225,15 @@ def fresh(name: str, scope: Scope) -> str:
 
 
 def local_name_for(name: str, type_: Type, scope: Scope) -> str:
-    """Give the name of the local that a value assigned to `name` gets.
+    """Return the local that an assignment to `name` writes.
 
-    `_` is a name for what nobody reads: where that is so, it may be of a type after the other.
+    If `_` is never read, it may be rebound at another type, and gets a fresh name.
     """
-    known = scope.locals.get(name)
-    if name != "_" or known is None or is_assignable(type_, known):
+    declared = scope.locals.get(name)
+    if name != "_" or declared is None or is_assignable(type_, declared):
         return name
-    inner = (each for statement in scope.statements for each in ast.walk(statement))
-    is_read = any(isinstance(each, ast.Name) and each.id == name for each in inner if _reads(each))
+    nodes = (each for statement in scope.statements for each in ast.walk(statement))
+    is_read = any(isinstance(each, ast.Name) and each.id == name for each in nodes if _reads(each))
     return name if is_read else fresh("unread", scope)
 
 
@@ -242,26 +242,26 @@ def _reads(node: ast.AST) -> bool:
 
 
 def record_assignment(place: Place, value: Expr, scope: Scope) -> None:
-    """Note what an assignment does to what is known: earlier tests no longer hold of the place."""
+    """Update the narrowed types after an assignment to `place`."""
     root = root_of(place)
     scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
     if isinstance(place.type, UnionType) and not isinstance(place, KeyPlace):
         scope.facts = {**scope.facts, read_of(place): value.type}
 
 
-def invalidate_mutated(changes: Iterable[Stmt], scope: Scope) -> None:
-    """Note that places were changed in place: earlier tests no longer hold of what is in them."""
-    for change in changes:
-        if isinstance(change, Assign):
-            root = root_of(change.place)
+def invalidate_mutated(mutations: Iterable[Stmt], scope: Scope) -> None:
+    """Discard the narrowed types that in-place mutations invalidate."""
+    for mutation in mutations:
+        if isinstance(mutation, Assign):
+            root = root_of(mutation.place)
             scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
 
 
 def local_target(name: str, scope: Scope, node: ast.expr | ast.pattern) -> None:
     """Check that a name may be assigned to.
 
-    Raises: `LoweringError` with MC147 when it is a parameter, or the body's `self`; with MC273 when
-    it is the state that a mapping sets.
+    Raises: `LoweringError` for a parameter or `self` (MC147), and for the abstract state of a
+    refinement mapping (MC273).
     """
     if scope.mapped is not None and name == scope.mapped.name:
         raise LoweringError(AbstractStateRead(name, span=scope.span(node)))

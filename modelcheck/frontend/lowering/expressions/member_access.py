@@ -61,34 +61,34 @@ from modelcheck.lang import old as old_word
 from modelcheck.source.span import Span
 
 _LENGTH_ALIASES: Final = frozenset({"size", "length", "len"})
-"""What other languages call the number of elements."""
+"""Other languages' attribute names for `len`."""
 
 
 def lower_attribute(node: ast.Attribute, scope: Scope) -> Expr:
-    """Give the value of `operand.name`.
+    """Lower `operand.name`.
 
-    Raises: `LoweringError` when the operand has no such field.
+    Raises: `LoweringError` if the operand has no such field.
     """
-    seen = resolve_instance(node.value, scope)
-    if seen is not None:
-        return _read(node, *seen, scope)
+    resolved = resolve_instance(node.value, scope)
+    if resolved is not None:
+        return _read(node, *resolved, scope)
     owner = lookup_qualified(node.value, scope)
     if is_domain(owner):
         return _member(node, owner, scope)
-    thing = lookup_qualified(node, scope)
-    if thing is not MISSING:
-        return lower_global(node, ast.unparse(node), thing, scope)
+    value = lookup_qualified(node, scope)
+    if value is not MISSING:
+        return lower_global(node, ast.unparse(node), value, scope)
     return _attribute(dispatch.lower_expr(node.value, scope), node, scope)
 
 
 def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | None:
-    """Give the part that an expression names, and whether it is as before the step.
+    """Return the instance that `node` refers to, and whether it is seen in the pre-state.
 
-    Raises: `LoweringError` when `old` is misused.
+    Raises: `LoweringError` if `old` is misused.
     """
-    part = scope.instance_of(node)
-    if part is not None:
-        return part, scope.old
+    instance = scope.instance_of(node)
+    if instance is not None:
+        return instance, scope.old
     if is_old(node, scope):
         return scope.part, True
     match node:
@@ -101,44 +101,44 @@ def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | No
     return None
 
 
-def _read(node: ast.Attribute, part: Instance, old: bool, scope: Scope) -> Expr:  # one of a pair
-    if node.attr in part.given and not isinstance(part.given[node.attr], Callback):
-        return lower_component_argument(node, node.attr, part, scope)
-    type_ = field_type(node, part, scope)
-    return FieldRead(part.path(node.attr), old, type_, span=scope.span(node))
+# unpacked from a tuple
+def _read(node: ast.Attribute, instance: Instance, old: bool, scope: Scope) -> Expr:
+    if node.attr in instance.given and not isinstance(instance.given[node.attr], Callback):
+        return lower_component_argument(node, node.attr, instance, scope)
+    type_ = field_type(node, instance, scope)
+    return FieldRead(instance.path(node.attr), old, type_, span=scope.span(node))
 
 
-def field_type(node: ast.Attribute, part: Instance, scope: Scope) -> Type:
-    """Give the type of the field of `part` that an expression as `self.name` names.
+def field_type(node: ast.Attribute, instance: Instance, scope: Scope) -> Type:
+    """Return the type of the field of `instance` that `node` names.
 
-    Raises: `LoweringError` when there is no such field, or its type has a finding already.
+    Raises: `LoweringError` if there is no such field, or its type already has a diagnostic.
     """
-    if node.attr in part.broken:
+    if node.attr in instance.broken:
         raise LoweringError(None)
-    if node.attr in part.parts:
+    if node.attr in instance.parts:
         raise LoweringError(ComponentAsValue(ast.unparse(node), span=scope.span(node)))
-    type_ = part.fields.get(node.attr)
+    type_ = instance.fields.get(node.attr)
     if type_ is None:
-        raise LoweringError(unknown_field(node, part, scope))
+        raise LoweringError(unknown_field(node, instance, scope))
     return type_
 
 
-def unknown_field(node: ast.Attribute, part: Instance, scope: Scope) -> UnknownField:
-    """Say that the part has no field of that name, and what may be meant."""
-    cls, text = part.cls, ast.unparse(node)
-    if callable(getattr(cls, node.attr, None)) or node.attr in part.given:
-        advice = f"`{node.attr}` is a method: call it, as `{text}(...)`"
+def unknown_field(node: ast.Attribute, instance: Instance, scope: Scope) -> UnknownField:
+    cls, text = instance.cls, ast.unparse(node)
+    if callable(getattr(cls, node.attr, None)) or node.attr in instance.given:
+        hint = f"`{node.attr}` is a method: call it, as `{text}(...)`"
     else:
-        advice = suggestion(node.attr, sorted(part.fields))
-        if not advice.startswith("did you"):
-            advice = f"declare it in the class: `{node.attr}: Type`"
-    return UnknownField(node.attr, cls.__name__, advice, span=scope.attribute_span(node))
+        hint = suggestion(node.attr, sorted(instance.fields))
+        if not hint.startswith("did you"):
+            hint = f"declare it in the class: `{node.attr}: Type`"
+    return UnknownField(node.attr, cls.__name__, hint, span=scope.attribute_span(node))
 
 
 def is_old(node: ast.expr, scope: Scope) -> bool:
-    """Tell whether the expression is `old(self)`.
+    """Return whether `node` is `old(self)`.
 
-    Raises: `LoweringError` when `old` is given something else, or no step is looked at.
+    Raises: `LoweringError` if `old` has another argument or is not allowed here.
     """
     if not (isinstance(node, ast.Call) and lookup_qualified(node.func, scope) is old_word):
         return False
@@ -146,10 +146,10 @@ def is_old(node: ast.expr, scope: Scope) -> bool:
     if len(node.args) != 1 or node.keywords or not scope.is_self(node.args[0]):
         raise LoweringError(InvalidOldArgument(_old_example(node), span=span))
     if not scope.over_steps:
-        instead = "use it in a @step_invariant, a @cover or a @constraint, or in a helper of theirs"
+        hint = "use it in a @step_invariant, a @cover or a @constraint, or in a helper of theirs"
         if scope.body in {FunctionKind.INIT, FunctionKind.STEP}:
-            instead = "keep what a field was in a local before it is assigned: `before = ...`"
-        raise LoweringError(OldOutsideStep(scope.body.value, instead, span=span))
+            hint = "keep what a field was in a local before it is assigned: `before = ...`"
+        raise LoweringError(OldOutsideStep(scope.body.value, hint, span=span))
     return True
 
 
@@ -168,11 +168,11 @@ def _member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
             atom = Atom(name, node.attr, members.index(node.attr))
             return Literal(atom, domain.of, span=scope.span(node))
         case EnumType(name, members):
-            advice = suggestion(node.attr, list(members))
-            if not advice.startswith("did you"):
-                advice = f"its members are {', '.join(members)}"
+            hint = suggestion(node.attr, list(members))
+            if not hint.startswith("did you"):
+                hint = f"its members are {', '.join(members)}"
             raise LoweringError(
-                UnknownMember(name, node.attr, advice, span=scope.attribute_span(node))
+                UnknownMember(name, node.attr, hint, span=scope.attribute_span(node))
             )
         case SortType():
             raise LoweringError(element_by_number(domain.of, scope.span(node)))
@@ -180,39 +180,43 @@ def _member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
 
 def _attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
     span = scope.span(node)
-    having = [each for each in union_members(operand.type) if _field(each, node.attr) is not None]
-    if isinstance(operand.type, UnionType) and having:
-        if len(having) < len(union_members(operand.type)):
-            what = f"a field `{node.attr}`"
-            raise LoweringError(NotNarrowed(format_type(operand.type), what, span=operand.span))
+    members_with_field = [
+        each for each in union_members(operand.type) if _field(each, node.attr) is not None
+    ]
+    if isinstance(operand.type, UnionType) and members_with_field:
+        if len(members_with_field) < len(union_members(operand.type)):
+            description = f"a field `{node.attr}`"
+            raise LoweringError(
+                NotNarrowed(format_type(operand.type), description, span=operand.span)
+            )
         type_: Type = NEVER
-        for option in having:
-            type_ = assignable_join(type_, _field(option, node.attr) or NEVER)
+        for member in members_with_field:
+            type_ = assignable_join(type_, _field(member, node.attr) or NEVER)
         return Attribute(operand, node.attr, type_, span=span)
     match operand.type:
         case RecordType(name, fields):
             type_ = _field(operand.type, node.attr) or NEVER
             if type_ != NEVER:
                 return Attribute(operand, node.attr, type_, span=span)
-            advice = suggestion(node.attr, [each for each, _ in fields])
-            if not advice.startswith("did you"):
-                advice = f"its fields are {', '.join(each for each, _ in fields) or 'none'}"
+            hint = suggestion(node.attr, [each for each, _ in fields])
+            if not hint.startswith("did you"):
+                hint = f"its fields are {', '.join(each for each, _ in fields) or 'none'}"
             raise LoweringError(
-                UnknownAttribute(name, node.attr, advice, span=scope.attribute_span(node))
+                UnknownAttribute(name, node.attr, hint, span=scope.attribute_span(node))
             )
         case SortType() if node.attr == "index":
             raise LoweringError(element_by_number(operand.type, span))
         case EnumType(name, members):
-            advice = f"compare it with its members, as in `== {name}.{members[0]}`"
+            hint = f"compare it with its members, as in `== {name}.{members[0]}`"
         case SetType() | ListType() | MapType() | BagType() if node.attr in _LENGTH_ALIASES:
-            advice = f"write `len({ast.unparse(node.value)})`"
+            hint = f"write `len({ast.unparse(node.value)})`"
         case SetType() | ListType() | MapType() | BagType():
-            advice = f"only records have fields; a method is called, as `.{node.attr}(...)`"
+            hint = f"only records have fields; a method is called, as `.{node.attr}(...)`"
         case _:
-            advice = "only records have fields"
+            hint = "only records have fields"
     type_name = format_type(operand.type)
     raise LoweringError(
-        UnknownAttribute(type_name, node.attr, advice, span=scope.attribute_span(node))
+        UnknownAttribute(type_name, node.attr, hint, span=scope.attribute_span(node))
     )
 
 
@@ -220,17 +224,17 @@ def _field(type_: Type, name: str) -> Type | None:
     return type_.field_type(name) if isinstance(type_, RecordType) else None
 
 
-def _tuple_item(operand: Expr, type_: RecordType, place: int, span: Span) -> Expr:
-    """Give a part of a tuple, or of a `NamedTuple`, which is one, by its number."""
-    if not -len(type_.fields) <= place < len(type_.fields):
-        advice = f"it has {len(type_.fields)} parts, and the first is `[0]`"
-        raise LoweringError(UnknownAttribute(format_type(type_), f"[{place}]", advice, span=span))
-    name, of = type_.fields[place]
-    return Attribute(operand, name, of, span=span)
+def _tuple_item(operand: Expr, type_: RecordType, index: int, span: Span) -> Expr:
+    """Lower a constant index into a tuple or `NamedTuple`."""
+    if not -len(type_.fields) <= index < len(type_.fields):
+        hint = f"it has {len(type_.fields)} parts, and the first is `[0]`"
+        raise LoweringError(UnknownAttribute(format_type(type_), f"[{index}]", hint, span=span))
+    name, item_type = type_.fields[index]
+    return Attribute(operand, name, item_type, span=span)
 
 
 def _common_item_type(types: Iterable[Type]) -> Type | None:
-    """Give the type of all parts of a tuple; `None` where they are of several."""
+    """Return the common type of a tuple's items, or `None` if it is heterogeneous."""
     joined: Type = NEVER
     for each in types:
         if not (is_assignable(each, joined) or is_assignable(joined, each)):
@@ -240,7 +244,7 @@ def _common_item_type(types: Iterable[Type]) -> Type | None:
 
 
 def _literal_index(node: ast.expr) -> int | None:
-    """Give the number that is written there, as in `[0]` or `[-1]`."""
+    """Return the value of an integer literal such as `0` or `-1`, or `None`."""
     match node:
         case ast.Constant(value=int() as number):
             return number
@@ -251,10 +255,9 @@ def _literal_index(node: ast.expr) -> int | None:
 
 
 def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
-    """Give the value of `operand[key]` or `operand[start:stop]`.
+    """Lower `operand[key]` or `operand[start:stop]`.
 
-    Raises: `LoweringError` when the operand is none of dict, list and Counter, or the key does not
-    fit.
+    Raises: `LoweringError` if the operand is not subscriptable or the key has the wrong type.
     """
     operand = dispatch.lower_expr(node.value, scope)
     span = scope.span(node)
@@ -279,14 +282,16 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
             raise LoweringError(
                 NotNarrowed(format_type(operand.type), "`[...]`", span=operand.span)
             )
-        case RecordType(by_class=False) if (place := _literal_index(node.slice)) is not None:
-            return _tuple_item(operand, operand.type, place, span)
+        case RecordType(by_class=False) if (index := _literal_index(node.slice)) is not None:
+            return _tuple_item(operand, operand.type, index, span)
         case RecordType(by_class=False, fields=fields) if (
             element := _common_item_type(each for _, each in fields)
         ) is not None and not is_nondeterministic(operand):
-            parts = tuple(Attribute(operand, name, of, span=span) for name, of in fields)
-            listed = ListLiteral(parts, ListType(element), span=span)
-            return Index(listed, dispatch.lower_int(node.slice, scope), element, span=span)
+            items = tuple(
+                Attribute(operand, name, item_type, span=span) for name, item_type in fields
+            )
+            item_list = ListLiteral(items, ListType(element), span=span)
+            return Index(item_list, dispatch.lower_int(node.slice, scope), element, span=span)
         case _ if isinstance(operand, Domain):
             raise LoweringError(element_by_number(operand.of, span))
         case _:

@@ -109,7 +109,7 @@ _RELATIONS: Final[Mapping[type[ast.cmpop], Relation]] = {
     ast.GtE: Relation.GE,
 }
 _EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {ast.Is: ast.Eq(), ast.IsNot: ast.NotEq()}
-"""What asks the same of members of enums, each of which there is once."""
+"""Enum members are singletons, so identity and equality agree on them."""
 _OPERATOR_SYMBOLS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
     ast.Div: ("/", "write `//`: integers stay integers"),
     ast.Pow: ("**", "write the product, or a constant at the module's top"),
@@ -122,9 +122,9 @@ _OPERATOR_SYMBOLS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
 
 
 def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) -> Expr:
-    """Give `left op right`.
+    """Lower `left op right`.
 
-    Raises: `LoweringError` when the operands' types do not have the operator.
+    Raises: `LoweringError` if the operand types do not support the operator.
     """
     if type(node.op) in _OPERATOR_SYMBOLS:
         raise LoweringError(
@@ -138,14 +138,14 @@ def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) ->
 def binary(
     left: Expr, op: ast.operator, right: Expr, node: ast.expr | ast.stmt, scope: Scope
 ) -> Expr:
-    """Give `left op right` for operands that are lowered already (also of `x += y`)."""
+    """Type-check and build `left op right` from lowered operands (also for `x += y`)."""
     span = scope.span(node)
     kind = type(op)
     left, right = _keys_as_sets(left, right)
     if kind in _OPERATOR_SYMBOLS:
-        sign, instead = _OPERATOR_SYMBOLS[kind]
-        whole = sign if isinstance(node, ast.expr) else f"{sign}="
-        raise LoweringError(UnsupportedOperator(whole, instead, span=span))
+        symbol, hint = _OPERATOR_SYMBOLS[kind]
+        operator_text = symbol if isinstance(node, ast.expr) else f"{symbol}="
+        raise LoweringError(UnsupportedOperator(operator_text, hint, span=span))
     match left.type, right.type:
         case IntType() | BoolType(), IntType() | BoolType():
             for operand in (left, right):
@@ -185,23 +185,23 @@ def binary(
             raise LoweringError(
                 NotNarrowed(format_type(operand.type), "this operator", span=operand.span)
             )
-    sign = ast.unparse(ast.BinOp(ast.Name("a"), op, ast.Name("b")))[2:-2]
-    raise LoweringError(operand_types(sign, left.type, right.type, span))
+    symbol = ast.unparse(ast.BinOp(ast.Name("a"), op, ast.Name("b")))[2:-2]
+    raise LoweringError(operand_types(symbol, left.type, right.type, span))
 
 
 def _has_merge(left: MapType, right: MapType, node: ast.expr | ast.stmt) -> bool:
-    """Tell whether CPython has `left | right`: a dict takes a Map with `|=` only."""
+    """Return whether CPython supports `left | right`: a dict accepts a Map only with `|=`."""
     return left.frozen or not right.frozen or isinstance(node, ast.stmt)
 
 
 def _bool_operand(kind: type[ast.operator], operand: Expr) -> UnsupportedOperator | BoolAsInt:
-    words = {
+    replacements = {
         ast.BitAnd: ("&", "write `and`"),
         ast.BitOr: ("|", "write `or`"),
         ast.BitXor: ("^", "write `!=`"),
     }
-    if kind in words:
-        return UnsupportedOperator(*words[kind], span=operand.span)
+    if kind in replacements:
+        return UnsupportedOperator(*replacements[kind], span=operand.span)
     return BoolAsInt(span=operand.span)
 
 
@@ -212,7 +212,7 @@ def _set_type(left: SetType, right: SetType, kind: type[ast.operator]) -> SetTyp
 
 
 def lower_negation(node: ast.UnaryOp, scope: Scope) -> Expr:
-    """Give `-operand`; the other unary operators are refused."""
+    """Lower `-operand`, rejecting the other arithmetic unary operators."""
     span = scope.span(node)
     if not isinstance(node.op, ast.USub):
         raise LoweringError(UnsupportedOperator(*_OPERATOR_SYMBOLS[type(node.op)], span=span))
@@ -223,29 +223,31 @@ def lower_negation(node: ast.UnaryOp, scope: Scope) -> Expr:
 
 
 def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
-    """Give a comparison; a chain is unfolded into a conjunction.
+    """Lower a comparison, expanding a chain into a conjunction.
 
-    Raises: `LoweringError` when the sides do not have the comparison.
+    Raises: `LoweringError` if the operand types do not support it.
     """
     left = dispatch.lower_expr(node.left, scope)
-    parts: list[Expr] = []
+    comparisons: list[Expr] = []
     for index, (op, right_node) in enumerate(zip(node.ops, node.comparators, strict=True)):
         if isinstance(op, ast.In | ast.NotIn):
             right = dispatch.lower_expr(as_list(right_node), scope, _holding(left.type))
-            if index == 0 and isinstance(node.left, ast.Name):  # a module's tuple may be a member
+            if index == 0 and isinstance(node.left, ast.Name):  # a tuple constant may be an element
                 left = dispatch.lower_expr(node.left, scope, try_element_type(right.type))
         else:
             right = dispatch.lower_expr(right_node, scope, left.type)
         if index and is_nondeterministic(left):
-            instead = "choose in a statement of its own before"
+            hint = "choose in a statement of its own before"
             raise LoweringError(
-                UnsupportedOperator("oneof in the middle of a chain", instead, span=left.span)
+                UnsupportedOperator("oneof in the middle of a chain", hint, span=left.span)
             )
         if isinstance(op, ast.Eq | ast.NotEq) and left.type != right.type:
             left = _infer_left_from_right(node.left, left, right, scope) if index == 0 else left
-        parts.append(_comparison(left, op, right, node, scope))
+        comparisons.append(_comparison(left, op, right, node, scope))
         left = right
-    return parts[0] if len(parts) == 1 else And(tuple(parts), span=scope.span(node))
+    return (
+        comparisons[0] if len(comparisons) == 1 else And(tuple(comparisons), span=scope.span(node))
+    )
 
 
 def _holding(element: Type) -> Type:
@@ -253,7 +255,7 @@ def _holding(element: Type) -> Type:
 
 
 def _infer_left_from_right(node: ast.expr, left: Expr, right: Expr, scope: Scope) -> Expr:
-    """Give an empty display, or a module's tuple, on the left the type that the right side has."""
+    """Lower an empty literal or tuple constant again, with the right side's type as hint."""
     if isinstance(node, ast.Set | ast.List | ast.Dict | ast.Call | ast.Name):
         return dispatch.lower_expr(node, scope, right.type)
     return left
@@ -265,8 +267,8 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
         left, right = _keys_as_sets(left, right)
     match op:
         case ast.In() | ast.NotIn():
-            inside = membership(left, right, scope, node)
-            return Not(inside, span=span) if isinstance(op, ast.NotIn) else inside
+            test = membership(left, right, scope, node)
+            return Not(test, span=span) if isinstance(op, ast.NotIn) else test
         case ast.Is() | ast.IsNot():
             if _is_none(left):
                 left, right = right, left
@@ -275,8 +277,8 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
             if not _is_none(right):
                 raise LoweringError(IdentityTest(span=span))
             if not is_comparable(strip_narrowing(left).type, right.type):
-                wider = scope.wider.get(left.name) if isinstance(left, Local) else None
-                if wider is not None and is_comparable(wider, NONE):
+                unnarrowed = scope.wider.get(left.name) if isinstance(left, Local) else None
+                if unnarrowed is not None and is_comparable(unnarrowed, NONE):
                     return Literal(isinstance(op, ast.IsNot), BOOL, span=span)
                 raise LoweringError(
                     NonOverlappingComparison(
@@ -290,10 +292,10 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
             if is_tuple_constant(left) != is_tuple_constant(right) and isinstance(
                 left.type, type(right.type)
             ):
-                instead = "write `list(...)` around the tuple"
+                hint = "write `list(...)` around the tuple"
                 raise LoweringError(
                     NonOverlappingComparison(
-                        _format_operand(left), _format_operand(right), instead, span=span
+                        _format_operand(left), _format_operand(right), hint, span=span
                     )
                 )
             if not is_comparable(left.type, right.type) or is_tuple_constant(
@@ -315,26 +317,25 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
 
 
 def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
-    """Give two sides as sets if one is the keys of a dict or Map and the other a set, or both are.
+    """Convert both operands to sets if one is a keys view and the other a set or keys view.
 
-    What CPython makes of them is a `set`, also where one is a `frozenset`.
+    CPython's result is a `set`, even if one operand is a `frozenset`.
     """
     sides = left, right
     are_sets = all(isinstance(each, Keys) or isinstance(each.type, SetType) for each in sides)
     if not are_sets or not any(isinstance(each, Keys) for each in sides):
         return sides
     as_sets = (SetType(try_element_type(each.type) or NEVER) for each in sides)
-    one, other = (
+    left_set, right_set = (
         Convert(each, type_, span=each.span) for each, type_ in zip(sides, as_sets, strict=True)
     )
-    return one, other
+    return left_set, right_set
 
 
 def _check_streams(left: Expr, right: Expr) -> None:
-    """Check that neither side is something to iterate over that CPython compares by identity.
+    """Reject `==` on an iterable that CPython compares by identity.
 
-    Raises: `LoweringError` when one is, or is compared with what only CPython knows it to be equal
-    to.
+    Raises: `LoweringError` for such an operand, or for an items view compared with a set.
     """
     for side, other in ((left, right), (right, left)):
         if not isinstance(side.type, IterableType):
@@ -344,10 +345,10 @@ def _check_streams(left: Expr, right: Expr) -> None:
                 Mismatch(format_type(other.type), format_type(side.type), _AS_SET, span=side.span)
             )
         if not isinstance(side, Keys | Items | Domain | Range):
-            instead = "write `sorted(...)` or `list(...)` around both"
+            hint = "write `sorted(...)` or `list(...)` around both"
             raise LoweringError(
                 NonOverlappingComparison(
-                    format_type(left.type), format_type(right.type), instead, span=left.span
+                    format_type(left.type), format_type(right.type), hint, span=left.span
                 )
             )
 
@@ -364,29 +365,28 @@ def _is_none(expr: Expr) -> bool:
 
 
 def strip_narrowing(expr: Expr) -> Expr:
-    """Give a place without what tests before have shown about its type."""
     return strip_narrowing(expr.operand) if isinstance(expr, Narrow) else expr
 
 
 def membership(element: Expr, container: Expr, scope: Scope, node: ast.expr) -> Expr:
-    """Give `element in container`.
+    """Type-check and build `element in container`.
 
-    Raises: `LoweringError` when the container has no elements, none of that type, or none that is
-    found by this one.
+    Raises: `LoweringError` if the container is not iterable, or the element cannot be looked up in
+    it.
     """
     container = tuple_as_iterable(container)
-    holds = try_element_type(container.type)
-    if holds is None:
+    item_type = try_element_type(container.type)
+    if item_type is None:
         if isinstance(container.type, UnionType):
             raise LoweringError(
                 NotNarrowed(format_type(container.type), "elements", span=container.span)
             )
         raise LoweringError(NotIterable(format_type(container.type), span=container.span))
-    if not is_comparable(element.type, holds):
-        raise LoweringError(mismatch(holds, element.type, element.span))
+    if not is_comparable(element.type, item_type):
+        raise LoweringError(mismatch(item_type, element.type, element.span))
     reject_tuple_constant(element)
     if isinstance(container, Keys) or isinstance(container.type, MapType | BagType):
-        check_hashable(element.type, "a key", element)  # in a set, CPython looks for what equals it
+        check_hashable(element.type, "a key", element)  # a set lookup accepts an unhashable set
     return Membership(element, container, span=scope.span(node))
 
 
@@ -404,28 +404,26 @@ def _ordering(left: Expr, relation: Relation, right: Expr, node: ast.Compare, sc
 
 
 def check_orderable(type_: Type, expr: Expr) -> None:
-    """Check that values of `type_` have an order.
+    """Check that values of `type_` are ordered.
 
-    Raises: `LoweringError` with MC211 (MC216 for a union) when they have none.
+    Raises: `LoweringError` (MC211, or MC216 for a union) otherwise.
     """
-    part = unorderable_component(type_)
-    if part is None:
+    unorderable = unorderable_component(type_)
+    if unorderable is None:
         return
-    match part:
+    match unorderable:
         case UnionType():
-            if any(unorderable_component(option) is None for option in union_members(part)):
-                raise LoweringError(NotNarrowed(format_type(part), "an order", span=expr.span))
-            instead = "compare with `==`"
+            if any(unorderable_component(member) is None for member in union_members(unorderable)):
+                raise LoweringError(
+                    NotNarrowed(format_type(unorderable), "an order", span=expr.span)
+                )
+            hint = "compare with `==`"
         case SortType(name=name):
-            instead = (
-                f"`{name}` is symmetric: use `==`, or declare `class {name}(Ordered, size=...)`"
-            )
+            hint = f"`{name}` is symmetric: use `==`, or declare `class {name}(Ordered, size=...)`"
         case IterableType():
-            instead = f"{_AS_SET}, or `sorted(...)`"
+            hint = f"{_AS_SET}, or `sorted(...)`"
         case EnumType():
-            instead = "compare with `==`, or use bounded integers"
+            hint = "compare with `==`, or use bounded integers"
         case _:
-            instead = (
-                "compare what has an order: integers, ordered sorts, records and lists of these"
-            )
-    raise LoweringError(NotOrdered(format_type(part), instead, span=expr.span))
+            hint = "compare what has an order: integers, ordered sorts, records and lists of these"
+    raise LoweringError(NotOrdered(format_type(unorderable), hint, span=expr.span))

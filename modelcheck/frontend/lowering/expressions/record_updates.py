@@ -1,4 +1,4 @@
-"""The fix for an assignment to a record's field: replace the record where it is stored."""
+"""Suggest the fix for an assignment to a record's field: replace the stored record."""
 
 from __future__ import annotations
 
@@ -73,10 +73,10 @@ def _origin(name: str, scope: Scope) -> ast.expr | None:
     keys = [each.slice for each in ast.walk(place) if isinstance(each, ast.Subscript)]
     # A key must name the same entry when it is evaluated again.
     is_stable = all(
-        not isinstance(part, ast.Call)
-        and stores.count(ast.unparse(part)) <= (1 if isinstance(part, ast.Name) else 0)
+        not isinstance(node, ast.Call)
+        and stores.count(ast.unparse(node)) <= (1 if isinstance(node, ast.Name) else 0)
         for key in keys
-        for part in ast.walk(key)
+        for node in ast.walk(key)
     )
     return place if is_stable else None
 

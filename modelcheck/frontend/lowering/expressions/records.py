@@ -21,17 +21,17 @@ from modelcheck.ir.types import RecordType, Type
 
 
 def lower_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
-    """Give the record that the call makes; fields left out take their defaults.
+    """Lower a record constructor call, filling in defaults.
 
-    Raises: `LoweringError` with MC219 when arguments are missing, too many, or of other names.
+    Raises: `LoweringError` (MC219) for missing, surplus or unknown arguments.
     """
     span = scope.span(node)
     type_ = record_type(cls, scope.context, span)
-    given = _match_arguments(node, type_, scope, positional_fields(cls))
+    arguments = _match_arguments(node, type_, scope, positional_fields(cls))
     values: dict[str, Expr] = {}
     for name, field_type in type_.fields:
-        if name in given:
-            values[name] = dispatch.lower_as(given[name], scope, field_type)
+        if name in arguments:
+            values[name] = dispatch.lower_as(arguments[name], scope, field_type)
             continue
         defaults = _defaults(cls)
         default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
@@ -40,89 +40,88 @@ def lower_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
                 WrongArguments(f"`{type_.name}` needs `{name}`", _signature_text(type_), span=span)
             )
         values[name] = Literal(*default, span=span)
-    check_evaluation_order(node, scope, given, values)
+    check_evaluation_order(node, scope, arguments, values)
     return MakeRecord(tuple(values.values()), type_, span=span)
 
 
 def _defaults(cls: type) -> Mapping[str, object]:
-    """Give what fields are that a call leaves out."""
-    made: Any = cls
-    given = fields(made) if is_dataclass(made) else ()
+    record_class: Any = cls
+    declared = fields(record_class) if is_dataclass(record_class) else ()
     return getattr(cls, "_field_defaults", {}) or {
-        each.name: each.default for each in given if each.default is not MISSING
+        each.name: each.default for each in declared if each.default is not MISSING
     }
 
 
 def positional_fields(cls: type) -> tuple[str, ...] | None:
-    """Give the fields that need no name; `None` where that is so of all."""
-    made: Any = cls
-    given = fields(made) if is_dataclass(made) else ()
-    if not any(each.kw_only for each in given):
+    """Return the fields that can be passed positionally, or `None` if all can."""
+    record_class: Any = cls
+    declared = fields(record_class) if is_dataclass(record_class) else ()
+    if not any(each.kw_only for each in declared):
         return None
-    return tuple(each.name for each in given if not each.kw_only)
+    return tuple(each.name for each in declared if not each.kw_only)
 
 
 def _match_arguments(
-    node: ast.Call, type_: RecordType, scope: Scope, unnamed: tuple[str, ...] | None = None
+    node: ast.Call, type_: RecordType, scope: Scope, positional: tuple[str, ...] | None = None
 ) -> dict[str, ast.expr]:
     names = [name for name, _ in type_.fields]
-    by_number = names if unnamed is None else unnamed
-    if len(node.args) > len(by_number):
+    positional_names = names if positional is None else positional
+    if len(node.args) > len(positional_names):
         problem = f"`{type_.name}` has {len(names)} fields, and is given {len(node.args)} values"
-        if unnamed is not None:
-            problem = f"`{type_.name}` takes {len(unnamed)} values without a name"
+        if positional is not None:
+            problem = f"`{type_.name}` takes {len(positional)} values without a name"
         raise LoweringError(WrongArguments(problem, _signature_text(type_), span=scope.span(node)))
-    given = dict(zip(by_number, node.args, strict=False))
+    arguments = dict(zip(positional_names, node.args, strict=False))
     for keyword in node.keywords:
-        if keyword.arg not in names or keyword.arg in given:
-            twice = keyword.arg in names
+        if keyword.arg not in names or keyword.arg in arguments:
+            is_duplicate = keyword.arg in names
             problem = (
-                f"`{type_.name}` {'is given' if twice else 'has no field'} `{keyword.arg}`"
-                f"{' twice' if twice else ''}"
+                f"`{type_.name}` {'is given' if is_duplicate else 'has no field'} `{keyword.arg}`"
+                f"{' twice' if is_duplicate else ''}"
             )
             raise LoweringError(
                 WrongArguments(problem, _signature_text(type_), span=scope.span(keyword))
             )
-        given[keyword.arg] = keyword.value
-    return given
+        arguments[keyword.arg] = keyword.value
+    return arguments
 
 
 def lower_replace(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    """Give `replace(record, name=value, ...)`, which is how a dataclass is made anew."""
+    """Lower `dataclasses.replace(record, name=value, ...)`."""
     del expected
     span = scope.span(node)
     operand = dispatch.lower_expr(node.args[0], scope) if len(node.args) == 1 else None
     if operand is None or not isinstance(operand.type, RecordType) or not operand.type.by_class:
         problem = "`replace` takes a dataclass, and fields by name"
         raise LoweringError(WrongArguments(problem, "record, name=value", span=span))
-    others = ast.copy_location(ast.Call(node.func, [], node.keywords), node)
-    return lower_record_update(operand, operand.type, others, scope)
+    keyword_call = ast.copy_location(ast.Call(node.func, [], node.keywords), node)
+    return lower_record_update(operand, operand.type, keyword_call, scope)
 
 
 def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope: Scope) -> Expr:
-    """Give `operand._replace(name=value, ...)`.
+    """Lower `operand._replace(name=value, ...)`.
 
-    Raises: `LoweringError` with MC219 when it is given anything but some of the fields by name, and
-    where `operand`, which is evaluated once per field that is kept, makes a choice.
+    Raises: `LoweringError` (MC219) unless a proper subset of the fields is passed by keyword, or if
+    `operand`, which is evaluated once per unchanged field, is nondeterministic.
     """
     span = scope.span(node)
     if node.args:
         problem = "`_replace` takes fields by name"
         raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
-    given = _match_arguments(node, type_, scope)
-    if len(given) == len(type_.fields):
+    arguments = _match_arguments(node, type_, scope)
+    if len(arguments) == len(type_.fields):
         problem = f"`_replace` keeps no field: write `{type_.name}(...)`"
         raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
     if is_nondeterministic(operand):
         problem = "`_replace` is called on a choice: make it in a statement of its own before"
         raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
     values = {
-        name: dispatch.lower_as(given[name], scope, field_type)
-        if name in given
+        name: dispatch.lower_as(arguments[name], scope, field_type)
+        if name in arguments
         else Attribute(operand, name, field_type, span=span)
         for name, field_type in type_.fields
     }
-    check_evaluation_order(node, scope, given, values)
+    check_evaluation_order(node, scope, arguments, values)
     return MakeRecord(tuple(values.values()), type_, span=span)
 
 

@@ -1,5 +1,5 @@
-"""The functions and methods of the language: one declaration for each.
+"""The builtin functions and methods of the spec language, each declared once.
 
-A declaration is a function that says which arguments a call takes, of which types they are, and
-which expressions of the IR the call stands for.  The table at the end of the file gives its name.
+A declaration is a function that checks the arguments of a call and builds its IR. The table at the
+end of each module maps names to declarations.
 """

@@ -79,8 +79,8 @@ def _len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 def _all_any(quantifier: Quantifier) -> CallLowering:
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         del expected
-        takes = f"{quantifier.value}(... for x in xs)"
-        (operand,), _ = match_arguments(node, scope, takes, least=1)
+        usage = f"{quantifier.value}(... for x in xs)"
+        (operand,), _ = match_arguments(node, scope, usage, least=1)
         span = scope.span(node)
         if isinstance(operand, ast.GeneratorExp):
             generators, body = lower_generators(
@@ -92,7 +92,7 @@ def _all_any(quantifier: Quantifier) -> CallLowering:
         body = dispatch.truthiness(Local("each", element_type(iterable.type), span=iterable.span))
         if body is None:
             type_ = format_type(element_type(iterable.type))
-            raise LoweringError(NotACondition(type_, f"{takes}", span=iterable.span))
+            raise LoweringError(NotACondition(type_, f"{usage}", span=iterable.span))
         return Quantified(quantifier, body, (generator,), span=span)
 
     return lower
@@ -117,22 +117,24 @@ def _sum(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
 def _min_max(extremum: Extremum) -> CallLowering:
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-        takes = f"{extremum.value}(xs, default=) or {extremum.value}(a, b)"
-        operands, named = match_arguments(
-            node, scope, takes, least=1, most=99, named=("default", "key")
+        usage = f"{extremum.value}(xs, default=) or {extremum.value}(a, b)"
+        operands, keywords = match_arguments(
+            node, scope, usage, least=1, most=99, named=("default", "key")
         )
-        if len(operands) > 1 and named:
-            raise signature_error(node, scope, takes)
-        if "key" in named:
-            return lower_min_max_by_key(extremum, named, node, scope)
+        if len(operands) > 1 and keywords:
+            raise signature_error(node, scope, usage)
+        if "key" in keywords:
+            return lower_min_max_by_key(extremum, keywords, node, scope)
         span = scope.span(node)
         default: Expr | None = None
         if len(operands) == 1:
             operand = lower_iterable(operands[0], scope)
-            if named:
-                default = dispatch.lower_expr(named["default"], scope, element_type(operand.type))
+            if keywords:
+                default = dispatch.lower_expr(
+                    keywords["default"], scope, element_type(operand.type)
+                )
         else:
-            hint = None if isinstance(expected, UnionType) else expected  # which has no order
+            hint = None if isinstance(expected, UnionType) else expected  # a union is unordered
             items = tuple(dispatch.lower_expr(each, scope, hint) for each in operands)
             joined: Type = NEVER
             for item in items:
@@ -151,10 +153,10 @@ def _min_max(extremum: Extremum) -> CallLowering:
     return lower
 
 
-def _set(frozen: bool) -> CallLowering:  # the two constructors differ in nothing else
+def _set(frozen: bool) -> CallLowering:  # builds both `set` and `frozenset`
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-        takes = f"{'frozenset' if frozen else 'set'}(xs)"
-        operands, _ = match_arguments(node, scope, takes, least=0, most=1)
+        usage = f"{'frozenset' if frozen else 'set'}(xs)"
+        operands, _ = match_arguments(node, scope, usage, least=0, most=1)
         span = scope.span(node)
         if not operands:
             hint = expected_set(expected)
@@ -210,12 +212,12 @@ def _counter(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
 def _sorted(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    takes = "sorted(xs, key=lambda x: ..., reverse=True)"
-    (operand,), named = match_arguments(node, scope, takes, least=1, named=("key", "reverse"))
-    descending = is_descending(named, node, scope, takes)
+    usage = "sorted(xs, key=lambda x: ..., reverse=True)"
+    (operand,), keywords = match_arguments(node, scope, usage, least=1, named=("key", "reverse"))
+    descending = is_descending(keywords, node, scope, usage)
     items = lower_iterable(operand, scope)
-    if "key" in named:
-        return lower_sorted_by(items, named["key"], node, scope, descending=descending)
+    if "key" in keywords:
+        return lower_sorted_by(items, keywords["key"], node, scope, descending=descending)
     check_orderable(element_type(items.type), items)
     return Sorted(items, descending, ListType(element_type(items.type)), span=scope.span(node))
 
@@ -238,27 +240,29 @@ def _range(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     operands, _ = match_arguments(node, scope, "range(start, stop, step)", least=1, most=3)
     span = scope.span(node)
     numbers = [dispatch.lower_int(each, scope) for each in operands]
-    zero, unit = Literal(0, IntType(0, 0), span=span), Literal(1, IntType(1, 1), span=span)
+    zero, one = Literal(0, IntType(0, 0), span=span), Literal(1, IntType(1, 1), span=span)
     start = numbers[0] if len(numbers) > 1 else zero
     stop = numbers[1] if len(numbers) > 1 else numbers[0]
-    step = numbers[2] if len(numbers) > 2 else unit  # noqa: PLR2004  # the third argument
+    step = numbers[2] if len(numbers) > 2 else one  # noqa: PLR2004  # the third argument
     return Range(start, stop, step, IterableType(IntType(), ordered=True), span=span)
 
 
 def _isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    takes = "isinstance(x, Class) or isinstance(x, A | B)"
-    (operand, classes), _ = match_arguments(node, scope, takes, least=2)
+    usage = "isinstance(x, Class) or isinstance(x, A | B)"
+    (operand, classes), _ = match_arguments(node, scope, usage, least=2)
     value = dispatch.lower_expr(operand, scope)
-    named = _classes(classes)
-    options = tuple(named_type(each, scope) for each in named)
-    have = union_members(value.type)
-    kept = tuple(each for each in have if any(is_assignable(each, option) for option in options))
-    if not kept:
-        names = " | ".join(format_type(option) for option in options)
-        instead = f"its options are {format_type(value.type)}: name one or more of these"
-        raise LoweringError(Mismatch(names, format_type(value.type), instead, span=value.span))
-    return IsInstance(value, kept, span=scope.span(node))
+    class_nodes = _classes(classes)
+    tested_types = tuple(named_type(each, scope) for each in class_nodes)
+    members = union_members(value.type)
+    matching = tuple(
+        each for each in members if any(is_assignable(each, tested) for tested in tested_types)
+    )
+    if not matching:
+        names = " | ".join(format_type(tested) for tested in tested_types)
+        hint = f"its options are {format_type(value.type)}: name one or more of these"
+        raise LoweringError(Mismatch(names, format_type(value.type), hint, span=value.span))
+    return IsInstance(value, matching, span=scope.span(node))
 
 
 def _classes(node: ast.expr) -> list[ast.expr]:
@@ -294,7 +298,7 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (permutations, lower_permutations),
     (combinations, lower_combinations),
 )
-"""The builtins of the language, and how each is lowered."""
+"""The supported builtins and their lowerings."""
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
     (abs, "write `max(x, -x)`"),
@@ -325,4 +329,4 @@ UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
     (vars, "name the field: `self.field`"),
     (dir, "name the field: `self.field`"),
 )
-"""Builtins that are outside of the language, and what to write instead."""
+"""Unsupported builtins and their hints."""

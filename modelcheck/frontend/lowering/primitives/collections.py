@@ -14,9 +14,9 @@ from modelcheck.source.span import Span
 
 _T = TypeVar("_T")
 MethodLowering: TypeAlias = Callable[[Expr, _T, ast.Call, Scope], Expr]
-"""Gives the value of a method, or what it makes of its operand.
+"""Lowers a method call to its result or, for a mutating method, to the receiver's new value.
 
-It is given the operand, its type and the call, and raises `Found` when the arguments do not fit.
+Takes the receiver, its type and the call. Raises `LoweringError` if the arguments do not match.
 """
 MethodTable: TypeAlias = Mapping[str, MethodLowering[_T]]
 
@@ -24,17 +24,16 @@ MethodTable: TypeAlias = Mapping[str, MethodLowering[_T]]
 def lower_copy(
     operand: Expr, type_: SetType | MapType | ListType | BagType, node: ast.Call, scope: Scope
 ) -> Expr:
-    """Give `x.copy()`."""
     match_arguments(node, scope, "x.copy()", least=0)
     return Convert(operand, type_, span=scope.span(node))
 
 
-def clear_method(display: Callable[[_T, Span], Expr]) -> MethodLowering[_T]:
-    """Give the method `clear`, after which there is what `display` gives: an empty collection."""
+def clear_method(make_empty: Callable[[_T, Span], Expr]) -> MethodLowering[_T]:
+    """Return the lowering of `clear`, given a builder of the empty collection."""
 
-    def change(now: Expr, type_: _T, node: ast.Call, scope: Scope) -> Expr:
-        del now
+    def lower(receiver: Expr, type_: _T, node: ast.Call, scope: Scope) -> Expr:
+        del receiver
         match_arguments(node, scope, "x.clear()", least=0)
-        return display(type_, scope.span(node))
+        return make_empty(type_, scope.span(node))
 
-    return change
+    return lower

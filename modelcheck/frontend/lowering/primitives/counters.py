@@ -34,7 +34,7 @@ from modelcheck.ir.types import INT, BagType, IterableType, ListType, MapType, T
 from modelcheck.source.span import Span
 
 _ELEMENT: Final = "the element"
-"""The name of a round: no author's name has a blank in it."""
+"""A generated loop variable; the space prevents clashes with user names."""
 
 
 def _total(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
@@ -44,38 +44,38 @@ def _total(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
 
 
 def _counts(operand: Expr, type_: BagType, span: Span) -> tuple[Expr, MapType]:
-    """Give the bag as a dict: each of its elements with its count."""
+    """Convert a bag to a dict from elements to counts."""
     element = Local(_ELEMENT, type_.element, span=span)
     count = CountOf(operand, element, span=span)
-    each = Generator((_ELEMENT,), False, operand, (), span=span)  # `unpack`
-    counts = MapType(type_.element, INT)
-    return MapComprehension(element, count, (each,), counts, span=span), counts
+    generator = Generator((_ELEMENT,), False, operand, (), span=span)  # `unpack`
+    map_type = MapType(type_.element, INT)
+    return MapComprehension(element, count, (generator,), map_type, span=span), map_type
 
 
 def _items(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
     match_arguments(node, scope, "bag.items()", least=0)
-    counts, known = _counts(operand, type_, scope.span(node))
-    pair = TupleType((known.key, known.value))
+    counts, map_type = _counts(operand, type_, scope.span(node))
+    pair = TupleType((map_type.key, map_type.value))
     return Items(counts, IterableType(pair, ordered=False), span=scope.span(node))
 
 
 def _values(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
     match_arguments(node, scope, "bag.values()", least=0)
-    counts, known = _counts(operand, type_, scope.span(node))
-    return MapValues(counts, IterableType(known.value, ordered=False), span=scope.span(node))
+    counts, map_type = _counts(operand, type_, scope.span(node))
+    return MapValues(counts, IterableType(map_type.value, ordered=False), span=scope.span(node))
 
 
 def _bag(op: BagOp) -> MethodLowering[BagType]:
-    def change(now: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-        (given,), _ = match_arguments(node, scope, "bag.update(xs)", least=1)
-        items = dispatch.lower_expr(given, scope)
+    def lower(receiver: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
+        (argument,), _ = match_arguments(node, scope, "bag.update(xs)", least=1)
+        items = dispatch.lower_expr(argument, scope)
         if not isinstance(items.type, BagType):
-            items = lower_iterable(given, scope)
+            items = lower_iterable(argument, scope)
             items = Convert(items, BagType(element_type(items.type)), span=items.span)
         dispatch.check_type(items, BagType(type_.element))
-        return BagBinary(op, now, items, type_, span=scope.span(node))
+        return BagBinary(op, receiver, items, type_, span=scope.span(node))
 
-    return change
+    return lower
 
 
 def _no_bag(type_: BagType, span: Span) -> Expr:
@@ -88,10 +88,9 @@ PURE_METHODS: Final[MethodTable[BagType]] = {
     "values": _values,
     "copy": lower_copy,
 }
-"""The methods that give a value."""
 
 MUTATING_METHODS: Final[MethodTable[BagType]] = {
     "update": _bag(BagOp.UPDATE),
     "clear": clear_method(_no_bag),
 }
-"""The methods that change a value in place: statements, not expressions."""
+"""Methods that mutate in place; allowed only as statements."""

@@ -33,11 +33,11 @@ from modelcheck.ir.types import NONE, IterableType, MapType, TupleType
 
 
 def _get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    given, _ = match_arguments(node, scope, "d.get(key, default)", least=1, most=2)
+    arguments, _ = match_arguments(node, scope, "d.get(key, default)", least=1, most=2)
     span = scope.span(node)
-    key = dispatch.lower_as(given[0], scope, type_.key)
-    if len(given) > 1:
-        default = reject_tuple_constant(dispatch.lower_expr(given[1], scope, type_.value))
+    key = dispatch.lower_as(arguments[0], scope, type_.key)
+    if len(arguments) > 1:
+        default = reject_tuple_constant(dispatch.lower_expr(arguments[1], scope, type_.value))
     else:
         default = Literal(None, NONE, span=span)
     return GetOr(operand, key, default, assignable_join(type_.value, default.type), span=span)
@@ -59,31 +59,31 @@ def _items(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
     return Items(operand, IterableType(pair, ordered=False), span=scope.span(node))
 
 
-def _pop(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    given, _ = match_arguments(node, scope, "d.pop(key, default)", least=1, most=2)
-    key = dispatch.lower_as(given[0], scope, type_.key)
+def _pop(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    arguments, _ = match_arguments(node, scope, "d.pop(key, default)", least=1, most=2)
+    key = dispatch.lower_as(arguments[0], scope, type_.key)
     span = scope.span(node)
-    removed = Removed(now, key, type_, span=span)
-    if len(given) == 1:
+    removed = Removed(receiver, key, type_, span=span)
+    if len(arguments) == 1:
         return removed
-    return Conditional(Membership(key, now, span=span), removed, now, type_, span=span)
+    return Conditional(Membership(key, receiver, span=span), removed, receiver, type_, span=span)
 
 
-def _update(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "d.update(other)", least=1)
-    other = dispatch.lower_expr(given, scope, type_)
+def _update(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "d.update(other)", least=1)
+    other = dispatch.lower_expr(argument, scope, type_)
     frozen = isinstance(other.type, MapType) and other.type.frozen
     dispatch.check_type(other, MapType(type_.key, type_.value, frozen=frozen))
-    return Merge(now, other, type_, span=scope.span(node))
+    return Merge(receiver, other, type_, span=scope.span(node))
 
 
-def _setdefault(now: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    (given, default), _ = match_arguments(node, scope, "d.setdefault(key, value)", least=2)
-    key = dispatch.lower_as(given, scope, type_.key)
+def _setdefault(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    (key_node, default), _ = match_arguments(node, scope, "d.setdefault(key, value)", least=2)
+    key = dispatch.lower_as(key_node, scope, type_.key)
     value = dispatch.lower_as(default, scope, type_.value)
     span = scope.span(node)
-    kept = GetOr(now, key, value, type_.value, span=span)
-    return Store(now, key, kept, type_, span=span)
+    stored = GetOr(receiver, key, value, type_.value, span=span)
+    return Store(receiver, key, stored, type_, span=span)
 
 
 PURE_METHODS: Final[MethodTable[MapType]] = {
@@ -93,7 +93,6 @@ PURE_METHODS: Final[MethodTable[MapType]] = {
     "items": _items,
     "copy": lower_copy,
 }
-"""The methods that give a value."""
 
 MUTATING_METHODS: Final[MethodTable[MapType]] = {
     "pop": _pop,
@@ -101,4 +100,4 @@ MUTATING_METHODS: Final[MethodTable[MapType]] = {
     "update": _update,
     "setdefault": _setdefault,
 }
-"""The methods that change a value in place: statements, not expressions."""
+"""Methods that mutate in place; allowed only as statements."""

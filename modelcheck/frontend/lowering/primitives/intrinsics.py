@@ -56,15 +56,15 @@ from modelcheck.lang import (
 )
 
 CallLowering: TypeAlias = Callable[[ast.Call, Scope, Type | None], Expr]
-"""Gives the value of a call, of which a type may be expected."""
+"""Lowers a call, given the expected type if there is one."""
 
 
 def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     (options,), _ = match_arguments(node, scope, "oneof(options)", least=1)
     hint = None if expected is None else IterableType(expected, ordered=False)
     if lookup_qualified(options, scope) is bool:
-        both = [ast.copy_location(ast.Constant(value=each), options) for each in (False, True)]
-        options = ast.copy_location(ast.List([*both], ast.Load()), options)
+        booleans = [ast.copy_location(ast.Constant(value=each), options) for each in (False, True)]
+        options = ast.copy_location(ast.List([*booleans], ast.Load()), options)
     if isinstance(options, ast.GeneratorExp):
         lowered = dispatch.lower_expr(options, scope, hint)
     elif isinstance(options, ast.Tuple | ast.List):
@@ -79,21 +79,23 @@ def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
 def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    takes = "subsets(elements, size=, min=, max=)"
-    (operand,), named = match_arguments(node, scope, takes, least=1, named=("size", "min", "max"))
-    if "size" in named and len(named) > 1:
-        raise signature_error(node, scope, takes)
+    usage = "subsets(elements, size=, min=, max=)"
+    (operand,), keywords = match_arguments(
+        node, scope, usage, least=1, named=("size", "min", "max")
+    )
+    if "size" in keywords and len(keywords) > 1:
+        raise signature_error(node, scope, usage)
     elements = lower_iterable(operand, scope)
     element = element_type(elements.type)
     check_hashable(element, "a member of a subset", elements)
     span = scope.span(node)
     zero = Literal(0, IntType(0, 0), span=span)
-    least = named.get("size", named.get("min"))
-    most = named.get("size", named.get("max"))
+    min_size = keywords.get("size", keywords.get("min"))
+    max_size = keywords.get("size", keywords.get("max"))
     return Subsets(
         elements,
-        zero if least is None else dispatch.lower_int(least, scope),
-        None if most is None else dispatch.lower_int(most, scope),
+        zero if min_size is None else dispatch.lower_int(min_size, scope),
+        None if max_size is None else dispatch.lower_int(max_size, scope),
         ListType(SetType(element, frozen=True)),
         span=span,
     )
@@ -101,19 +103,19 @@ def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
 def _the(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    takes = "the(elements, default=)"
-    (operand,), named = match_arguments(node, scope, takes, least=1, named=("default",))
+    usage = "the(elements, default=)"
+    (operand,), keywords = match_arguments(node, scope, usage, least=1, named=("default",))
     elements = lower_iterable(operand, scope)
     element = element_type(elements.type)
     check_hashable(element, "found by `the`", elements)
-    default = dispatch.lower_expr(named["default"], scope, element) if named else None
+    default = dispatch.lower_expr(keywords["default"], scope, element) if keywords else None
     type_ = element if default is None else assignable_join(element, default.type)
     return UniqueElement(elements, default, type_, span=scope.span(node))
 
 
 def _map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    takes = "Map({key: value, ...})"
-    operands, _ = match_arguments(node, scope, takes, least=0, most=1)
+    usage = "Map({key: value, ...})"
+    operands, _ = match_arguments(node, scope, usage, least=0, most=1)
     span = scope.span(node)
     hint = expected_map(expected)
     if not operands:
@@ -121,7 +123,7 @@ def _map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     mutable = None if hint is None else MapType(hint.key, hint.value)
     items = dispatch.lower_expr(operands[0], scope, mutable)
     if not isinstance(items.type, MapType):
-        raise signature_error(node, scope, takes)
+        raise signature_error(node, scope, usage)
     value = items.type.value
     check_hashable(value, "a value of a Map", items)
     return Convert(items, MapType(items.type.key, value, frozen=True), span=span)
@@ -135,8 +137,8 @@ def _old(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
 def _statement(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    word = ast.unparse(node.func).rpartition(".")[2]
-    raise LoweringError(UnsupportedCall(word, _MISPLACED_HINTS[word], span=scope.span(node)))
+    name = ast.unparse(node.func).rpartition(".")[2]
+    raise LoweringError(UnsupportedCall(name, _MISPLACED_HINTS[name], span=scope.span(node)))
 
 
 def _formula(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -150,7 +152,7 @@ _MISPLACED_HINTS: Final = {
     "one": "name the element at the module's top: `NAME: Final = one(...)`",
     "each": "name the constant at the module's top: `NAME: Final = each(..., (...))`",
 }
-"""Where the words go that are not expressions of a body."""
+"""Hints for intrinsics that are not allowed in expressions."""
 
 INTRINSICS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (oneof, _oneof),
@@ -172,4 +174,4 @@ INTRINSICS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (implies, _formula),
     (leads_to, _formula),
 )
-"""The words of the language that stand in expressions, and how each is lowered."""
+"""The intrinsics and their lowerings in expression position."""

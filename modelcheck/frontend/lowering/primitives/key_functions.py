@@ -2,7 +2,7 @@
 
     sorted(xs, key=f)   ->   [x for k in sorted({f(x) for x in xs}) for x in xs if f(x) == k]
 
-What comes in no order must be told apart by its keys.
+If the iterable is unordered, the key function must be injective.
 """
 
 from __future__ import annotations
@@ -59,22 +59,24 @@ if TYPE_CHECKING:
     from modelcheck.frontend.lowering.core.scope import Scope
 
 _KEY = "the key"
-"""The name of a round: no author's name has a blank in it."""
+"""A generated loop variable; the space prevents clashes with user names."""
 
 
-def is_descending(named: Mapping[str, ast.expr], node: ast.Call, scope: Scope, takes: str) -> bool:
-    """Tell what `reverse=` says, which must be written there."""
-    if "reverse" not in named:
+def is_descending(
+    keywords: Mapping[str, ast.expr], node: ast.Call, scope: Scope, usage: str
+) -> bool:
+    """Return the value of `reverse=`, which must be a literal."""
+    if "reverse" not in keywords:
         return False
-    reverse = dispatch.lower_condition(named["reverse"], scope)
+    reverse = dispatch.lower_condition(keywords["reverse"], scope)
     if not (isinstance(reverse, Literal) and isinstance(reverse.value, bool)):
-        raise signature_error(node, scope, takes)
+        raise signature_error(node, scope, usage)
     return reverse.value
 
 
 @dataclass(frozen=True)
 class KeyedItems:
-    """Items, and the key of each: `name` stands for the item in it."""
+    """An iterable and its key expression, in which `name` is bound to the item."""
 
     items: Expr
     name: str
@@ -82,37 +84,37 @@ class KeyedItems:
 
     @property
     def item(self) -> Local:
-        """The item of a round."""
+        """A reference to the loop variable."""
         return Local(self.name, element_type(self.items.type), span=self.items.span)
 
     def generators(self, *conditions: Expr) -> Generator:
-        """Go over the items of which these are true."""
+        """Return a generator over the items that satisfy `conditions`."""
         return Generator((self.name,), False, self.items, conditions, span=self.items.span)
 
     def having(self, key: Local) -> Generator:
-        """Go over the items that have a key."""
+        """Return a generator over the items whose key equals `key`."""
         return self.generators(Compare(Relation.EQ, self.key, key, span=self.key.span))
 
 
 def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope) -> KeyedItems:
-    """Give the items with what `key`, a lambda, gives for each.
+    """Lower the `key=` lambda for `items`.
 
-    Raises: `LoweringError` where that has no order, or leaves open which of two items comes first.
+    Raises: `LoweringError` if keys are unordered, or could tie between unordered items.
     """
     if not (isinstance(key, ast.Lambda) and has_one_parameter(key.args)):
         raise signature_error(node, scope, f"{ast.unparse(node.func)}(..., key=lambda x: ...)")
-    given = require_deterministic(items, node, scope)
-    items = _as_values(given)
+    iterable = require_deterministic(items, node, scope)
+    items = _as_values(iterable)
     element, name = element_type(items.type), key.args.args[0].arg
     with scope.bound({name: element}):
         value = require_deterministic(dispatch.lower_expr(key.body, scope), node, scope)
     check_orderable(value.type, value)
     if not has_defined_order(items) and not (
-        has_distinct_elements(given) and _is_injective(value, name, given)
+        has_distinct_elements(iterable) and _is_injective(value, name, iterable)
     ):
-        instead = f"let the key end with the element: `key=lambda {name}: (..., {name})`"
+        hint = f"let the key end with the element: `key=lambda {name}: (..., {name})`"
         raise LoweringError(
-            OrderDependentList(format_type_with_article(items.type), instead, span=scope.span(node))
+            OrderDependentList(format_type_with_article(items.type), hint, span=scope.span(node))
         )
     return KeyedItems(items, name, value)
 
@@ -120,57 +122,61 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
 def lower_sorted_by(
     items: Expr, key: ast.expr, node: ast.Call, scope: Scope, *, descending: bool
 ) -> Expr:
-    """Give the list of `items` in the order of what `key` gives for each: see `keyed`."""
-    span, of = scope.span(node), lower_key_function(items, key, node, scope)
-    type_ = of.key.type
-    check_hashable(type_, "a key of `sorted`", of.key)
-    every = SetComprehension(of.key, (of.generators(),), SetType(type_), span=span)
-    keys = Sorted(every, descending, ListType(type_), span=span)
-    rounds = Generator((_KEY,), False, keys, (), span=span)
-    fitting = of.having(Local(_KEY, type_, span=span))
-    item, many = of.item, ListType(of.item.type)
-    if has_defined_order(of.items):
-        return ListComprehension(item, (rounds, fitting), many, span=span)
-    alone = ListComprehension(item, (fitting,), IterableType(item.type, ordered=False), span=span)
+    """Lower `sorted(items, key=key)`, as in the module docstring."""
+    span, keyed = scope.span(node), lower_key_function(items, key, node, scope)
+    type_ = keyed.key.type
+    check_hashable(type_, "a key of `sorted`", keyed.key)
+    key_set = SetComprehension(keyed.key, (keyed.generators(),), SetType(type_), span=span)
+    keys = Sorted(key_set, descending, ListType(type_), span=span)
+    key_generator = Generator((_KEY,), False, keys, (), span=span)
+    item_generator = keyed.having(Local(_KEY, type_, span=span))
+    item, list_type = keyed.item, ListType(keyed.item.type)
+    if has_defined_order(keyed.items):
+        return ListComprehension(item, (key_generator, item_generator), list_type, span=span)
+    matches = ListComprehension(
+        item, (item_generator,), IterableType(item.type, ordered=False), span=span
+    )
     return ListComprehension(
-        UniqueElement(alone, None, item.type, span=span), (rounds,), many, span=span
+        UniqueElement(matches, None, item.type, span=span), (key_generator,), list_type, span=span
     )
 
 
 def _as_values(items: Expr) -> Expr:
-    """Give the items of a dict as tuples that are values."""
+    """Convert unpack-only tuples, such as dict items, to storable records."""
     element = element_type(items.type)
     if not isinstance(element, TupleType) or any(map(is_mutable, element.items)):
         return items
-    span, names = items.span, tuple(f"part {at}" for at in range(len(element.items)))
-    parts = tuple(
+    span, names = items.span, tuple(f"part {index}" for index in range(len(element.items)))
+    components = tuple(
         Local(name, type_, span=span) for name, type_ in zip(names, element.items, strict=True)
     )
-    together = tuple_type(element.items)
-    rounds = Generator(names, True, items, (), span=span)  # `unpack`
-    stream = IterableType(together, ordered=has_defined_order(items))
-    return ListComprehension(MakeRecord(parts, together, span=span), (rounds,), stream, span=span)
+    record_type = tuple_type(element.items)
+    generator = Generator(names, True, items, (), span=span)  # `unpack`
+    iterable_type = IterableType(record_type, ordered=has_defined_order(items))
+    return ListComprehension(
+        MakeRecord(components, record_type, span=span), (generator,), iterable_type, span=span
+    )
 
 
 def _is_injective(key: Expr, name: str, items: Expr) -> bool:
-    """Tell whether no two of some items, which come in no order, have the same key.
+    """Return whether distinct items provably have distinct keys.
 
-    Elements are different; of the items of a dict the first parts are.
+    For dict items, the first component identifies the item.
     """
-    known, element = _fields_determined_by_key(key, name), element_type(items.type)
-    if "" in known or ("0" in known and isinstance(items, Items)):
+    determined, element = _fields_determined_by_key(key, name), element_type(items.type)
+    if "" in determined or ("0" in determined and isinstance(items, Items)):
         return True
-    return isinstance(element, RecordType) and known.issuperset(
+    return isinstance(element, RecordType) and determined.issuperset(
         field for field, _ in element.fields
     )
 
 
 def _fields_determined_by_key(key: Expr, name: str) -> frozenset[str]:
-    """Give the fields of an element that can be told from its key, and "" for the element."""
+    """Return the fields of an element that its key determines; "" means the whole element."""
     match key:
-        case Local(known) if known == name:
+        case Local(variable) if variable == name:
             return frozenset({""})
-        case Attribute(operand=Local(known), name=field) if known == name:
+        case Attribute(operand=Local(variable), name=field) if variable == name:
             return frozenset({field})
         case MakeRecord(values):
             return frozenset[str]().union(

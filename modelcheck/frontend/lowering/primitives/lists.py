@@ -33,74 +33,73 @@ from modelcheck.ir.types import IntType, ListType
 
 
 def _count(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "items.count(x)", least=1)
-    element = dispatch.lower_as(given, scope, type_.element)
+    (argument,), _ = match_arguments(node, scope, "items.count(x)", least=1)
+    element = dispatch.lower_as(argument, scope, type_.element)
     return CountOf(operand, element, span=scope.span(node))
 
 
 def _index(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "items.index(x)", least=1)
-    element = dispatch.lower_as(given, scope, type_.element)
+    (argument,), _ = match_arguments(node, scope, "items.index(x)", least=1)
+    element = dispatch.lower_as(argument, scope, type_.element)
     return IndexOf(operand, element, span=scope.span(node))
 
 
-def _append(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "items.append(x)", least=1)
-    element = dispatch.lower_as(given, scope, type_.element)
+def _append(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.append(x)", least=1)
+    element = dispatch.lower_as(argument, scope, type_.element)
     single = ListLiteral((element,), ListType(type_.element), span=element.span)
-    return Concat(now, single, type_, span=scope.span(node))
+    return Concat(receiver, single, type_, span=scope.span(node))
 
 
-def _pop(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+def _pop(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
     match_arguments(node, scope, "items.pop(index)", least=0, most=1)
-    return Removed(now, pop_index(node, scope), type_, span=scope.span(node))
+    return Removed(receiver, pop_index(node, scope), type_, span=scope.span(node))
 
 
 def pop_index(node: ast.Call, scope: Scope) -> Expr:
-    """Give the index in `items.pop(index)`, or that of the last element."""
+    """Lower the index of `items.pop(index)`, which defaults to -1."""
     if node.args:
         return dispatch.lower_int(node.args[0], scope)
     return Literal(-1, IntType(-1, -1), span=scope.span(node))
 
 
-def _remove(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "items.remove(x)", least=1)
-    element = dispatch.lower_as(given, scope, type_.element)
+def _remove(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.remove(x)", least=1)
+    element = dispatch.lower_as(argument, scope, type_.element)
     span = scope.span(node)
-    return Removed(now, IndexOf(now, element, span=span), type_, span=span)
+    return Removed(receiver, IndexOf(receiver, element, span=span), type_, span=span)
 
 
-def _insert(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (place, given), _ = match_arguments(node, scope, "items.insert(index, x)", least=2)
-    index = dispatch.lower_int(place, scope)
-    element = dispatch.lower_as(given, scope, type_.element)
+def _insert(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (index_node, argument), _ = match_arguments(node, scope, "items.insert(index, x)", least=2)
+    index = dispatch.lower_int(index_node, scope)
+    element = dispatch.lower_as(argument, scope, type_.element)
     span = scope.span(node)
     single = ListLiteral((element,), type_, span=element.span)
-    head = Slice(now, None, index, type_, span=span)
-    tail = Slice(now, index, None, type_, span=span)
+    head = Slice(receiver, None, index, type_, span=span)
+    tail = Slice(receiver, index, None, type_, span=span)
     return Concat(Concat(head, single, type_, span=span), tail, type_, span=span)
 
 
-def _extend(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "items.extend(xs)", least=1)
-    items = lower_iterable(given, scope)
+def _extend(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.extend(xs)", least=1)
+    items = lower_iterable(argument, scope)
     added = Convert(items, ListType(element_type(items.type)), span=items.span)
     dispatch.check_type(added, ListType(type_.element))
-    return Concat(now, added, type_, span=scope.span(node))
+    return Concat(receiver, added, type_, span=scope.span(node))
 
 
-def _sort(now: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    takes = "items.sort(key=lambda x: ..., reverse=True)"
-    _, named = match_arguments(node, scope, takes, least=0, most=0, named=("key", "reverse"))
-    descending = is_descending(named, node, scope, takes)
-    if "key" in named:
-        return lower_sorted_by(now, named["key"], node, scope, descending=descending)
-    check_orderable(type_.element, now)
-    return Sorted(now, descending, type_, span=scope.span(node))
+def _sort(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    usage = "items.sort(key=lambda x: ..., reverse=True)"
+    _, keywords = match_arguments(node, scope, usage, least=0, most=0, named=("key", "reverse"))
+    descending = is_descending(keywords, node, scope, usage)
+    if "key" in keywords:
+        return lower_sorted_by(receiver, keywords["key"], node, scope, descending=descending)
+    check_orderable(type_.element, receiver)
+    return Sorted(receiver, descending, type_, span=scope.span(node))
 
 
 PURE_METHODS: Final[MethodTable[ListType]] = {"count": _count, "index": _index, "copy": lower_copy}
-"""The methods that give a value."""
 
 MUTATING_METHODS: Final[MethodTable[ListType]] = {
     "append": _append,
@@ -111,4 +110,4 @@ MUTATING_METHODS: Final[MethodTable[ListType]] = {
     "clear": clear_method(lambda type_, span: ListLiteral((), type_, span=span)),
     "sort": _sort,
 }
-"""The methods that change a value in place: statements, not expressions."""
+"""Methods that mutate in place; allowed only as statements."""

@@ -33,9 +33,9 @@ from modelcheck.ir.types import NEVER, SetType, Type
 
 
 def _as_set(node: ast.expr, scope: Scope, element: Type) -> tuple[Expr, SetType]:
-    """Give an iterable as a set and its type, for methods of sets that take any iterable.
+    """Lower an iterable argument as a set, and return it with its type.
 
-    Raises: `Found` when it has no elements.
+    Raises: `LoweringError` if it is not iterable.
     """
     other = dispatch.lower_expr(node, scope, SetType(element))
     if isinstance(other.type, SetType):
@@ -51,7 +51,7 @@ def _name(node: ast.Call) -> str:
 
 
 def _set_operation(op: SetOp) -> MethodLowering[SetType]:
-    def read(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    def lower(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
         others, _ = match_arguments(node, scope, f"s.{_name(node)}(other, ...)", least=1, most=9)
         result = operand
         for other in others:
@@ -61,16 +61,16 @@ def _set_operation(op: SetOp) -> MethodLowering[SetType]:
             result = SetBinary(op, result, right, type_, span=scope.span(node))
         return result
 
-    return read
+    return lower
 
 
 def _inclusion(relation: Relation) -> MethodLowering[SetType]:
-    def read(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    def lower(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
         (other,), _ = match_arguments(node, scope, f"s.{_name(node)}(other)", least=1)
         right, _ = _as_set(other, scope, type_.element)
         return Compare(relation, operand, right, span=scope.span(node))
 
-    return read
+    return lower
 
 
 def _isdisjoint(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
@@ -82,32 +82,32 @@ def _isdisjoint(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> 
 
 
 def _element_update(op: SetOp) -> MethodLowering[SetType]:
-    def change(now: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        (given,), _ = match_arguments(node, scope, f"s.{_name(node)}(x)", least=1)
-        element = dispatch.lower_as(given, scope, type_.element)
+    def lower(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+        (argument,), _ = match_arguments(node, scope, f"s.{_name(node)}(x)", least=1)
+        element = dispatch.lower_as(argument, scope, type_.element)
         single = SetLiteral((element,), type_, span=element.span)
-        return SetBinary(op, now, single, type_, span=scope.span(node))
+        return SetBinary(op, receiver, single, type_, span=scope.span(node))
 
-    return change
+    return lower
 
 
 def _bulk_update(op: SetOp) -> MethodLowering[SetType]:
-    def change(now: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    def lower(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
         others, _ = match_arguments(node, scope, f"s.{_name(node)}(xs, ...)", least=1, most=9)
-        result = now
+        result = receiver
         for other in others:
             right, other_type = _as_set(other, scope, type_.element)
             dispatch.check_type(right, replace(other_type, element=type_.element))
             result = SetBinary(op, result, right, type_, span=scope.span(node))
         return result
 
-    return change
+    return lower
 
 
-def _remove(now: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-    (given,), _ = match_arguments(node, scope, "s.remove(x)", least=1)
-    element = dispatch.lower_as(given, scope, type_.element)
-    return Removed(now, element, type_, span=scope.span(node))
+def _remove(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "s.remove(x)", least=1)
+    element = dispatch.lower_as(argument, scope, type_.element)
+    return Removed(receiver, element, type_, span=scope.span(node))
 
 
 PURE_METHODS: Final[MethodTable[SetType]] = {
@@ -120,7 +120,6 @@ PURE_METHODS: Final[MethodTable[SetType]] = {
     "isdisjoint": _isdisjoint,
     "copy": lower_copy,
 }
-"""The methods that give a value."""
 
 MUTATING_METHODS: Final[MethodTable[SetType]] = {
     "add": _element_update(SetOp.UNION),
@@ -132,4 +131,4 @@ MUTATING_METHODS: Final[MethodTable[SetType]] = {
     "intersection_update": _bulk_update(SetOp.INTERSECTION),
     "symmetric_difference_update": _bulk_update(SetOp.SYMMETRIC),
 }
-"""The methods that change a value in place: statements, not expressions."""
+"""Methods that mutate in place; allowed only as statements."""

@@ -24,21 +24,21 @@ if sys.version_info >= (3, 12):
 else:
 
     class TypeAliasType:
-        """What a `type` statement makes; Python has none before 3.12."""
+        """Stand-in for the result of a `type` statement before Python 3.12."""
 
         def __init__(self, name: str, value: object) -> None:
-            """Name a type."""
+            """Create an alias."""
             self.__name__ = name
             self.__value__ = value
 
 
 _CACHE_SIZE: Final = 512
-"""Of how many annotations the code is kept."""
+"""Number of compiled annotations cached."""
 _BUILTIN: Final = ("bool", "dict", "frozenset", "int", "list", "set")
 
 
 def raw_annotations(owner: type | Callable[..., object]) -> Mapping[str, object]:
-    """Give the annotations of a class or function itself, as far as Python evaluates them."""
+    """Return the owner's own annotations, without evaluating strings or forward references."""
     if sys.version_info >= (3, 14):
         return get_annotations(owner, format=Format.FORWARDREF)
     return get_annotations(owner)
@@ -47,18 +47,18 @@ def raw_annotations(owner: type | Callable[..., object]) -> Mapping[str, object]
 def annotations_of(
     owner: type | Callable[..., object], context: LoweringContext
 ) -> dict[str, object]:
-    """Give the annotations that a class or function itself has, evaluated; see `Broken`."""
+    """Return the owner's own annotations, evaluated; failures become `InvalidAnnotation`."""
     module = context.loaded.source_of(owner.__module__)
     if isinstance(owner, FunctionType):
         namespace: Mapping[str, object] = owner.__globals__
     else:
         namespace = module.namespace if module else context.loaded.outside(owner.__module__)
-    known = {**namespace, **_type_parameters(owner, namespace)}
-    return {name: evaluate_annotation(each, known) for name, each in raw_annotations(owner).items()}
+    names = {**namespace, **_type_parameters(owner, namespace)}
+    return {name: evaluate_annotation(each, names) for name, each in raw_annotations(owner).items()}
 
 
 def returns_formula(function: object, context: LoweringContext) -> bool:
-    """Tell whether something is a function that is annotated to return a formula."""
+    """Return whether `function` is a function annotated to return `Formula`."""
     if not isinstance(function, FunctionType):
         return False
     return annotations_of(function, context).get("return") is Formula
@@ -67,58 +67,61 @@ def returns_formula(function: object, context: LoweringContext) -> bool:
 def _type_parameters(
     owner: type | Callable[..., object], namespace: Mapping[str, object]
 ) -> dict[str, object]:
-    """Give the names in brackets, `def first[T](...)`, of a function and of the class around it."""
+    """Return the PEP 695 type parameters of a function and its enclosing class."""
     outer = namespace.get(owner.__qualname__.partition(".")[0])
     lists = (getattr(each, "__type_params__", ()) for each in (outer, owner))
-    return {each.__name__: each for found in lists for each in found}
+    return {each.__name__: each for parameters in lists for each in parameters}
 
 
 @dataclass(frozen=True)
 class InvalidAnnotation:
-    """An annotation that cannot be evaluated, why, and what to write instead."""
+    """An annotation that failed to evaluate, with the reason and a hint."""
 
     why: str
     advice: str | None = None
 
 
 def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> object:
-    """Give what an annotation, a text perhaps, stands for; `Broken` if it cannot be evaluated."""
+    """Evaluate a possibly quoted annotation, returning `InvalidAnnotation` on failure."""
     try:
         while isinstance(annotation, str | ForwardRef):
             text = annotation if isinstance(annotation, str) else annotation.__forward_arg__
-            annotation = eval(_compiled(text), dict(namespace))  # noqa: S307  # the author's own
+            annotation = eval(_compiled(text), dict(namespace))  # noqa: S307  # user code
         return _expand_aliases(annotation, ())
     except NameError as error:
-        known = sorted({*namespace, *_BUILTIN})
-        return InvalidAnnotation(str(error), did_you_mean(error.name or "", known, any_case=False))
-    except Exception as error:  # noqa: BLE001  # annotations are the author's code
+        names = sorted({*namespace, *_BUILTIN})
+        return InvalidAnnotation(str(error), did_you_mean(error.name or "", names, any_case=False))
+    except Exception as error:  # noqa: BLE001  # annotations are user code
         return InvalidAnnotation(str(error) or type(error).__name__)
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def _compiled(text: str) -> CodeType:
-    """Give the code of an annotation: most of them stand in a spec many times."""
+    """Compile an annotation. Cached, since most recur throughout a spec."""
     return compile(text.lstrip(" \t"), "<string>", "eval")
 
 
-def _expand_aliases(annotation: object, outer: tuple[object, ...]) -> object:
-    """Give a type without the names of `type` statements, of which those in `outer` are open.
+def _expand_aliases(annotation: object, expanding: tuple[object, ...]) -> object:
+    """Expand `type` aliases; `expanding` holds those in progress.
 
-    Raises: `TypeError` where one is made of itself, and what evaluating them raises.
+    Raises: `TypeError` for a recursive alias, and whatever evaluating an alias raises.
     """
     origin, arguments = get_origin(annotation), get_args(annotation)
     alias = origin or annotation
     if isinstance(alias, TypeAliasType):
-        if alias in outer:
+        if alias in expanding:
             message = f"`{alias.__name__}` is made of itself"
             raise TypeError(message)
         value: Any = alias.__value__
-        return _expand_aliases(value[arguments] if arguments else value, (*outer, alias))
+        return _expand_aliases(value[arguments] if arguments else value, (*expanding, alias))
     if isinstance(annotation, list):  # the parameters of a `Callable`
-        return [_expand_aliases(each, outer) for each in cast("list[object]", annotation)]
+        return [_expand_aliases(each, expanding) for each in cast("list[object]", annotation)]
     count = 1 if origin is Annotated else len(arguments)
-    parts = [*(_expand_aliases(each, outer) for each in arguments[:count]), *arguments[count:]]
-    if all(part is each for part, each in zip(parts, arguments, strict=True)):
+    expanded = [
+        *(_expand_aliases(each, expanding) for each in arguments[:count]),
+        *arguments[count:],
+    ]
+    if all(new is each for new, each in zip(expanded, arguments, strict=True)):
         return annotation
     generic: Any = Union if origin is types.UnionType else origin
-    return generic[tuple(parts)]
+    return generic[tuple(expanded)]

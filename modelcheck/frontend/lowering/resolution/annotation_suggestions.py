@@ -57,7 +57,7 @@ _REPLACEMENTS: Final[Mapping[object, str]] = {
 
 
 def format_annotation(annotation: object) -> str:
-    """Give an evaluated annotation as it reads, without the modules of what it names."""
+    """Format an evaluated annotation without module prefixes."""
     if isinstance(annotation, (list, tuple)):
         return "[...]" if isinstance(annotation, list) else "(...)"
     if get_origin(annotation) is None and isinstance(annotation, type | FunctionType):
@@ -66,7 +66,7 @@ def format_annotation(annotation: object) -> str:
 
 
 def suggest_annotation(annotation: object) -> str:
-    """Say what to write instead of an annotation that names no type of the language."""
+    """Return a hint for an annotation that is not a supported type."""
     if isinstance(annotation, TypeVar):
         return "name the type itself; only helpers may be generic"
     if isinstance(annotation, type) and issubclass(annotation, Enum):
@@ -75,11 +75,11 @@ def suggest_annotation(annotation: object) -> str:
         return "name the type itself: `NewType` makes no type of its own"
     if isinstance(annotation, type) and _is_struct(cast("type[object]", annotation)):
         return "write `@dataclass(frozen=True)`, or `class Name(NamedTuple):` with the same fields"
-    for known, advice in _REPLACEMENTS.items():
-        if annotation is known:
-            return advice
+    for unsupported, hint in _REPLACEMENTS.items():
+        if annotation is unsupported:
+            return hint
     if isinstance(annotation, type) and annotation.__module__ not in sys.modules:
-        # A class of the author's: the spec's modules do not stay in `sys.modules`.
+        # A user class: the spec's modules are not left in `sys.modules`.
         return "write it as a `NamedTuple`, an `Enum`, or a sort: `class Name(Symmetric, size=2)`"
     return (
         "use `bool`, bounded `int`, enums, sorts, `NamedTuple`s, unions of these, `set`, "
@@ -101,13 +101,13 @@ def _enum_advice(enum: type[Enum]) -> str:
     return "derive it from `Enum` alone: its members are neither numbers nor text nor sets"
 
 
-def immutable_counterpart(found: Type) -> str:
-    """Give what to write for a mutable type where an immutable one is needed."""
-    match found:
+def immutable_counterpart(type_: Type) -> str:
+    """Suggest an immutable replacement for a mutable type."""
+    match type_:
         case SetType():
-            return f"`{show_type(replace(found, frozen=True))}`"
+            return f"`{show_type(replace(type_, frozen=True))}`"
         case MapType():
-            return f"`{show_type(replace(found, frozen=True))}`"
+            return f"`{show_type(replace(type_, frozen=True))}`"
         case BagType(element=element):
             return f"`Map[{show_type(element)}, Annotated[int, Interval(ge=1, le=...)]]`"
         case _:

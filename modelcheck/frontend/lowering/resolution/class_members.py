@@ -57,7 +57,7 @@ _ARTICLES: Final = {Role.ACTION: "the action", Role.INIT: "the @init"}
 
 @dataclass(frozen=True)
 class Method:
-    """A method of a spec or component: the class that defines it, and what it is marked as."""
+    """A method of a spec or component, with its defining class and its decorator's mark."""
 
     part: Instance
     name: str
@@ -69,40 +69,41 @@ class Method:
 
     @property
     def span(self) -> Span:
-        """Where its name stands."""
+        """The span of the method's name."""
         return self.unit.source.name_span(self.definition)
 
     @property
     def path(self) -> str:
-        """The name by which the whole spec knows it: `links.receive`."""
+        """The dotted name relative to the spec, such as `links.receive`."""
         return self.part.path(self.name)
 
 
 @dataclass(frozen=True)
 class Members:
-    """The fields and methods of a spec, those of bases first, overrides in their place.
+    """The fields and methods of a spec.
 
-    Those of its components come last.
+    Base classes come first, an override keeps the position of the original, and components come
+    last.
     """
 
     fields: tuple[Field, ...]
     methods: tuple[Method, ...]
 
     def with_role(self, role: Role) -> list[tuple[Method, Mark]]:
-        """Give the methods that are marked as `role`, and their marks."""
+        """Return the methods decorated with `role`, with their marks."""
         marks = [(each, each.mark) for each in self.methods]
         return [(each, mark) for each, mark in marks if mark is not None and mark.role is role]
 
 
 def collect_members(context: LoweringContext) -> Members:
-    """Give the members of the context's spec class; findings go to the context."""
+    """Collect the members of the context's spec class, reporting diagnostics to the context."""
     span = next(each.span for each in context.loaded.specs if each.cls is context.spec_class)
     return _MemberCollector(context, context.root, span).members(())
 
 
 @dataclass(frozen=True)
 class _FirstDeclaration:
-    """What a name of a spec was declared as first, and where."""
+    """The kind and location of a name's first declaration."""
 
     kind: str
     owner: type
@@ -110,13 +111,11 @@ class _FirstDeclaration:
 
 
 def _check_unique_name(
-    statement: ast.stmt, cls: type, unit: SourceUnit, taken: dict[str, _FirstDeclaration]
+    statement: ast.stmt, cls: type, unit: SourceUnit, declarations: dict[str, _FirstDeclaration]
 ) -> None:
-    """Check that a field or method has a name of its own; methods may override those of bases.
+    """Check that a member's name is unique; overriding an inherited member is allowed.
 
-    Raises: `LoweringError` with MC178 when the name stands for something else already, with MC165
-    when
-    Python makes another of it.
+    Raises: `LoweringError` for a duplicate (MC178) or a name that Python mangles (MC165).
     """
     match statement:
         case ast.AnnAssign(target=ast.Name(id=name) as target):
@@ -127,20 +126,21 @@ def _check_unique_name(
             return
     if name.startswith("__") and not name.endswith("__"):
         problem = f"`_{cls.__name__.lstrip('_')}{name}` to Python"
-        instead = f"write `_{name.lstrip('_')}`, with one underscore"
-        raise LoweringError(ReservedMethod(name, problem, instead, span=span))
-    now = _FirstDeclaration(kind, cls, span.line)
-    before = taken.setdefault(name, now)
-    if before is now or (before.owner is not cls and before.kind == kind):
+        hint = f"write `_{name.lstrip('_')}`, with one underscore"
+        raise LoweringError(ReservedMethod(name, problem, hint, span=span))
+    current = _FirstDeclaration(kind, cls, span.line)
+    previous = declarations.setdefault(name, current)
+    if previous is current or (previous.owner is not cls and previous.kind == kind):
         return
-    what = f"{before.kind} of `{before.owner.__name__}`"
+    description = f"{previous.kind} of `{previous.owner.__name__}`"
     raise LoweringError(
-        DuplicateName(name, what, before.line, "use another name for one of them", span=span)
+        DuplicateName(
+            name, description, previous.line, "use another name for one of them", span=span
+        )
     )
 
 
 def _names(statement: ast.stmt) -> set[str]:
-    """Give the names that a statement of a class defines."""
     match statement:
         case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
             return {name}
@@ -161,30 +161,28 @@ def _class_of(cls: type, context: LoweringContext, span: Span) -> tuple[SourceUn
 
 
 def _replaced(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
-    """Give the finding that a class has something else under the name of a method."""
+    """Build the error for a method that was replaced or deleted after class creation."""
     problem = f"`{node.name}` is replaced or deleted after its class was made"
-    instead = "write the method as it is meant, and set nothing on the class"
-    return LoweringError(WrongSignature(problem, instead, span=unit.source.name_span(node)))
+    hint = "write the method as it is meant, and set nothing on the class"
+    return LoweringError(WrongSignature(problem, hint, span=unit.source.name_span(node)))
 
 
 def _unknown_decorator(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
-    """Give the finding about the decorators of a method that is not marked once, or plain."""
-    words = find_api_imports(unit.tree)
-    others = [each for each in node.decorator_list if words.resolve(_called(each)) is None]
+    """Build the error for a method with an unknown decorator, or with several."""
+    api = find_api_imports(unit.tree)
+    others = [each for each in node.decorator_list if api.resolve(_called(each)) is None]
     if not node.decorator_list:
         return LoweringError(UnknownDecorator(node.name, span=unit.source.name_span(node)))
     if not others and len(node.decorator_list) == 1:
         return _replaced(node, unit)
     if not others:
         problem = f"`{node.name}` has {len(node.decorator_list)} marks"
-        instead = "a method is one thing: write a method for each"
-        return LoweringError(
-            WrongSignature(problem, instead, span=unit.span(node.decorator_list[1]))
-        )
+        hint = "a method is one thing: write a method for each"
+        return LoweringError(WrongSignature(problem, hint, span=unit.span(node.decorator_list[1])))
     name = ast.unparse(_called(others[0]))
-    found = UnknownDecorator(name, span=unit.span(others[0]))
-    advice = _HINTS.get(name.rpartition(".")[2], found.instead)
-    return LoweringError(replace(found, instead=advice))
+    diagnostic = UnknownDecorator(name, span=unit.span(others[0]))
+    suggested = _HINTS.get(name.rpartition(".")[2], diagnostic.instead)
+    return LoweringError(replace(diagnostic, instead=suggested))
 
 
 def _called(decorator: ast.expr) -> ast.expr:
@@ -192,43 +190,43 @@ def _called(decorator: ast.expr) -> ast.expr:
 
 
 class _MemberCollector:
-    """Reads the classes of one part: the spec, or a component that `span` declares."""
+    """Collects the members of one instance: the spec, or a component declared at `span`."""
 
-    def __init__(self, context: LoweringContext, part: Instance, span: Span) -> None:
+    def __init__(self, context: LoweringContext, instance: Instance, span: Span) -> None:
         self.context = context
-        self.part = part
+        self.part = instance
         self.span = span
-        self.kind: type[Spec | Component] = Spec if part.wiring is None else Component
+        self.kind: type[Spec | Component] = Spec if instance.wiring is None else Component
         self.fields: dict[str, Field] = {}
         self.methods: dict[str, Method] = {}
         self.components: dict[str, tuple[object, Span]] = {}
         self.taken: dict[str, _FirstDeclaration] = {}
 
-    def members(self, outside: tuple[type, ...]) -> Members:
-        """Give the members of the part; `outside` are the components that it is in."""
+    def members(self, enclosing: tuple[type, ...]) -> Members:
+        """Collect the instance's members; `enclosing` lists the components that contain it."""
         for cls in reversed(self.part.cls.__mro__):
             if issubclass(cls, self.kind) and cls is not self.kind:
                 try:
                     unit, node = _class_of(cls, self.context, self.span)
-                except LoweringError as found:
-                    self.context.keep(found)
+                except LoweringError as error:
+                    self.context.keep(error)
                     continue
                 self._check_bases(cls, unit, node)
                 self._read_class(cls, unit, node)
-        inner = [self._component(name, outside) for name in self.components]
+        nested = [self._component(name, enclosing) for name in self.components]
         return Members(
-            (*self.fields.values(), *(each for one in inner for each in one.fields)),
-            (*self.methods.values(), *(each for one in inner for each in one.methods)),
+            (*self.fields.values(), *(each for component in nested for each in component.fields)),
+            (*self.methods.values(), *(each for component in nested for each in component.methods)),
         )
 
     def _check_bases(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
-        """Report the bases that are not specs: their actions and claims would be passed over."""
-        for base, written in zip(cls.__bases__, node.bases, strict=False):
+        """Report bases that are not specs, whose actions and claims would be ignored."""
+        for base, base_node in zip(cls.__bases__, node.bases, strict=False):
             if not issubclass(base, self.kind) and base is not Generic:
                 for each in base.__mro__:
                     names = {*vars(each), *raw_annotations(each)}
                     self.part.broken |= {name for name in names if not name.startswith("__")}
-                span = unit.span(written)
+                span = unit.span(base_node)
                 self.context.report(NonSpecBase(base.__name__, cls.__name__, span=span))
 
     def _read_class(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
@@ -239,9 +237,9 @@ class _MemberCollector:
                 _check_unique_name(statement, cls, unit, self.taken)
                 if not isinstance(statement, ast.FunctionDef) or last[statement.name] is statement:
                     self._read(statement, cls, unit, annotations)
-            except LoweringError as found:
+            except LoweringError as error:
                 self.part.broken |= _names(statement)
-                self.context.keep(found)
+                self.context.keep(error)
 
     def _read(
         self, statement: ast.stmt, cls: type, unit: SourceUnit, annotations: dict[str, object]
@@ -267,7 +265,7 @@ class _MemberCollector:
                 raise LoweringError(ClassAttribute(text, span=unit.span(statement)))
 
     def _is_narrowed(self, name: str, cls: type) -> bool:
-        """Tell whether a class that derives from the component `cls` says the bounds of a field."""
+        """Return whether a subclass of the component `cls` redeclares the field with bounds."""
         mro = self.part.cls.__mro__ if self.kind is Component else ()
         derived = mro[: mro.index(cls)] if cls in mro else ()
         return any(name in raw_annotations(each) for each in derived)
@@ -275,67 +273,75 @@ class _MemberCollector:
     def _field(
         self, node: ast.AnnAssign, name: str, cls: type, unit: SourceUnit, annotation: object
     ) -> None:
-        known, where = self.part.variables, unit.span(node.target)
-        # In a component of the library, a type is wrong by what the user says of it.
-        is_own = not is_library(cls.__module__)
-        span = unit.span(node.annotation) if is_own else self.span
+        type_arguments, name_span = self.part.variables, unit.span(node.target)
+        # A library component's type can only be wrong through the user's declaration.
+        is_user_class = not is_library(cls.__module__)
+        span = unit.span(node.annotation) if is_user_class else self.span
         self.part.broken.add(name)
         try:
             type_ = analyse_annotation(
-                annotation, self.context, span, bounded=True, variables=known
+                annotation, self.context, span, bounded=True, variables=type_arguments
             )
-        except LoweringError as found:
-            if is_own or not isinstance(found.diagnostic, UnboundedInt | UnboundedList):
+        except LoweringError as error:
+            if is_user_class or not isinstance(error.diagnostic, UnboundedInt | UnboundedList):
                 raise
             problem = f"`{cls.__name__}` leaves the bounds of `{name}` to those who use it"
-            instead = f"derive a class from it, declare `{name}` there with bounds, and use that"
-            raise LoweringError(UnsupportedComponent(problem, instead, span=span)) from None
+            hint = f"derive a class from it, declare `{name}` there with bounds, and use that"
+            raise LoweringError(UnsupportedComponent(problem, hint, span=span)) from None
         self.part.broken.discard(name)
-        before = self.fields.get(name)
-        if before is not None and before.type != type_:
-            instead = "keep its type, or use another name"
-            what = f"a field of type {show_type(before.type)}"
-            raise LoweringError(DuplicateName(name, what, before.span.line, instead, span=where))
-        self.fields[name] = Field(self.part.path(name), type_, is_ghost(annotation), span=where)
+        previous = self.fields.get(name)
+        if previous is not None and previous.type != type_:
+            hint = "keep its type, or use another name"
+            description = f"a field of type {show_type(previous.type)}"
+            raise LoweringError(
+                DuplicateName(name, description, previous.span.line, hint, span=name_span)
+            )
+        self.fields[name] = Field(self.part.path(name), type_, is_ghost(annotation), span=name_span)
         self.part.fields[name] = type_
 
-    def _component(self, name: str, outside: tuple[type, ...]) -> Members:
-        """Read the component that the field `name` is."""
+    def _component(self, name: str, enclosing: tuple[type, ...]) -> Members:
+        """Instantiate the component in the field `name` and collect its members."""
         annotation, span = self.components[name]
         try:
-            part = instantiate_component(name, annotation, self.part, self.context, span)
-        except LoweringError as found:
+            instance = instantiate_component(name, annotation, self.part, self.context, span)
+        except LoweringError as error:
             self.part.broken.add(name)
-            self.context.keep(found)
+            self.context.keep(error)
             return Members((), ())
-        if part.cls in outside:
-            problem = f"the component `{part.cls.__name__}` contains itself"
-            instead = "let it contain others: what contains itself never ends"
-            self.context.report(UnsupportedComponent(problem, instead, span=span))
+        if instance.cls in enclosing:
+            problem = f"the component `{instance.cls.__name__}` contains itself"
+            hint = "let it contain others: what contains itself never ends"
+            self.context.report(UnsupportedComponent(problem, hint, span=span))
             return Members((), ())
-        self.part.parts[name] = part
-        return _MemberCollector(self.context, part, span).members((*outside, part.cls))
+        self.part.parts[name] = instance
+        return _MemberCollector(self.context, instance, span).members((*enclosing, instance.cls))
 
     def _method(self, node: ast.FunctionDef, cls: type, unit: SourceUnit) -> Method:
-        thing = vars(cls).get(node.name)
-        before = self.methods.get(node.name)
+        function = vars(cls).get(node.name)
+        previous = self.methods.get(node.name)
         span = unit.source.name_span(node)
         if node.name.startswith("__") and node.name.endswith("__"):
             raise LoweringError(ReservedMethod(node.name, span=span))
-        mark = getattr(thing, MARK, None)
+        mark = getattr(function, MARK, None)
         decorators = len(node.decorator_list)
-        if not isinstance(thing, FunctionType) or decorators != (1 if mark is not None else 0):
+        if not isinstance(function, FunctionType) or decorators != (1 if mark is not None else 0):
             raise _unknown_decorator(node, unit)
-        if thing.__qualname__ != f"{cls.__qualname__}.{node.name}":
+        if function.__qualname__ != f"{cls.__qualname__}.{node.name}":
             raise _replaced(node, unit)
-        if mark is None and before is not None and before.mark is not None:
-            role = before.mark.role
-            what = _ARTICLES.get(role, f"the @{role.value}")
-            base = before.owner.__name__
-            raise LoweringError(UndecoratedOverride(node.name, what, base, role.value, span=span))
-        kept = mark if isinstance(mark, Mark) else None
-        if self.kind is Component and kept is not None and kept.role not in _OF_COMPONENTS:
-            problem = f"a component has no @{kept.role.value}"
-            instead = _INSTEAD_OF_ROLE.get(kept.role, "write it in the spec, about its fields")
-            raise LoweringError(UnsupportedComponent(problem, instead, span=span))
-        return Method(self.part, node.name, cls, thing, kept, unit, node)
+        if mark is None and previous is not None and previous.mark is not None:
+            role = previous.mark.role
+            description = _ARTICLES.get(role, f"the @{role.value}")
+            base = previous.owner.__name__
+            raise LoweringError(
+                UndecoratedOverride(node.name, description, base, role.value, span=span)
+            )
+        valid_mark = mark if isinstance(mark, Mark) else None
+        if (
+            self.kind is Component
+            and valid_mark is not None
+            and valid_mark.role not in _OF_COMPONENTS
+        ):
+            problem = f"a component has no @{valid_mark.role.value}"
+            hint = _INSTEAD_OF_ROLE.get(valid_mark.role, "write it in the spec, about its fields")
+            raise LoweringError(UnsupportedComponent(problem, hint, span=span))
+        return Method(self.part, node.name, cls, function, valid_mark, unit, node)

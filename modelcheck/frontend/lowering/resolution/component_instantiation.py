@@ -2,7 +2,7 @@
 
     self.links = PerfectLinks(Process, deliver=self.delivered)
 
-Nothing is run: an indication is the method that it names, and stays so in every state.
+This is static: an indication is bound to the method that it names, in every state.
 """
 
 from __future__ import annotations
@@ -42,22 +42,21 @@ from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.span import Span
 
 CONSTRUCTOR: Final = "__init__"
-"""The method of a component that sets its fields."""
 
 
 def component_of(annotation: object) -> type[Component] | None:
-    """Give the class that a field's annotation names, if that is a component's."""
+    """Return the component class that a field's annotation names, or `None`."""
     cls = get_origin(annotation) or annotation
     return cls if _is_component(cls) else None
 
 
-def _is_component(thing: object) -> TypeGuard[type[Component]]:
-    return isinstance(thing, type) and issubclass(thing, Component)
+def _is_component(value: object) -> TypeGuard[type[Component]]:
+    return isinstance(value, type) and issubclass(value, Component)
 
 
 @dataclass(frozen=True)
 class _InstantiationSite:
-    """The body that makes the components of a part, and one statement of it."""
+    """A statement that instantiates a component, with its enclosing body."""
 
     scope: Scope
     body: list[ast.stmt]
@@ -68,25 +67,25 @@ class _InstantiationSite:
 def instantiate_component(
     name: str, annotation: object, owner: Instance, context: LoweringContext, span: Span
 ) -> Instance:
-    """Give the component that the field `name` of `owner` is; its members are not yet read.
+    """Create the instance for the field `name` of `owner`, without collecting its members.
 
-    `span` is where the field's type stands.
-    Raises: `LoweringError` when no statement makes it, or it is given what it cannot take.
+    `span` locates the field's annotation.
+    Raises: `LoweringError` if no statement instantiates it or an argument is invalid.
     """
     declared = component_of(annotation) or Component
-    maker = _maker(name, owner, context, span)
-    cls = lookup_qualified(maker.call.func, maker.scope)
+    site = _maker(name, owner, context, span)
+    cls = lookup_qualified(site.call.func, site.scope)
     if not _is_component(cls) or not issubclass(cls, declared):
-        problem = f"`{ast.unparse(maker.call.func)}` is not a `{declared.__name__}`"
-        instead = f"write `self.{name} = {declared.__name__}(...)`"
+        problem = f"`{ast.unparse(site.call.func)}` is not a `{declared.__name__}`"
+        hint = f"write `self.{name} = {declared.__name__}(...)`"
         raise LoweringError(
-            ComponentNotInstantiated(name, problem, instead, span=maker.scope.span(maker.call))
+            ComponentNotInstantiated(name, problem, hint, span=site.scope.span(site.call))
         )
     wiring = Wiring(owner.path(name), cls)
-    part = Instance(cls, wiring, made_by=maker.statement, made_in=maker.scope.owner)
-    part.variables = _variables(cls, annotation, owner, context, span)
-    _bind_arguments(part, maker, context)
-    return part
+    instance = Instance(cls, wiring, made_by=site.statement, made_in=site.scope.owner)
+    instance.variables = _variables(cls, annotation, owner, context, span)
+    _bind_arguments(instance, site, context)
+    return instance
 
 
 def _maker(name: str, owner: Instance, context: LoweringContext, span: Span) -> _InstantiationSite:
@@ -99,21 +98,21 @@ def _maker(name: str, owner: Instance, context: LoweringContext, span: Span) -> 
                     return _InstantiationSite(scope, body, statement, call)
                 case _:
                     pass
-    where = "@init" if owner.wiring is None else f"`{CONSTRUCTOR}`"
-    problem = f"{where} has no statement for it"
-    instead = f"write `self.{name} = ...(...)` there, not inside of an `if` or a loop"
-    raise LoweringError(ComponentNotInstantiated(name, problem, instead, span=span))
+    initialiser = "@init" if owner.wiring is None else f"`{CONSTRUCTOR}`"
+    problem = f"{initialiser} has no statement for it"
+    hint = f"write `self.{name} = ...(...)` there, not inside of an `if` or a loop"
+    raise LoweringError(ComponentNotInstantiated(name, problem, hint, span=span))
 
 
 def _makers(
     owner: Instance, context: LoweringContext, span: Span
 ) -> Iterator[tuple[Scope, list[ast.stmt]]]:
-    """Give the bodies that may make the components of a part, that of the class itself first."""
+    """Yield the `@init` or `__init__` bodies that may instantiate components, in MRO order."""
     for cls in owner.cls.__mro__:
         for name, function in list(vars(cls).items()):
             mark = getattr(function, MARK, None)
-            starts = isinstance(mark, Mark) and mark.role is Role.INIT
-            if not (starts if owner.wiring is None else name == CONSTRUCTOR and cls is not object):
+            is_init = isinstance(mark, Mark) and mark.role is Role.INIT
+            if not (is_init if owner.wiring is None else name == CONSTRUCTOR and cls is not object):
                 continue
             unit, node = definition_of(function, context, span, name)
             self_name = node.args.args[0].arg if node.args.args else None
@@ -124,50 +123,54 @@ def _makers(
 
 
 def constructor_of(
-    part: Instance, context: LoweringContext, span: Span
+    instance: Instance, context: LoweringContext, span: Span
 ) -> tuple[type, SourceUnit, ast.FunctionDef]:
-    """Give the class that defines the `__init__` of a component, its file and its definition.
+    """Return the defining class, source unit and definition of a component's `__init__`.
 
-    Raises: `LoweringError` when it has none.
+    Raises: `LoweringError` if it has none.
     """
-    for cls in part.cls.__mro__:
+    for cls in instance.cls.__mro__:
         if cls is not object and CONSTRUCTOR in vars(cls):
             return cls, *definition_of(vars(cls)[CONSTRUCTOR], context, span, CONSTRUCTOR)
-    problem = f"the component `{part.cls.__name__}` has no `{CONSTRUCTOR}`"
-    instead = f"write `def {CONSTRUCTOR}(self, ...) -> None:`, which sets its fields"
-    raise LoweringError(UnsupportedComponent(problem, instead, span=span))
+    problem = f"the component `{instance.cls.__name__}` has no `{CONSTRUCTOR}`"
+    hint = f"write `def {CONSTRUCTOR}(self, ...) -> None:`, which sets its fields"
+    raise LoweringError(UnsupportedComponent(problem, hint, span=span))
 
 
 def _variables(
     cls: type[Component], annotation: object, owner: Instance, context: LoweringContext, span: Span
 ) -> dict[object, Type]:
-    """Give what the type variables of a component's class and of its bases stand for."""
+    """Bind the type variables of a component's class and of its bases."""
     declared = component_of(annotation)
     names = _type_variables(declared)
-    given = get_args(annotation)
-    if len(names) != len(given):
+    type_arguments = get_args(annotation)
+    if len(names) != len(type_arguments):
         listed = ", ".join(str(getattr(each, "__name__", each)) for each in names)
         name = declared.__name__ if declared else ""
         problem = f"`{name}` says not of which types it is"
-        instead = f"write `{name}[{listed}]`, with types in their place"
-        raise LoweringError(UnsupportedComponent(problem, instead, span=span))
+        hint = f"write `{name}[{listed}]`, with types in their place"
+        raise LoweringError(UnsupportedComponent(problem, hint, span=span))
     types = [
         analyse_annotation(each, context, span, bounded=True, variables=owner.variables)
-        for each in given
+        for each in type_arguments
     ]
-    known = dict(zip(names, types, strict=True))
+    bindings = dict(zip(names, types, strict=True))
     for base, arguments in _generic_bases(cls):
         if base is declared:
-            known |= {each: known[name] for name, each in zip(names, arguments, strict=True)}
-    _add_bases(cls, known, context, span)
-    return known
+            bindings |= {each: bindings[name] for name, each in zip(names, arguments, strict=True)}
+    _add_bases(cls, bindings, context, span)
+    return bindings
 
 
-def _add_bases(cls: type, known: dict[object, Type], context: LoweringContext, span: Span) -> None:
+def _add_bases(
+    cls: type, bindings: dict[object, Type], context: LoweringContext, span: Span
+) -> None:
     for base, arguments in _generic_bases(cls):
         for name, argument in zip(_type_variables(base), arguments, strict=False):
-            known[name] = analyse_annotation(argument, context, span, bounded=True, variables=known)
-        _add_bases(base, known, context, span)
+            bindings[name] = analyse_annotation(
+                argument, context, span, bounded=True, variables=bindings
+            )
+        _add_bases(base, bindings, context, span)
 
 
 def _generic_bases(cls: type) -> Iterator[tuple[type[Component], tuple[object, ...]]]:
@@ -182,39 +185,39 @@ def _type_variables(cls: type | None) -> tuple[object, ...]:
     return tuple(getattr(cls, "__parameters__", ()))
 
 
-def _bind_arguments(part: Instance, maker: _InstantiationSite, context: LoweringContext) -> None:
-    """Find what the component is given, and put it into `part`."""
-    scope, call = maker.scope, maker.call
-    owner, unit, definition = constructor_of(part, context, scope.span(call.func))
+def _bind_arguments(instance: Instance, site: _InstantiationSite, context: LoweringContext) -> None:
+    """Resolve the constructor arguments and store them in `instance`."""
+    scope, call = site.scope, site.call
+    owner, unit, definition = constructor_of(instance, context, scope.span(call.func))
     names = [
         each.arg for each in check_positional_parameters(definition, unit, is_method=True).args[1:]
     ]
-    given = _arguments(call, names, scope)
+    argument_nodes = _arguments(call, names, scope)
     hints = annotations_of(vars(owner)[CONSTRUCTOR], context)
-    kept = {name for statement in definition.body if (name := _kept(statement, definition))}
+    stored = {name for statement in definition.body if (name := _kept(statement, definition))}
     handlers: dict[str, str] = {}
-    things: dict[str, object] = {}
+    constants: dict[str, object] = {}
     for name in names:
-        if name not in kept:
+        if name not in stored:
             problem = f"`{CONSTRUCTOR}` does not keep `{name}`"
-            where = next(each for each in definition.args.args if each.arg == name)
-            instead = f"write `self.{name} = {name}`"
-            raise LoweringError(UnsupportedComponent(problem, instead, span=unit.span(where)))
-        thing, known_as = _resolve_argument(given[name], maker)
-        _check(name, hints.get(name), thing, part, given[name], scope)
-        part.given[name] = thing
-        part.names[name] = scope.part.names.get(known_as, known_as)
-        part.named_in[name] = scope.part.named_in.get(known_as, scope.span(call.func).path)
-        if isinstance(thing, Callback):
-            handlers[name] = known_as
+            parameter = next(each for each in definition.args.args if each.arg == name)
+            hint = f"write `self.{name} = {name}`"
+            raise LoweringError(UnsupportedComponent(problem, hint, span=unit.span(parameter)))
+        value, source_name = _resolve_argument(argument_nodes[name], site)
+        _check(name, hints.get(name), value, instance, argument_nodes[name], scope)
+        instance.given[name] = value
+        instance.names[name] = scope.part.names.get(source_name, source_name)
+        instance.named_in[name] = scope.part.named_in.get(source_name, scope.span(call.func).path)
+        if isinstance(value, Callback):
+            handlers[name] = source_name
         else:
-            things[name] = thing
-    path = part.wiring.path if part.wiring else ""
-    part.wiring = Wiring(path, part.cls, handlers, things)
+            constants[name] = value
+    path = instance.wiring.path if instance.wiring else ""
+    instance.wiring = Wiring(path, instance.cls, handlers, constants)
 
 
 def _kept(statement: ast.stmt, definition: ast.FunctionDef) -> str | None:
-    """Give the name that `self.name = name` keeps."""
+    """Return `name` if the statement is `self.name = name`, else `None`."""
     match statement:
         case ast.Assign(
             targets=[ast.Attribute(value=ast.Name(id=target), attr=name)], value=ast.Name(id=value)
@@ -226,133 +229,143 @@ def _kept(statement: ast.stmt, definition: ast.FunctionDef) -> str | None:
 
 def _arguments(call: ast.Call, names: list[str], scope: Scope) -> Mapping[str, ast.expr]:
     text = ast.unparse(call.func)
-    takes = ", ".join(names)
-    given: dict[str, ast.expr] = dict(zip(names, call.args, strict=False))
+    usage = ", ".join(names)
+    arguments: dict[str, ast.expr] = dict(zip(names, call.args, strict=False))
     if len(call.args) > len(names):
         problem = f"`{text}` takes {len(names)} arguments, and is given {len(call.args)}"
-        raise LoweringError(WrongArguments(problem, takes, span=scope.span(call)))
+        raise LoweringError(WrongArguments(problem, usage, span=scope.span(call)))
     for keyword in call.keywords:
-        if keyword.arg is None or keyword.arg not in names or keyword.arg in given:
+        if keyword.arg is None or keyword.arg not in names or keyword.arg in arguments:
             problem = f"`{text}` cannot be given `{ast.unparse(keyword)}`"
-            raise LoweringError(WrongArguments(problem, takes, span=scope.span(keyword)))
-        given[keyword.arg] = keyword.value
+            raise LoweringError(WrongArguments(problem, usage, span=scope.span(keyword)))
+        arguments[keyword.arg] = keyword.value
     for name in names:
-        if name not in given:
+        if name not in arguments:
             problem = f"`{text}` needs `{name}`"
-            raise LoweringError(WrongArguments(problem, takes, span=scope.span(call)))
-    return given
+            raise LoweringError(WrongArguments(problem, usage, span=scope.span(call)))
+    return arguments
 
 
-def _resolve_argument(node: ast.expr, maker: _InstantiationSite) -> tuple[object, str]:
-    """Give what an argument stands for, and the name that the owner knows it by, if any.
+def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object, str]:
+    """Return an argument's value and its name in the owner, which is empty for a literal.
 
-    That of a method of another component is `links.send`.
+    A method of another component is named like `links.send`.
     """
     if isinstance(node, ast.Constant) and isinstance(node.value, bool | int):
         return node.value, ""
-    thing = lookup_qualified(node, maker.scope)
+    value = lookup_qualified(node, site.scope)
     if not isinstance(node, ast.Attribute):
-        return thing, ast.unparse(node)
-    if isinstance(thing, Callback):
-        return thing, node.attr
-    part = maker.scope.instance_of(node.value)
-    if part is None or not callable(getattr(part.cls, node.attr, None)):
-        return thing, node.attr
-    if part is maker.scope.part:
-        return Callback(part, node.attr), node.attr
-    if not _is_made_before(part, maker):
+        return value, ast.unparse(node)
+    if isinstance(value, Callback):
+        return value, node.attr
+    instance = site.scope.instance_of(node.value)
+    if instance is None or not callable(getattr(instance.cls, node.attr, None)):
+        return value, node.attr
+    if instance is site.scope.part:
+        return Callback(instance, node.attr), node.attr
+    if not _is_made_before(instance, site):
         return MISSING, node.attr
-    return Callback(part, node.attr), ast.unparse(node).partition(".")[2]
+    return Callback(instance, node.attr), ast.unparse(node).partition(".")[2]
 
 
-def _is_made_before(part: Instance, maker: _InstantiationSite) -> bool:
-    """Tell whether a component is made in the same body, before the statement of `maker`."""
-    at = maker.body.index(maker.statement)
-    return any(each is part.made_by for each in maker.body[:at])
+def _is_made_before(instance: Instance, site: _InstantiationSite) -> bool:
+    """Return whether a component is instantiated earlier in the same body than `site`."""
+    index = site.body.index(site.statement)
+    return any(each is instance.made_by for each in site.body[:index])
 
 
 def _check(
-    name: str, hint: object, thing: object, part: Instance, node: ast.expr, scope: Scope
+    name: str, annotation: object, value: object, instance: Instance, node: ast.expr, scope: Scope
 ) -> None:
-    """Check what a component is given against what it takes.
+    """Check a constructor argument against its annotation.
 
-    Raises: `LoweringError` with MC291 when they do not fit.
+    Raises: `LoweringError` (MC291) on a mismatch.
     """
-    span, component = scope.span(node), part.cls.__name__
-    origin = get_origin(hint)
+    span, component = scope.span(node), instance.cls.__name__
+    origin = get_origin(annotation)
     if origin is Callable:
-        _check_handler(name, get_args(hint), thing, part, node, scope)
+        _check_handler(name, get_args(annotation), value, instance, node, scope)
     elif origin is Elements:
-        (argument,) = get_args(hint)
-        wanted = part.variables.get(argument)
-        found = (
-            analyse_annotation(thing, scope.context, span, bounded=True)
-            if is_domain(thing)
+        (argument,) = get_args(annotation)
+        expected = instance.variables.get(argument)
+        actual = (
+            analyse_annotation(value, scope.context, span, bounded=True)
+            if is_domain(value)
             else None
         )
-        if found is None or (wanted is not None and found != wanted):
-            of = format_type(wanted) if wanted else "a sort"
-            problem = f"is given `{ast.unparse(node)}`, and takes the elements of {of}"
-            instead = "give it the class of the sort that the field's type names"
-            raise LoweringError(
-                InvalidComponentArgument(name, component, problem, instead, span=span)
-            )
-    elif to_ir_constant(thing, scope.context, span) is None:
+        if actual is None or (expected is not None and actual != expected):
+            expected_text = format_type(expected) if expected else "a sort"
+            problem = f"is given `{ast.unparse(node)}`, and takes the elements of {expected_text}"
+            hint = "give it the class of the sort that the field's type names"
+            raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+    elif to_ir_constant(value, scope.context, span) is None:
         problem = f"is given `{ast.unparse(node)}`, which is not a constant"
-        instead = "give it a method as `self.method`, a sort, or a constant of the module"
-        raise LoweringError(InvalidComponentArgument(name, component, problem, instead, span=span))
+        hint = "give it a method as `self.method`, a sort, or a constant of the module"
+        raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
 
 
 def _check_handler(
     name: str,
     signature: tuple[object, ...],
-    thing: object,
-    part: Instance,
+    callback: object,
+    instance: Instance,
     node: ast.expr,
     scope: Scope,
 ) -> None:
-    context, span, component = scope.context, scope.span(node), part.cls.__name__
-    wanted, result = signature
-    takes = [
+    context, span, component = scope.context, scope.span(node), instance.cls.__name__
+    parameter_annotations, result = signature
+    expected_types = [
         erase_bounds(
-            analyse_annotation(each, context, span, bounded=False, variables=part.variables)
+            analyse_annotation(each, context, span, bounded=False, variables=instance.variables)
         )
-        for each in (cast("list[object]", wanted) if isinstance(wanted, list) else ())
+        for each in (
+            cast("list[object]", parameter_annotations)
+            if isinstance(parameter_annotations, list)
+            else ()
+        )
     ]
-    gives = _result(result, part, context, span)
-    listed = ", ".join(map(format_type, takes))
-    instead = f"give it a method of this class that takes ({listed})"
-    if not isinstance(thing, Callback):
+    expected_result = _result(result, instance, context, span)
+    expected_text = ", ".join(map(format_type, expected_types))
+    hint = f"give it a method of this class that takes ({expected_text})"
+    if not isinstance(callback, Callback):
         problem = f"is given `{ast.unparse(node)}`, which is not a method of this class"
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Attribute):
             problem += ", or of a component made before"
-        raise LoweringError(InvalidComponentArgument(name, component, problem, instead, span=span))
-    function = getattr(thing.of.cls, thing.name)
-    unit, definition = definition_of(function, context, span, thing.name)
+        raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+    function = getattr(callback.of.cls, callback.name)
+    unit, definition = definition_of(function, context, span, callback.name)
     hints = annotations_of(function, context)
-    own = [
+    parameter_names = [
         each.arg for each in check_positional_parameters(definition, unit, is_method=True).args[1:]
     ]
-    found = [
+    actual_types = [
         erase_bounds(
             analyse_annotation(
-                hints.get(each), context, span, bounded=False, variables=thing.of.variables
+                hints.get(each), context, span, bounded=False, variables=callback.of.variables
             )
         )
-        for each in own
+        for each in parameter_names
     ]
-    if found != takes or _result(hints.get("return"), thing.of, context, span) != gives:
-        told_types = ", ".join(map(format_type, found))
-        problem = f"is given `{thing.name}`, which takes ({told_types})"
-        if found == takes:
-            problem = f"is given `{thing.name}`, which gives something else"
-            instead = f"let it give {format_type(gives) if gives else 'nothing: `-> None`'}"
-        raise LoweringError(InvalidComponentArgument(name, component, problem, instead, span=span))
+    if (
+        actual_types != expected_types
+        or _result(hints.get("return"), callback.of, context, span) != expected_result
+    ):
+        actual_text = ", ".join(map(format_type, actual_types))
+        problem = f"is given `{callback.name}`, which takes ({actual_text})"
+        if actual_types == expected_types:
+            problem = f"is given `{callback.name}`, which gives something else"
+            hint = (
+                "let it give "
+                f"{format_type(expected_result) if expected_result else 'nothing: `-> None`'}"
+            )
+        raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
 
 
-def _result(hint: object, part: Instance, context: LoweringContext, span: Span) -> Type | None:
-    if hint is None or hint is type(None):
+def _result(
+    annotation: object, instance: Instance, context: LoweringContext, span: Span
+) -> Type | None:
+    if annotation is None or annotation is type(None):
         return None
     return erase_bounds(
-        analyse_annotation(hint, context, span, bounded=False, variables=part.variables)
+        analyse_annotation(annotation, context, span, bounded=False, variables=instance.variables)
     )

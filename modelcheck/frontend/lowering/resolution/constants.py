@@ -30,54 +30,52 @@ from modelcheck.lang.order import field_names
 from modelcheck.source.span import Span
 
 
-def to_ir_constant(
-    thing: object, context: LoweringContext, span: Span
-) -> tuple[Value, Type] | None:
-    """Give a Python object as a value and its type; `None` if it is not a value of the language.
+def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[Value, Type] | None:
+    """Convert a Python object to an IR value and its type; return `None` if unsupported.
 
-    Raises: `Found` when the object's class is not a type of the language.
+    Raises: `LoweringError` if the object's class is an invalid record, sort or enum.
     """
-    if (names := field_names(type(thing))) is not None:
-        values: list[object] = [getattr(thing, name) for name in names]
-        return _record(type(thing), values, context, span)
-    match thing:
+    if (names := field_names(type(obj))) is not None:
+        values: list[object] = [getattr(obj, name) for name in names]
+        return _record(type(obj), values, context, span)
+    match obj:
         case None:
             return None, NONE
         case bool():
-            return thing, BOOL
-        case int() if type(thing) is int:
-            return thing, INT
+            return obj, BOOL
+        case int() if type(obj) is int:
+            return obj, INT
         case Symmetric() | Ordered():
-            sort = type(thing)
-            atom = Atom(sort.__name__, repr(thing), thing.index)
+            sort = type(obj)
+            atom = Atom(sort.__name__, repr(obj), obj.index)
             return atom, analyse_annotation(sort, context, span, bounded=False)
         case Enum():
-            enum = analyse_annotation(type(thing), context, span, bounded=False)
-            names = tuple(type(thing).__members__)
-            return Atom(type(thing).__name__, thing.name, names.index(thing.name)), enum
-        case tuple() if is_record(type(cast("object", thing))):
-            record = cast("tuple[object, ...]", thing)
+            enum = analyse_annotation(type(obj), context, span, bounded=False)
+            names = tuple(type(obj).__members__)
+            return Atom(type(obj).__name__, obj.name, names.index(obj.name)), enum
+        case tuple() if is_record(type(cast("object", obj))):
+            record = cast("tuple[object, ...]", obj)
             return _record(type(record), record, context, span)
         case tuple():
-            return _list(cast("tuple[object, ...]", thing), context, span)
+            return _list(cast("tuple[object, ...]", obj), context, span)
         case frozenset():
-            items = _list(tuple(cast("frozenset[object]", thing)), context, span)
+            items = _list(tuple(cast("frozenset[object]", obj)), context, span)
             if items is None or not isinstance(items[1], ListType):
                 return None
             return frozenset(cast("tuple[Value, ...]", items[0])), SetType(
                 items[1].element, frozen=True
             )
         case Map():
-            return _map(cast("Map[object, object]", thing), context, span)
+            return _map(cast("Map[object, object]", obj), context, span)
         case _:
             return None
 
 
-def is_expected_tuple(thing: object, expected: Type | None) -> bool:
-    """Tell whether `thing` is a tuple, and one of so many parts is expected."""
-    if type(thing) is not tuple or expected is None:
+def is_expected_tuple(obj: object, expected: Type | None) -> bool:
+    """Return whether `obj` is a tuple and `expected` admits a tuple of its length."""
+    if type(obj) is not tuple or expected is None:
         return False
-    name = tuple_name(len(cast("tuple[object, ...]", thing)))
+    name = tuple_name(len(cast("tuple[object, ...]", obj)))
     return any(
         isinstance(each, RecordType) and each.name == name for each in union_members(expected)
     )
@@ -87,46 +85,48 @@ def _record(
     cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     type_ = analyse_annotation(cls, context, span, bounded=False)
-    parts = [to_ir_constant(each, context, span) for each in values]
-    found = [part[0] for part in parts if part is not None]
-    if not isinstance(type_, RecordType) or len(found) != len(parts):
+    converted = [to_ir_constant(each, context, span) for each in values]
+    field_values = [item[0] for item in converted if item is not None]
+    if not isinstance(type_, RecordType) or len(field_values) != len(converted):
         return None
-    return Record(type_.name, tuple(name for name, _ in type_.fields), tuple(found)), type_
+    return Record(type_.name, tuple(name for name, _ in type_.fields), tuple(field_values)), type_
 
 
 def _list(
-    things: tuple[object, ...], context: LoweringContext, span: Span
+    collection: tuple[object, ...], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
-    parts = [to_nested_constant(each, context, span) for each in things]
+    converted = [to_nested_constant(each, context, span) for each in collection]
     element: Type = NEVER
     values: list[Value] = []
-    for part in parts:
-        if part is None:
+    for item in converted:
+        if item is None:
             return None
-        values.append(part[0])
-        element = assignable_join(element, part[1])
+        values.append(item[0])
+        element = assignable_join(element, item[1])
     return tuple(values), ListType(element)
 
 
 def to_nested_constant(
-    thing: object, context: LoweringContext, span: Span
+    obj: object, context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
-    """Give a constant as what is inside of another: there a tuple is one, and not a list."""
-    if type(thing) is not tuple:
-        return to_ir_constant(thing, context, span)
-    parts = [to_nested_constant(each, context, span) for each in cast("tuple[object, ...]", thing)]
-    found = tuple(part for part in parts if part is not None)
-    if not found or len(found) < len(parts):
+    """Convert a constant nested in another, where a tuple stays a tuple instead of a list."""
+    if type(obj) is not tuple:
+        return to_ir_constant(obj, context, span)
+    converted = [
+        to_nested_constant(each, context, span) for each in cast("tuple[object, ...]", obj)
+    ]
+    valid = tuple(item for item in converted if item is not None)
+    if not valid or len(valid) < len(converted):
         return None
-    values, types = zip(*found, strict=True)
+    values, types = zip(*valid, strict=True)
     return tuple_of(values), tuple_type(types)
 
 
 def _map(
-    things: Map[object, object], context: LoweringContext, span: Span
+    collection: Map[object, object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
-    keys = _list(tuple(things), context, span)
-    values = _list(tuple(things.values()), context, span)
+    keys = _list(tuple(collection), context, span)
+    values = _list(tuple(collection.values()), context, span)
     if keys is None or values is None:
         return None
     pairs = zip(
@@ -137,9 +137,9 @@ def _map(
 
 
 def declared_constants(context: LoweringContext) -> tuple[NamedConstant, ...]:
-    """Give the constants of the spec's file, in the order of the source."""
+    """Return the `Final` constants of the spec's file, in source order."""
     parameters = {each.name: each for each in context.loaded.parameters if each.of != "sort"}
-    found: list[NamedConstant] = []
+    constants: list[NamedConstant] = []
     for statement in context.loaded.tree.body:
         match statement:
             case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation):
@@ -148,19 +148,19 @@ def declared_constants(context: LoweringContext) -> tuple[NamedConstant, ...]:
                 span = context.loaded.source.span(statement.target)
                 value = to_ir_constant(context.loaded.namespace.get(name), context, span)
                 if value is not None:
-                    found.append(NamedConstant(name, value[0], name in parameters, span=span))
+                    constants.append(NamedConstant(name, value[0], name in parameters, span=span))
             case _:
                 pass
-    return tuple(found)
+    return tuple(constants)
 
 
 def named_constants(
-    named: Iterable[tuple[str, object]], context: LoweringContext
+    bindings: Iterable[tuple[str, object]], context: LoweringContext
 ) -> tuple[tuple[str, Value], ...]:
-    """Give those of the `named` things that are values of the language."""
-    found = ((name, _value(thing, context)) for name, thing in named)
-    return tuple((name, value[0]) for name, value in found if value is not None)
+    """Convert the named objects that are IR values, and drop the rest."""
+    converted = ((name, _value(obj, context)) for name, obj in bindings)
+    return tuple((name, value[0]) for name, value in converted if value is not None)
 
 
-def _value(thing: object, context: LoweringContext) -> tuple[Value, Type] | None:
-    return to_ir_constant(thing, context, context.loaded.source.span(context.loaded.tree.body[0]))
+def _value(obj: object, context: LoweringContext) -> tuple[Value, Type] | None:
+    return to_ir_constant(obj, context, context.loaded.source.span(context.loaded.tree.body[0]))

@@ -35,13 +35,13 @@ from modelcheck.source.span import Span
 from modelcheck.source.spelling import did_you_mean
 
 MISSING: Final = object()
-"""What a name stands for that stands for nothing."""
+"""Sentinel for an unresolved name."""
 
 
 def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Expr:
-    """Give the value of a name; `expected` says whether a module's tuple is one value or a list.
+    """Lower a name. `expected` decides whether a tuple constant is a tuple or a list.
 
-    Raises: `LoweringError` when it has none, or may have none yet.
+    Raises: `LoweringError` if the name is undefined or possibly unassigned.
     """
     span = scope.span(node)
     if scope.is_abstract_state(node):
@@ -56,60 +56,60 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
         return lower_component_argument(node, node.id, scope.part, scope)
     if node.id in scope.own:
         raise LoweringError(_unset(node.id, scope, span))
-    thing = lookup_global(node.id, scope)
-    if thing is MISSING:
+    obj = lookup_global(node.id, scope)
+    if obj is MISSING:
         sort = lookup_global(node.id.rstrip("0123456789"), scope)
         if is_domain(sort) and sort.__name__ != node.id:
             raise LoweringError(element_by_number(lower_domain(sort, scope, span).of, span))
         raise LoweringError(UnknownName(node.id, _advice(node.id, scope), span=span))
-    return lower_global(node, node.id, thing, scope, expected)
+    return lower_global(node, node.id, obj, scope, expected)
 
 
-def lower_component_argument(node: ast.expr, name: str, part: Instance, scope: Scope) -> Expr:
-    """Give the value of what the component `part` was given as `name`.
+def lower_component_argument(node: ast.expr, name: str, instance: Instance, scope: Scope) -> Expr:
+    """Lower a read of the constructor argument `name` of a component.
 
-    Raises: `LoweringError` when it was given a method, which is not a value.
+    Raises: `LoweringError` if it is a callback, which is not a value.
     """
-    thing, span = part.given[name], scope.span(node)
-    if isinstance(thing, Callback):
-        instead = f"call it: `self.{name}(...)`"
-        raise LoweringError(NotAValue(ast.unparse(node), "a method", instead, span=span))
-    if is_domain(thing):
-        return lower_domain(thing, scope, span)
-    constant = to_ir_constant(thing, scope.context, span)
+    obj, span = instance.given[name], scope.span(node)
+    if isinstance(obj, Callback):
+        hint = f"call it: `self.{name}(...)`"
+        raise LoweringError(NotAValue(ast.unparse(node), "a method", hint, span=span))
+    if is_domain(obj):
+        return lower_domain(obj, scope, span)
+    constant = to_ir_constant(obj, scope.context, span)
     if constant is None:
-        raise LoweringError(UnsupportedConstant(name, type(thing).__name__, span=span))
-    known_as = part.names.get(name)
-    if not known_as:
+        raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))
+    source_name = instance.names.get(name)
+    if not source_name:
         return Literal(*constant, span=span)
-    return Constant(known_as, *constant, given_in=part.named_in[name], span=span)
+    return Constant(source_name, *constant, given_in=instance.named_in[name], span=span)
 
 
 def lower_global(
-    node: ast.expr, name: str, thing: object, scope: Scope, expected: Type | None = None
+    node: ast.expr, name: str, obj: object, scope: Scope, expected: Type | None = None
 ) -> Expr:
-    """Give the value of a thing of a module: a constant, or the domain that a class is.
+    """Lower a module global: a constant, or the domain of a sort or enum.
 
-    Raises: `LoweringError` when it is not a value of the language.
+    Raises: `LoweringError` if it is not a supported value.
     """
     span = scope.span(node)
-    if is_domain(thing):
-        return lower_domain(thing, scope, span)
-    is_part = is_expected_tuple(thing, expected)
-    constant = (to_nested_constant if is_part else to_ir_constant)(thing, scope.context, span)
+    if is_domain(obj):
+        return lower_domain(obj, scope, span)
+    keeps_tuple = is_expected_tuple(obj, expected)
+    constant = (to_nested_constant if keeps_tuple else to_ir_constant)(obj, scope.context, span)
     if constant is None:
-        if callable(thing) or isinstance(thing, ModuleType):
-            raise LoweringError(_no_value(name, thing, span))
-        raise LoweringError(UnsupportedConstant(name, type(thing).__name__, span=span))
+        if callable(obj) or isinstance(obj, ModuleType):
+            raise LoweringError(_no_value(name, obj, span))
+        raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))
     if isinstance(node, ast.Name) and not _is_final(node.id, scope):
         raise LoweringError(NonFinalGlobal(name, span=span))
     return Constant(name, *constant, span=span)
 
 
 def lower_domain(cls: type, scope: Scope, span: Span) -> Domain:
-    """Give the elements of a sort or enum.
+    """Return the expression for all elements of a sort or enum.
 
-    Raises: `LoweringError` when the class is outside of the language.
+    Raises: `LoweringError` if the class is unsupported.
     """
     type_ = analyse_annotation(cls, scope.context, span, bounded=False)
     match type_:
@@ -122,30 +122,34 @@ def lower_domain(cls: type, scope: Scope, span: Span) -> Domain:
 
 
 def _unset(name: str, scope: Scope, span: Span) -> PossiblyUndefined | None:
-    """Give what is wrong with a local that is assigned to later only, if nothing says so yet."""
+    """Return the diagnostic for a use before assignment, unless shadowing was reported."""
     return None if constant_meaning(name, scope) else undefined_local_error(name, scope, span)
 
 
 def undefined_local_error(name: str, scope: Scope, span: Span) -> PossiblyUndefined:
-    """Give what is wrong with a local that may have no value, which may be meant for a field."""
-    found = PossiblyUndefined(name, span=span)
-    meant = suggest_self_member(name, scope)
-    return replace(found, instead=f"{found.instead}, or write `{meant}`") if meant else found
+    """Build the diagnostic for a possibly undefined local, suggesting a field of that name."""
+    diagnostic = PossiblyUndefined(name, span=span)
+    member = suggest_self_member(name, scope)
+    return (
+        replace(diagnostic, instead=f"{diagnostic.instead}, or write `{member}`")
+        if member
+        else diagnostic
+    )
 
 
 def suggest_self_member(name: str, scope: Scope) -> str | None:
-    """Give the field or method that is meant by a name without `self`; `None` if there is none."""
-    part = scope.part
+    """Return `self.name` if an unqualified name matches a field or method, else `None`."""
+    instance = scope.part
     if scope.self_name is None or name.startswith("_"):
         return None
-    if name in {*part.fields, *part.given, *part.parts}:
+    if name in {*instance.fields, *instance.given, *instance.parts}:
         return f"{scope.self_name}.{name}"
-    method = getattr(part.cls, name, None)
+    method = getattr(instance.cls, name, None)
     return f"{scope.self_name}.{name}(...)" if isinstance(method, FunctionType) else None
 
 
 def constant_meaning(name: str, scope: Scope) -> str | None:
-    """Say what a name means in the whole module, where that is a value; `None` where it is not."""
+    """Describe the module-level constant, sort or enum called `name`, or return `None`."""
     if is_domain(scope.unit.namespace.get(name)):
         return "a sort or enum"
     for statement in scope.unit.tree.body:
@@ -157,38 +161,38 @@ def constant_meaning(name: str, scope: Scope) -> str | None:
     return None
 
 
-def _no_value(name: str, thing: object, span: Span) -> NotAValue:
-    if isinstance(thing, ModuleType):
+def _no_value(name: str, obj: object, span: Span) -> NotAValue:
+    if isinstance(obj, ModuleType):
         return NotAValue(name, "a module", f"name what is in it: `{name}.NAME`", span=span)
-    if not isinstance(thing, type):
+    if not isinstance(obj, type):
         return NotAValue(name, "a function", f"call it: `{name}(...)`", span=span)
-    instead = f"make a record of it, as `{name}(...)`, or name a type's elements"
-    return NotAValue(name, "a class", instead, span=span)
+    hint = f"make a record of it, as `{name}(...)`, or name a type's elements"
+    return NotAValue(name, "a class", hint, span=span)
 
 
-def is_domain(thing: object) -> TypeGuard[type]:
-    """Tell whether the thing is a class whose elements can be iterated: a sort or an enum."""
+def is_domain(obj: object) -> TypeGuard[type]:
+    """Return whether `obj` is a sort or enum class."""
     return (
-        isinstance(thing, type)
-        and issubclass(thing, Symmetric | Ordered | Enum)
-        and thing not in {Symmetric, Ordered}
+        isinstance(obj, type)
+        and issubclass(obj, Symmetric | Ordered | Enum)
+        and obj not in {Symmetric, Ordered}
     )
 
 
 def lookup_global(name: str, scope: Scope) -> object:
-    """Give what a name stands for outside of the body, or `MISSING`."""
+    """Look a name up in the module and the builtins; return `MISSING` if undefined."""
     if name.startswith("__") and not name.endswith("__") and scope.owner is not None:
-        return MISSING  # within a class, Python makes another name of it
+        return MISSING  # Python mangles it inside a class
     if name in scope.unit.namespace:
         return scope.unit.namespace[name]
     return getattr(builtins, name, MISSING)
 
 
 def lookup_qualified(node: ast.expr, scope: Scope) -> object:
-    """Give what a dotted name stands for: `lang.require` through modules; `MISSING` otherwise.
+    """Resolve a possibly dotted global, such as `lang.require`, or return `MISSING`.
 
-    Raises: `LoweringError` when the name is a local that has no value yet, or the abstract state
-    that a mapping sets; without a finding when the statement that defines it has one.
+    Raises: `LoweringError` for an unassigned local or a mapping's abstract state; without a
+    diagnostic for a poisoned name.
     """
     match node:
         case ast.Name(id=name) if name in scope.given and name not in scope.locals:
@@ -202,9 +206,9 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
         case ast.Name(id=name) if name not in scope.locals and not scope.is_self(node):
             return lookup_global(name, scope)
         case ast.Attribute(value=value, attr=attr) if (
-            part := scope.instance_of(value)
+            instance := scope.instance_of(value)
         ) is not None:
-            return part.given.get(attr, MISSING)
+            return instance.given.get(attr, MISSING)
         case ast.Attribute(value=value, attr=attr):
             owner = lookup_qualified(value, scope)
             return getattr(owner, attr, MISSING) if isinstance(owner, ModuleType) else MISSING
@@ -213,38 +217,38 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
 
 
 def named_type(node: ast.expr, scope: Scope) -> Type:
-    """Give the type that a class in a pattern or an `isinstance` names.
+    """Return the type named by a class in a pattern or an `isinstance` call.
 
-    Raises: `LoweringError` when it names none.
+    Raises: `LoweringError` if it names no supported type.
     """
-    thing = lookup_qualified(node, scope)
+    obj = lookup_qualified(node, scope)
     span = scope.span(node)
-    if thing is MISSING:
+    if obj is MISSING:
         text = ast.unparse(node)
         raise LoweringError(UnknownName(text, suggestion(text, _known(scope)), span=span))
-    return analyse_annotation(thing, scope.context, span, bounded=False)
+    return analyse_annotation(obj, scope.context, span, bounded=False)
 
 
 def to_import(name: str) -> str | None:
-    """Say how to import a name, if it is a word of the language."""
+    """Return a hint to import `name` if it is part of the language API."""
     return f"import it: `from {lang.__name__} import {name}`" if name in lang.__all__ else None
 
 
-def suggestion(name: str, known: list[str]) -> str:
-    """Say what the author may have meant by `name`, of the names that are known."""
-    otherwise = "define it as a constant at the module's top, or assign to it before"
-    return did_you_mean(name, known) or otherwise
+def suggestion(name: str, candidates: list[str]) -> str:
+    """Return a "did you mean" hint from `candidates`, or else a hint to define the name."""
+    fallback = "define it as a constant at the module's top, or assign to it before"
+    return did_you_mean(name, candidates) or fallback
 
 
 def _advice(name: str, scope: Scope) -> str:
-    """Say what may be meant by an unknown name: one after `self`, a member, or a name like it."""
+    """Suggest a member of `self`, an enum member, an import or a similar name."""
     if name == "self":
         return "make it the first parameter of a method: `def name(self, ...)`"
-    meant = suggest_self_member(name, scope)
-    if meant is not None:
-        return f"write `{meant}`"
-    for enum, thing in scope.unit.namespace.items():
-        if is_domain(thing) and issubclass(thing, Enum) and name in thing.__members__:
+    member = suggest_self_member(name, scope)
+    if member is not None:
+        return f"write `{member}`"
+    for enum, obj in scope.unit.namespace.items():
+        if is_domain(obj) and issubclass(obj, Enum) and name in obj.__members__:
             return f"write `{enum}.{name}`"
     return to_import(name) or suggestion(name, _known(scope))
 
@@ -256,7 +260,7 @@ def _known(scope: Scope) -> list[str]:
 
 
 def _is_final(name: str, scope: Scope) -> bool:
-    """Tell whether a module's name is declared `Final`, imported, or made by def and class."""
+    """Return whether a global is declared `Final`, imported, or defined by `def` or `class`."""
     for statement in scope.unit.tree.body:
         match statement:
             case ast.Assign(targets=targets) if any(

@@ -75,7 +75,7 @@ from modelcheck.lang.values import GhostMark
 from modelcheck.source.span import Span
 
 MAX_COUNT: Final = 255
-"""How often an element may be in a `Counter` that says nothing else: a byte holds it."""
+"""Default maximum count of an element in a `Counter`, chosen to fit in a byte."""
 
 _ARITY: Final[Mapping[object, int]] = {
     set: 1,
@@ -85,7 +85,7 @@ _ARITY: Final[Mapping[object, int]] = {
     dict: 2,
     Map: 2,
 }
-"""How many types a collection is made of: at run time Python takes any number."""
+"""Number of type arguments of each collection, which Python does not check at run time."""
 
 
 def analyse_annotation(
@@ -96,42 +96,41 @@ def analyse_annotation(
     bounded: bool,
     variables: Mapping[object, Type] | None = None,
 ) -> Type:
-    """Give the type that an evaluated annotation names.
+    """Convert an evaluated annotation to an IR type.
 
-    `bounded` is for fields and parameters of actions and claims, whose values must be
-    finitely many; locals and helpers may have unbounded integers and lists.
-    `variables` says what the type variables of a generic helper stand for.
-    Records, enums and sorts that are met are kept in `context`.
-    Raises: `LoweringError` when the annotation names no type of the language.
+    `bounded` requires a finite type, as for fields and for parameters of actions and claims; locals
+    and helpers may use unbounded integers and lists. `variables` binds the type variables of a
+    generic helper. Records, enums and sorts are registered in `context`.
+    Raises: `LoweringError` if the type is unsupported.
     """
     return _TypeAnalyser(context, span, variables or {}, bounded=bounded).read(annotation)
 
 
 def record_type(cls: type, context: LoweringContext, span: Span) -> RecordType:
-    """Give the type of a `NamedTuple` class.
+    """Return the IR type of a record class.
 
-    Raises: `LoweringError` when one of its fields has no type of the language.
+    Raises: `LoweringError` if a field has an unsupported type.
     """
     return _TypeAnalyser(context, span, {}, bounded=False).record(cls)
 
 
 def is_ghost(annotation: object) -> bool:
-    """Tell whether a field's annotation is `Ghost[...]`."""
+    """Return whether a field's annotation is `Ghost[...]`."""
     return any(isinstance(each, GhostMark) for each in getattr(annotation, "__metadata__", ()))
 
 
-def is_record(thing: object) -> TypeGuard[type]:
-    """Tell whether the thing is a `NamedTuple` class, or that of a frozen dataclass."""
-    if not isinstance(thing, type):
+def is_record(obj: object) -> TypeGuard[type]:
+    """Return whether `obj` is a `NamedTuple` class or a frozen dataclass."""
+    if not isinstance(obj, type):
         return False
-    if (options := _dataclass(thing)) is not None:
+    if (options := _dataclass(obj)) is not None:
         return options.frozen and options.eq
-    contents: Mapping[str, object] = vars(cast("type[object]", thing))
-    return tuple in thing.__mro__ and "_fields" in contents
+    contents: Mapping[str, object] = vars(cast("type[object]", obj))
+    return tuple in obj.__mro__ and "_fields" in contents
 
 
 def _dataclass(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
-    """Give the options with which a class was made a dataclass; `None` if it was not."""
+    """Return the options of a dataclass, or `None` for another class."""
     return vars(cls).get("__dataclass_params__")
 
 
@@ -139,7 +138,7 @@ _SPECIAL: Final = (
     *("__eq__", "__ne__", "__hash__", "__lt__", "__le__", "__gt__", "__ge__"),
     *("__iter__", "__getattribute__", "__bool__", "__len__"),
 )
-"""What Python calls to compare values, to take them apart, and to tell if they are true."""
+"""Special methods that would change comparison, unpacking or truthiness."""
 
 
 class _TypeAnalyser:
@@ -160,49 +159,49 @@ class _TypeAnalyser:
         if isinstance(annotation, str | ForwardRef):
             annotation = evaluate_annotation(annotation, self.context.loaded.namespace)
         if isinstance(annotation, InvalidAnnotation):
-            broken = BrokenAnnotation(annotation.why, span=self.span)
-            advice = annotation.advice
-            raise LoweringError(replace(broken, instead=advice) if advice else broken)
+            diagnostic = BrokenAnnotation(annotation.why, span=self.span)
+            hint = annotation.advice
+            raise LoweringError(replace(diagnostic, instead=hint) if hint else diagnostic)
         if get_origin(annotation) is Annotated:
             base, *metadata = get_args(annotation)
             return self._annotated(base, _flatten(metadata))
         return self._bounded(self._plain(annotation), annotation)
 
-    def _bounded(self, found: Type, annotation: object) -> Type:
-        if self.bounded and found == INT:
+    def _bounded(self, result: Type, annotation: object) -> Type:
+        if self.bounded and result == INT:
             raise LoweringError(UnboundedInt(span=self.span))
-        if self.bounded and isinstance(found, ListType):
+        if self.bounded and isinstance(result, ListType):
             raise LoweringError(UnboundedList(format_annotation(annotation), span=self.span))
-        return found
+        return result
 
     def _annotated(self, base: object, metadata: list[object]) -> Type:
-        found = self._plain(base)
+        result = self._plain(base)
         low = max(self._bounds(metadata, Ge, Gt, 1), default=None)
         high = min(self._bounds(metadata, Le, Lt, -1), default=None)
         length = min(self._bounds(metadata, MaxLen, None, 0), default=None)
-        if isinstance(found, IntType) and (low is not None or high is not None):
+        if isinstance(result, IntType) and (low is not None or high is not None):
             return self._interval(low, high)
-        if isinstance(found, ListType) and length is not None:
+        if isinstance(result, ListType) and length is not None:
             if length < 0:
                 raise LoweringError(
                     BadBounds(f"no list has at most {length} elements", span=self.span)
                 )
-            return replace(found, max_length=length)
-        if isinstance(found, BagType) and high is not None:
+            return replace(result, max_length=length)
+        if isinstance(result, BagType) and high is not None:
             if high < 1:
                 raise LoweringError(BadBounds(f"no Counter counts up to {high}", span=self.span))
-            return replace(found, max_count=high)
-        return self._bounded(found, base)
+            return replace(result, max_count=high)
+        return self._bounded(result, base)
 
     def _bounds(
         self, metadata: list[object], kind: type[object], strict: type[object] | None, step: int
     ) -> list[int]:
-        """Give the bounds of one kind; `strict` ones are moved by `step`.
+        """Return the inclusive bounds of one kind, adding `step` to strict ones.
 
-        `True` and `1.0` are taken as the integers that they equal: `typing` keeps annotations
-        that are equal once, so one that another file wrote may stand here.
+        `True` and `1.0` count as the integers they equal: `typing` caches equal annotations, so
+        this one may have been written in another file.
         """
-        found: list[int] = []
+        bounds: list[int] = []
         for each in metadata:
             if not isinstance(each, (kind, strict) if strict else kind):
                 continue
@@ -211,14 +210,14 @@ class _TypeAnalyser:
                 raise LoweringError(
                     BadBounds("the bounds of a type must be integers", span=self.span)
                 )
-            found.append(int(bound) + (step if strict and isinstance(each, strict) else 0))
-        return found
+            bounds.append(int(bound) + (step if strict and isinstance(each, strict) else 0))
+        return bounds
 
     def _interval(self, low: int | None, high: int | None) -> Type:
         if low is None or high is None:
             if self.bounded:
-                what = "lower bound (`ge=`)" if low is None else "upper bound (`le=`)"
-                raise LoweringError(UnboundedInt(what, span=self.span))
+                missing = "lower bound (`ge=`)" if low is None else "upper bound (`le=`)"
+                raise LoweringError(UnboundedInt(missing, span=self.span))
         elif low > high:
             raise LoweringError(
                 BadBounds(f"no integer is at least {low} and at most {high}", span=self.span)
@@ -283,37 +282,37 @@ class _TypeAnalyser:
             )
         )
 
-    def _immutable(self, annotation: object, where: str) -> Type:
+    def _immutable(self, annotation: object, role: str) -> Type:
         if get_origin(annotation) is list:
-            # Said at once: a bound, which the list lacks as well, would not help.
+            # Report this first: adding the missing length bound would not help.
             text = format_annotation(annotation)
             raise LoweringError(
-                NestedMutableType(text, where, immutable_counterpart(ListType(INT)), span=self.span)
+                NestedMutableType(text, role, immutable_counterpart(ListType(INT)), span=self.span)
             )
-        found = self.read(annotation)
-        mutable = [option for option in union_members(found) if is_mutable(option)]
+        result = self.read(annotation)
+        mutable = [option for option in union_members(result) if is_mutable(option)]
         if mutable:
-            instead = immutable_counterpart(mutable[0])
+            hint = immutable_counterpart(mutable[0])
             raise LoweringError(
-                NestedMutableType(format_annotation(annotation), where, instead, span=self.span)
+                NestedMutableType(format_annotation(annotation), role, hint, span=self.span)
             )
-        return found
+        return result
 
     def _union(self, options: tuple[object, ...]) -> Type:
-        found = tuple(dict.fromkeys(self.read(option) for option in options))
-        for index, left in enumerate(found):
-            for right in found[index + 1 :]:
+        members = tuple(dict.fromkeys(self.read(option) for option in options))
+        for index, left in enumerate(members):
+            for right in members[index + 1 :]:
                 if is_overlapping(left, right):
                     raise LoweringError(overlap_error(left, right, self.span))
                 if _are_tuples(left, right):
                     text = f"{show_type(left)} | {show_type(right)}"
                     raise LoweringError(UnsupportedType(text, _OVERLAP_HINT, span=self.span))
-        return found[0] if len(found) == 1 else UnionType(found)
+        return members[0] if len(members) == 1 else UnionType(members)
 
     def _class(self, cls: type) -> Type:
-        known = self.context.named.get(cls.__name__)
-        if known is not None and self.context.classes[cls.__name__] is cls:
-            return known.type
+        declaration = self.context.named.get(cls.__name__)
+        if declaration is not None and self.context.classes[cls.__name__] is cls:
+            return declaration.type
         if is_record(cls):
             return self.record(cls)
         if issubclass(cls, Symmetric | Ordered) and cls not in {Symmetric, Ordered}:
@@ -326,62 +325,61 @@ class _TypeAnalyser:
             UnsupportedType(cls.__name__, suggest_annotation(cast("object", cls)), span=self.span)
         )
 
-    def _keep(self, cls: type, found: SortType | EnumType | RecordType) -> Type:
+    def _keep(self, cls: type, result: SortType | EnumType | RecordType) -> Type:
         self._check_plain(cls)
         if self.context.classes.get(cls.__name__, cls) is not cls:
-            instead = (
-                f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
-            )
-            raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
+            hint = f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
+            raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         doc = cleandoc(cls.__doc__ or "").split("\n")[0]
-        if isinstance(found, RecordType) and doc.startswith(f"{cls.__name__}("):
+        if isinstance(result, RecordType) and doc.startswith(f"{cls.__name__}("):
             doc = ""
         self.context.classes[cls.__name__] = cls
-        self.context.named[cls.__name__] = TypeDeclaration(found, doc)
-        return found
+        self.context.named[cls.__name__] = TypeDeclaration(result, doc)
+        return result
 
     def _check_plain(self, cls: type) -> None:
-        """Check that no class of the author's changes how values of the language compare.
+        """Check that user code does not override how values compare.
 
-        Raises: `LoweringError` when `cls`, or a base of it, defines a method that Python calls for
-        that.
+        Raises: `LoweringError` if `cls` or a user-defined base defines such a special method.
         """
         for base in cls.__mro__:
-            own = [name for name in _SPECIAL if _is_user_defined(vars(base).get(name))]
-            if own and self.context.loaded.source_of(base.__module__) is not None:
-                instead = f"leave out `{own[0]}`: values are what they hold, and compare by that"
-                raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
+            overridden = [name for name in _SPECIAL if _is_user_defined(vars(base).get(name))]
+            if overridden and self.context.loaded.source_of(base.__module__) is not None:
+                hint = (
+                    f"leave out `{overridden[0]}`: values are what they hold, and compare by that"
+                )
+                raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
 
     def field(self, annotation: object, record: str) -> Type | None:
-        """Give the type of a record's field; `None` with a finding, so that the others are read."""
+        """Return a record field's type; on error, report it and return `None` to go on."""
         try:
             return self._immutable(annotation, f"a field of the record `{record}`")
-        except LoweringError as found:
-            self.context.keep(found)
+        except LoweringError as error:
+            self.context.keep(error)
             return None
 
     def _at(self, span: Span | None) -> _TypeAnalyser:
         return _TypeAnalyser(self.context, span or self.span, self.variables, bounded=self.bounded)
 
     def _spans(self, record: type) -> dict[str, Span]:
-        """Give where the annotations of a record's fields stand, if its class is an author's."""
+        """Return the spans of a user-defined record's field annotations."""
         module = self.context.loaded.source_of(record.__module__)
-        found = [*module_classes(module.tree)] if module else []
+        classes = [*module_classes(module.tree)] if module else []
         return {
             field.target.id: module.source.span(field.annotation)
-            for each in found
+            for each in classes
             if module and each.name == record.__qualname__
             for field in each.body
             if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name)
         }
 
     def record(self, cls: type) -> RecordType:
-        known = self.context.named.get(cls.__name__)
-        same = self.context.classes.get(cls.__name__) is cls
-        if known is not None and same and isinstance(known.type, RecordType):
-            return known.type
-        if (instead := _dataclass_problem(cls)) is not None:
-            raise LoweringError(UnsupportedType(cls.__name__, instead, span=self.span))
+        declaration = self.context.named.get(cls.__name__)
+        is_same_class = self.context.classes.get(cls.__name__) is cls
+        if declaration is not None and is_same_class and isinstance(declaration.type, RecordType):
+            return declaration.type
+        if (hint := _dataclass_problem(cls)) is not None:
+            raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         if cls in self.context.open_records:
             raise LoweringError(RecursiveType(cls.__name__, span=self.span))
         outer = self.context.open_records
@@ -389,24 +387,24 @@ class _TypeAnalyser:
         try:
             hints = annotations_of(cls, self.context)
             spans = self._spans(cls)
-            read = [
+            analysed = [
                 (name, self._at(spans.get(name)).field(hints.get(name), cls.__name__))
                 for name in vars(cls).get("_fields") or field_names(cls) or ()
             ]
         finally:
             self.context.open_records = outer
-        parts = tuple((name, type_) for name, type_ in read if type_ is not None)
-        if len(parts) < len(read):
+        field_types = tuple((name, type_) for name, type_ in analysed if type_ is not None)
+        if len(field_types) < len(analysed):
             raise LoweringError(None)
-        found = RecordType(cls.__name__, parts)
+        result = RecordType(cls.__name__, field_types)
         if (options := _dataclass(cls)) is not None:
-            found = replace(found, by_class=True, ordered=options.order)
-        self._keep(cls, found)
-        return found
+            result = replace(result, by_class=True, ordered=options.order)
+        self._keep(cls, result)
+        return result
 
 
 def _dataclass_problem(cls: type) -> str | None:
-    """Say what to change in a dataclass that is more than its fields; `None` if it is not."""
+    """Return a hint if a dataclass is more than a plain record, else `None`."""
     if not is_dataclass(cls):
         return None
     if any(is_dataclass(base) for base in cls.__mro__[1:]):
@@ -419,12 +417,12 @@ def _dataclass_problem(cls: type) -> str | None:
 
 
 def _is_user_defined(method: object) -> bool:
-    """Tell whether somebody wrote a method: those of dataclasses are made of no file."""
+    """Return whether a method has a source file; those that `dataclass` generates do not."""
     return isinstance(method, FunctionType) and not method.__code__.co_filename.startswith("<")
 
 
 def _are_tuples(left: Type, right: Type) -> bool:
-    """Tell whether both are of tuples with as many parts, which have one name."""
+    """Return whether both are tuple types of the same length, and so share a name."""
     names = [each.name for each in (left, right) if isinstance(each, RecordType)]
     return len(names) > 1 and names[0] == names[1]
 

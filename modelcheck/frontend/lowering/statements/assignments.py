@@ -65,9 +65,9 @@ from modelcheck.ir.types import (
 
 
 def lower_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
-    """Give `target = value`.
+    """Lower `target = value`.
 
-    Raises: `LoweringError` when there are several targets, or the value does not fit.
+    Raises: `LoweringError` for a chained assignment or a type mismatch.
     """
     if len(node.targets) > 1:
         raise LoweringError(ChainedAssignment(span=scope.span(node)))
@@ -79,20 +79,20 @@ def lower_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
 
 def _assigned(target: ast.expr, value: ast.expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
     span = scope.span(node)
-    if (made := helper_calls.lower_instantiation(target, node, scope)) is not None:
-        return made
+    if (instantiation := helper_calls.lower_instantiation(target, node, scope)) is not None:
+        return instantiation
     expected = _target_type(target, scope)
     if isinstance(value, ast.Call):
         if is_mutating_call(value, scope):
             return _popped(target, value, scope, node)
-        called = lower_call_or_helper(value, scope, expected)
-        if isinstance(called, Call):
-            check_result(called, value, scope)
-        if isinstance(called, Call) and has_effect(called.function):
-            place = _place(target, called, scope)
+        call = lower_call_or_helper(value, scope, expected)
+        if isinstance(call, Call):
+            check_result(call, value, scope)
+        if isinstance(call, Call) and has_effect(call.function):
+            place = _place(target, call, scope)
             scope.forget_fields()
-            record_assignment(place, called, scope)
-            return [CallStmt(called, place, span=span)]
+            record_assignment(place, call, scope)
+            return [CallStmt(call, place, span=span)]
     lowered = dispatch.lower_expr(value, scope, expected)
     place = _place(target, lowered, scope)
     record_assignment(place, lowered, scope)
@@ -100,9 +100,9 @@ def _assigned(target: ast.expr, value: ast.expr, scope: Scope, node: ast.stmt) -
 
 
 def _target_type(target: ast.expr, scope: Scope) -> Type | None:
-    """Give the type that is known of a target, for empty displays on the right."""
-    if (mapped := abstract_field_place(target, scope)) is not None:
-        return mapped.type
+    """Return the target's declared type, as the hint for empty literals on the right."""
+    if (abstract_place := abstract_field_place(target, scope)) is not None:
+        return abstract_place.type
     match target:
         case ast.Name(id=name):
             return scope.locals.get(name)
@@ -117,13 +117,13 @@ def _target_type(target: ast.expr, scope: Scope) -> Type | None:
 
 
 def _place(target: ast.expr, value: Expr, scope: Scope) -> Place:
-    """Give the place of a target, a local being declared by its first value."""
+    """Return the type-checked place of a target, declaring a local on first assignment."""
     if isinstance(target, ast.Starred | ast.Constant):
         raise LoweringError(InvalidAssignmentTarget("assigned to", span=scope.span(target)))
-    if (mapped := abstract_field_place(target, scope)) is not None:
-        dispatch.check_type(value, mapped.type)
-        scope.declare(mapped.name, mapped.type)
-        return mapped
+    if (abstract_place := abstract_field_place(target, scope)) is not None:
+        dispatch.check_type(value, abstract_place.type)
+        scope.declare(abstract_place.name, abstract_place.type)
+        return abstract_place
     if not isinstance(target, ast.Name):
         place = lower_place(target, scope)
         dispatch.check_type(value, place.type)
@@ -132,23 +132,22 @@ def _place(target: ast.expr, value: Expr, scope: Scope) -> Place:
     name = local_name_for(target.id, value.type, scope)
     _check_not_iterator(reject_tuple_constant(value))
     span = scope.span(target)
-    known = scope.locals.get(name)
-    if known is None:
+    declared = scope.locals.get(name)
+    if declared is None:
         if is_partial_type(value.type):
             raise LoweringError(needs_annotation(value.type, name, value.span))
-        known = erase_bounds(value.type)
+        declared = erase_bounds(value.type)
         scope.wider[name] = strip_narrowing(value).type
-    elif not is_assignable(value.type, known):
-        raise LoweringError(redefinition_error(name, known, value.type, value.span))
-    scope.declare(name, known)
-    return LocalPlace(name, known, span=span)
+    elif not is_assignable(value.type, declared):
+        raise LoweringError(redefinition_error(name, declared, value.type, value.span))
+    scope.declare(name, declared)
+    return LocalPlace(name, declared, span=span)
 
 
 def _check_not_iterator(value: Expr) -> None:
-    """Check that a local keeps nothing that gives its elements only once.
+    """Check that a local is not assigned a one-shot iterator.
 
-    Raises: `LoweringError` for a generator and for `reversed(...)`, which a later reader finds
-    empty.
+    Raises: `LoweringError` for a generator or `reversed(...)`, which a second use finds empty.
     """
     match value:
         case Conditional(then=then, otherwise=otherwise):
@@ -156,10 +155,10 @@ def _check_not_iterator(value: Expr) -> None:
             _check_not_iterator(otherwise)
         case ListComprehension() | Reversed() if isinstance(value.type, IterableType):
             element = try_element_type(value.type) or NEVER
-            instead = "make a list of it: `[... for ...]`, or `list(...)`"
-            found = "what gives its elements only once"
+            hint = "make a list of it: `[... for ...]`, or `list(...)`"
+            description = "what gives its elements only once"
             raise LoweringError(
-                Mismatch(format_type(ListType(element)), found, instead, span=value.span)
+                Mismatch(format_type(ListType(element)), description, hint, span=value.span)
             )
         case _:
             pass
@@ -169,22 +168,22 @@ def _popped(target: ast.expr, value: ast.Call, scope: Scope, node: ast.stmt) -> 
     function = value.func
     if not (isinstance(function, ast.Attribute) and function.attr == "pop"):
         raise mutation_in_expression_error(value, scope)
-    before, found, removal = lower_pop(value, function, scope)
-    place = _place(target, found, scope)
+    prelude, popped, removal = lower_pop(value, function, scope)
+    place = _place(target, popped, scope)
     invalidate_mutated([removal], scope)
     if isinstance(place, LocalPlace):
-        record_assignment(place, found, scope)
-        return [*before, Assign(place, found, span=scope.span(node)), removal]
+        record_assignment(place, popped, scope)
+        return [*prelude, Assign(place, popped, span=scope.span(node)), removal]
     name = fresh("popped", scope)
-    type_ = erase_bounds(found.type)
+    type_ = erase_bounds(popped.type)
     scope.declare(name, type_)
-    kept = LocalPlace(name, type_, span=found.span)
-    taken = Local(name, type_, span=found.span)
+    temporary = LocalPlace(name, type_, span=popped.span)
+    saved = Local(name, type_, span=popped.span)
     return [
-        *before,
-        Assign(kept, found, span=found.span),
+        *prelude,
+        Assign(temporary, popped, span=popped.span),
         removal,
-        Assign(place, taken, span=scope.span(node)),
+        Assign(place, saved, span=scope.span(node)),
     ]
 
 
@@ -195,30 +194,32 @@ def _unpacked(
     _check_plain(targets, scope)
     if isinstance(value, ast.Tuple | ast.List):
         if len(value.elts) != len(targets):
-            what = f"{len(value.elts)} values"
-            raise LoweringError(UnpackMismatch(str(len(targets)), what, span=scope.span(target)))
+            description = f"{len(value.elts)} values"
+            raise LoweringError(
+                UnpackMismatch(str(len(targets)), description, span=scope.span(target))
+            )
         return _parallel_assignment(targets, value.elts, scope, node)
-    parts = tuple_type((NEVER,) * len(targets)) if isinstance(value, ast.Name) else None
-    return _destructure(target, dispatch.lower_expr(value, scope, parts), scope, node)
+    expected = tuple_type((NEVER,) * len(targets)) if isinstance(value, ast.Name) else None
+    return _destructure(target, dispatch.lower_expr(value, scope, expected), scope, node)
 
 
 def _destructure(
-    target: ast.Tuple | ast.List, whole: Expr, scope: Scope, node: ast.stmt
+    target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
     _check_plain(targets, scope)
-    if not isinstance(whole.type, RecordType) or len(item_types(whole.type) or ()) != len(targets):
-        what = f"a value of type {format_type(whole.type)}"
-        raise LoweringError(UnpackMismatch(str(len(targets)), what, span=scope.span(target)))
+    if not isinstance(value.type, RecordType) or len(item_types(value.type) or ()) != len(targets):
+        description = f"a value of type {format_type(value.type)}"
+        raise LoweringError(UnpackMismatch(str(len(targets)), description, span=scope.span(target)))
     name = fresh("taken", scope)
-    scope.declare(name, whole.type)
-    kept = LocalPlace(name, whole.type, span=whole.span)
-    result: list[Stmt] = [Assign(kept, whole, span=whole.span)]
-    for each, (attribute, type_) in zip(targets, whole.type.fields, strict=True):
-        part = Attribute(
-            Local(name, whole.type, span=whole.span), attribute, type_, span=whole.span
+    scope.declare(name, value.type)
+    temporary = LocalPlace(name, value.type, span=value.span)
+    result: list[Stmt] = [Assign(temporary, value, span=value.span)]
+    for subtarget, (attribute, type_) in zip(targets, value.type.fields, strict=True):
+        item = Attribute(
+            Local(name, value.type, span=value.span), attribute, type_, span=value.span
         )
-        result += _assign_item(each, part, scope, node)
+        result += _assign_item(subtarget, item, scope, node)
     return result
 
 
@@ -228,60 +229,65 @@ def _check_plain(targets: Sequence[ast.expr], scope: Scope) -> None:
             raise LoweringError(StarredArgument(span=scope.span(each)))
 
 
-def _assign_item(target: ast.expr, part: Expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
-    """Give what assigns a part of a value, which may be taken apart in turn."""
+def _assign_item(target: ast.expr, item: Expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
+    """Assign one unpacked item, destructuring further for a nested target."""
     if isinstance(target, ast.Tuple | ast.List):
-        return _destructure(target, part, scope, node)
-    place = _place(target, part, scope)
-    record_assignment(place, part, scope)
-    return [Assign(place, part, span=scope.span(node))]
+        return _destructure(target, item, scope, node)
+    place = _place(target, item, scope)
+    record_assignment(place, item, scope)
+    return [Assign(place, item, span=scope.span(node))]
 
 
 def _parallel_assignment(
     targets: list[ast.expr], values: list[ast.expr], scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
-    """Give `a, b = x, y`: all values are evaluated before any is assigned."""
+    """Lower `a, b = x, y`, evaluating all values before assigning any."""
     if _independent(targets, values):
         result: list[Stmt] = []
-        for each, value in zip(targets, values, strict=True):
-            result += _assigned(each, value, scope, node)
+        for target, value in zip(targets, values, strict=True):
+            result += _assigned(target, value, scope, node)
         return result
-    before: list[Stmt] = []
-    after: list[Stmt] = []
+    prelude: list[Stmt] = []
+    assignments: list[Stmt] = []
     lowered: list[tuple[ast.expr, Expr]] = []
-    for each, value in zip(targets, values, strict=True):
-        found = dispatch.lower_expr(value, scope, _target_type(each, scope))
-        _check_not_iterator(reject_tuple_constant(found))
+    for target, value in zip(targets, values, strict=True):
+        lowered_value = dispatch.lower_expr(value, scope, _target_type(target, scope))
+        _check_not_iterator(reject_tuple_constant(lowered_value))
         name = fresh("taken", scope)
-        type_ = erase_bounds(found.type)
+        type_ = erase_bounds(lowered_value.type)
         if is_mutable(type_) and is_partial_type(type_):
-            name = each.id if isinstance(each, ast.Name) else "name"
-            raise LoweringError(needs_annotation(type_, name, found.span))
+            name = target.id if isinstance(target, ast.Name) else "name"
+            raise LoweringError(needs_annotation(type_, name, lowered_value.span))
         scope.declare(name, type_)
-        before.append(Assign(LocalPlace(name, type_, span=found.span), found, span=found.span))
-        lowered.append((each, Local(name, type_, span=found.span)))
-    for each, taken in lowered:
-        after += _assign_item(each, taken, scope, node)
-    return [*before, *after]
+        prelude.append(
+            Assign(
+                LocalPlace(name, type_, span=lowered_value.span),
+                lowered_value,
+                span=lowered_value.span,
+            )
+        )
+        lowered.append((target, Local(name, type_, span=lowered_value.span)))
+    for target, saved in lowered:
+        assignments += _assign_item(target, saved, scope, node)
+    return [*prelude, *assignments]
 
 
 def _independent(targets: Sequence[ast.expr], values: Sequence[ast.expr]) -> bool:
-    """Tell whether the values may be assigned one after the other: no target is read by them."""
+    """Return whether all targets are names that no value reads."""
     names = [each.id for each in targets if isinstance(each, ast.Name)]
     read = {each.id for value in values for each in ast.walk(value) if isinstance(each, ast.Name)}
     return len(names) == len(targets) and not read & set(names)
 
 
 def lower_annotated(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
-    """Give `name: Type = value`.
+    """Lower `name: Type = value`.
 
-    Raises: `LoweringError` when the target is not a local name, or the type is outside of the
-    language.
+    Raises: `LoweringError` if the target is not a local or the type is unsupported.
     """
     if not isinstance(node.target, ast.Name):
-        instead = "declare fields in the class, as `name: Type`; here only locals have types"
+        hint = "declare fields in the class, as `name: Type`; here only locals have types"
         raise LoweringError(
-            InvalidAssignmentTarget("declared here", instead, span=scope.span(node.target))
+            InvalidAssignmentTarget("declared here", hint, span=scope.span(node.target))
         )
     name = node.target.id
     local_target(name, scope, node.target)
@@ -293,9 +299,9 @@ def lower_annotated(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
         scope.locals[name] = type_
         scope.assigned.discard(name)
         return []
-    known = scope.locals.get(name, type_)
-    if known != type_:
-        raise LoweringError(redefinition_error(name, known, type_, scope.span(node.target)))
+    declared = scope.locals.get(name, type_)
+    if declared != type_:
+        raise LoweringError(redefinition_error(name, declared, type_, scope.span(node.target)))
     scope.locals = {**scope.locals, name: type_}
     value = dispatch.lower_as(node.value, scope, type_)
     scope.declare(name, type_)
@@ -309,18 +315,18 @@ def _evaluated(annotation: ast.expr, scope: Scope) -> object:
 
 
 def lower_augmented(node: ast.AugAssign, scope: Scope) -> list[Stmt]:
-    """Give `place op= value`.
+    """Lower `place op= value`.
 
-    Raises: `LoweringError` when the place does not have the operator.
+    Raises: `LoweringError` if the place's type does not support the operator.
     """
     if isinstance(node.target, ast.Name):
         local_target(node.target.id, scope, node.target)
         if node.target.id not in scope.locals:
             dispatch.lower_expr(ast.copy_location(ast.Name(node.target.id), node.target), scope)
-    before, place = hoist_choices(lower_place(node.target, scope), scope)
-    now = dispatch.apply_narrowing(read_of(place), scope)
-    value = dispatch.lower_expr(node.value, scope, now.type)
-    result = dispatch.check_type(binary(now, node.op, value, node, scope), place.type)
+    prelude, place = hoist_choices(lower_place(node.target, scope), scope)
+    current = dispatch.apply_narrowing(read_of(place), scope)
+    value = dispatch.lower_expr(node.value, scope, current.type)
+    result = dispatch.check_type(binary(current, node.op, value, node, scope), place.type)
     record_assignment(place, result, scope)
-    in_place = is_mutable(now.type)
-    return [*before, Assign(place, result, in_place=in_place, span=scope.span(node))]
+    in_place = is_mutable(current.type)
+    return [*prelude, Assign(place, result, in_place=in_place, span=scope.span(node))]

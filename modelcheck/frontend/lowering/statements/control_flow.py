@@ -27,9 +27,10 @@ from modelcheck.source.span import Span
 
 @dataclass(frozen=True)
 class FlowState:
-    """What is known at a point of a body: which locals have values, and narrowed places.
+    """The dataflow state at a program point: definitely assigned locals and narrowed types.
 
-    `types` has the locals' types: cases of a `match` may bind one name to values of several.
+    `types` has the locals' types, since the cases of a `match` may bind one name at different
+    types.
     """
 
     assigned: frozenset[str]
@@ -38,72 +39,76 @@ class FlowState:
 
 
 def snapshot(scope: Scope) -> FlowState:
-    """Give what is known at this point."""
     return FlowState(frozenset(scope.assigned), dict(scope.facts), dict(scope.locals))
 
 
-def restore(scope: Scope, point: FlowState, more: TypeMap | None = None) -> None:
-    """Go back to what was known at another point, and the facts that hold besides."""
-    scope.assigned = set(point.assigned)
-    scope.facts = {**point.facts, **(more or {})}
+def restore(scope: Scope, state: FlowState, extra: TypeMap | None = None) -> None:
+    """Reset the scope to `state`, adding the narrowed types in `extra`."""
+    scope.assigned = set(state.assigned)
+    scope.facts = {**state.facts, **(extra or {})}
 
 
 def merge_states(ends: list[tuple[FlowState, bool]], before: FlowState) -> FlowState:
-    """Give what is known after branches: what all of those say that go on."""
-    open_ends = [end for end, goes_on in ends if goes_on]
-    if not open_ends:
+    """Return the meet of the states of the branches that fall through."""
+    live_ends = [end for end, falls_through in ends if falls_through]
+    if not live_ends:
         return before
-    assigned = open_ends[0].assigned
-    types = open_ends[0].types
-    for end in open_ends:
+    assigned = live_ends[0].assigned
+    types = live_ends[0].types
+    for end in live_ends:
         assigned &= end.assigned
         assigned -= {name for name in assigned if end.types.get(name) != types.get(name)}
-    first, *others = (end.facts for end in open_ends)
-    facts = {
+    first, *others = (end.facts for end in live_ends)
+    narrowed = {
         place: type_
         for place, type_ in first.items()
         if all(other.get(place) == type_ for other in others)
     }
-    return FlowState(assigned, facts, types)
+    return FlowState(assigned, narrowed, types)
 
 
 def lower_if(node: ast.If, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Give an `if`, and whether the body may go on after it."""
+    """Lower an `if`, and return whether control can fall through it."""
     test = dispatch.lower_condition(node.test, scope)
     when_true, when_false = narrowing_maps(test)
     before = snapshot(scope)
     restore(scope, before, when_true)
-    then, then_goes_on = dispatch.lower_block(node.body, scope)
+    then, then_falls_through = dispatch.lower_block(node.body, scope)
     after_then = snapshot(scope)
     restore(scope, before, when_false)
-    otherwise, else_goes_on = dispatch.lower_block(node.orelse, scope)
+    otherwise, else_falls_through = dispatch.lower_block(node.orelse, scope)
     after_else = snapshot(scope)
-    restore(scope, merge_states([(after_then, then_goes_on), (after_else, else_goes_on)], before))
+    restore(
+        scope,
+        merge_states([(after_then, then_falls_through), (after_else, else_falls_through)], before),
+    )
     lowered = If(test, then, otherwise, span=scope.span(node))
-    return (lowered,), then_goes_on or else_goes_on
+    return (lowered,), then_falls_through or else_falls_through
 
 
 def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Give a `for`; the body always may go on after it.
+    """Lower a `for`, which is always assumed to fall through.
 
-    Raises: `LoweringError` when it runs over something without an order, or has an `else`.
+    Raises: `LoweringError` for an `else`, or for an unordered iterable that may have duplicates.
     """
     if node.orelse:
         raise LoweringError(LoopElse("for", span=else_span(node, scope)))
     iterable = lower_iterable(node.iter, scope)
     if not (has_iteration_order(iterable.type) or has_distinct_elements(iterable)):
         raise LoweringError(LoopOverUnordered(_what(iterable), span=iterable.span))
-    names, inside = loop_targets(node.target, iterable, scope)
+    names, nested = loop_targets(node.target, iterable, scope)
     before = snapshot(scope)
     _invalidate_narrowing(node, scope)
     names = {local_name_for(name, type_, scope): type_ for name, type_ in names.items()}
     for name, type_ in names.items():
         _declare_target(name, type_, node.target, scope)
-    taken_apart: list[ast.stmt] = [
-        ast.copy_location(ast.Assign([part], ast.copy_location(ast.Name(name), part)), part)
-        for part, name in inside
+    unpacking: list[ast.stmt] = [
+        ast.copy_location(
+            ast.Assign([subtarget], ast.copy_location(ast.Name(name), subtarget)), subtarget
+        )
+        for subtarget, name in nested
     ]
-    body, _ = dispatch.lower_block([*taken_apart, *node.body], scope)
+    body, _ = dispatch.lower_block([*unpacking, *node.body], scope)
     restore(scope, before)
     _invalidate_narrowing(node, scope)
     unpack = isinstance(node.target, ast.Tuple | ast.List)
@@ -132,19 +137,19 @@ def _what(iterable: Expr) -> str:
 
 
 def else_span(node: ast.For | ast.While, scope: Scope) -> Span:
-    """Give the span of the word `else`, which Python's AST leaves out."""
+    """Return the span of the `else` keyword, which Python's AST omits."""
     source = scope.unit.source
     last = node.body[-1].end_lineno or node.body[-1].lineno
-    for number in range(node.orelse[0].lineno, last, -1):
-        text = source.line(number)
+    for line_number in range(node.orelse[0].lineno, last, -1):
+        text = source.line(line_number)
         if text.lstrip().startswith("else"):
             start = text.index("else") + 1
-            return Span(source.path, number, start, number, start + len("else"))
+            return Span(source.path, line_number, start, line_number, start + len("else"))
     return scope.span(node.orelse[0])
 
 
 def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:
-    """Drop what was known of places that the loop may write: a later round starts after them."""
+    """Discard narrowed types that the loop may write, since it can iterate again."""
     names = set(block_locals([node]))
     fields, calls_helper = written_fields(node, scope)
     scope.facts = {
@@ -158,23 +163,23 @@ def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:
 
 
 def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
-    """Give the fields that a statement may write, and whether it calls a helper."""
+    """Return the fields that a statement may write, and whether it calls a helper."""
     fields: set[str] = set()
     calls_helper = False
-    for each in ast.walk(node):
-        match each:
+    for child in ast.walk(node):
+        match child:
             case ast.Attribute(value=ast.Name(), attr=name, ctx=ast.Store()):
                 fields.add(scope.part.path(name))
-            case ast.Subscript(value=changed, ctx=ast.Store() | ast.Del()):
-                fields |= _fields_in(changed, scope)
-            case ast.Call(func=ast.Attribute(value=changed)):
-                fields |= _fields_in(changed, scope)
-                calls_helper = calls_helper or scope.has_helpers(changed)
+            case ast.Subscript(value=receiver, ctx=ast.Store() | ast.Del()):
+                fields |= _fields_in(receiver, scope)
+            case ast.Call(func=ast.Attribute(value=receiver)):
+                fields |= _fields_in(receiver, scope)
+                calls_helper = calls_helper or scope.has_helpers(receiver)
             case _:
                 pass
     return fields, calls_helper
 
 
 def _fields_in(node: ast.expr, scope: Scope) -> set[str]:
-    inner = [part for part in ast.walk(node) if isinstance(part, ast.Attribute)]
-    return {scope.part.path(part.attr) for part in inner if scope.is_self(part.value)}
+    attributes = [each for each in ast.walk(node) if isinstance(each, ast.Attribute)]
+    return {scope.part.path(each.attr) for each in attributes if scope.is_self(each.value)}

@@ -60,31 +60,30 @@ from modelcheck.ir.values import Atom
 
 @dataclass(frozen=True)
 class PatternTest:
-    """What a pattern asks of its subject, and the names that it gives to parts of it."""
+    """A compiled pattern: the conditions on the subject, and the captured subexpressions."""
 
     conditions: tuple[Expr, ...]
     captures: tuple[tuple[str, Expr], ...] = ()
 
 
 def lower_match(node: ast.Match, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Give a `match` as a chain of `if`s, and whether the body may go on after it."""
+    """Lower a `match` to an `if` chain, and return whether control can fall through it."""
     subject = dispatch.lower_expr(node.subject, scope)
-    before: tuple[Stmt, ...] = ()
-    # The names that a case binds may be those of the subject, which it takes apart all the same.
+    prelude: tuple[Stmt, ...] = ()
+    # Copy the subject if a case rebinds a name that it depends on.
     if not is_place(subject) or _locals_of(subject) & _captures(node):
         name = fresh("subject", scope)
         type_ = erase_bounds(subject.type)
         scope.declare(name, type_)
-        before = (Assign(LocalPlace(name, type_, span=subject.span), subject, span=subject.span),)
+        prelude = (Assign(LocalPlace(name, type_, span=subject.span), subject, span=subject.span),)
         subject = Local(name, type_, span=subject.span)
     ends: list[tuple[FlowState, bool]] = []
     chain = _cases(node.cases, subject, scope, ends, frozenset())
     restore(scope, merge_states(ends, snapshot(scope)))
-    return (*before, *chain), any(goes_on for _, goes_on in ends)
+    return (*prelude, *chain), any(falls_through for _, falls_through in ends)
 
 
 def _captures(node: ast.AST) -> set[str]:
-    """Give the names that the patterns in `node` bind."""
     return {each.name for each in ast.walk(node) if isinstance(each, ast.MatchAs) and each.name}
 
 
@@ -99,47 +98,47 @@ def _cases(
     ends: list[tuple[FlowState, bool]],
     seen: frozenset[object],
 ) -> tuple[Stmt, ...]:
-    """Give the chain of the cases; `seen` are the enum members that cases before have taken."""
+    """Lower the remaining cases; `seen` holds the enum members that earlier cases matched."""
     if not cases:
         ends.append((snapshot(scope), not _is_exhaustive(subject, scope, seen)))
         return ()
     case, *rest = cases
-    now = dispatch.apply_narrowing(_bare(subject), scope)
-    test = _test(case.pattern, now, scope)
+    narrowed = dispatch.apply_narrowing(_bare(subject), scope)
+    test = _test(case.pattern, narrowed, scope)
     before = snapshot(scope)
     condition = _all_of(test.conditions, case.pattern, scope)
     if condition is not None:
         restore(scope, before, narrowing_maps(condition)[0])
     captured = _captured(test, scope)
-    guard, bound = None, tuple[Stmt, ...]()
+    guard, early_bindings = None, tuple[Stmt, ...]()
     if case.guard is not None:
         _check_guard(case, subject, scope)
-        asked = dispatch.lower_condition(case.guard, scope)
-        restore(scope, snapshot(scope), narrowing_maps(asked)[0])
-        guard = _substitute_captures(asked, dict(test.captures))
-        bound, captured = _bind_before_guard(test, captured, condition, before)
-    then, goes_on = dispatch.lower_block(case.body, scope)
-    ends.append((snapshot(scope), goes_on))
+        lowered_guard = dispatch.lower_condition(case.guard, scope)
+        restore(scope, snapshot(scope), narrowing_maps(lowered_guard)[0])
+        guard = _substitute_captures(lowered_guard, dict(test.captures))
+        early_bindings, captured = _bind_before_guard(test, captured, condition, before)
+    then, falls_through = dispatch.lower_block(case.body, scope)
+    ends.append((snapshot(scope), falls_through))
     tests = tuple(each for each in (condition, guard) if each is not None)
     if not tests:
         if rest and not _is_wildcard(rest[0].pattern):
-            why = "the cases before take every value"
-            scope.report(UnreachableStatement(why, span=scope.span(rest[0].pattern)))
+            reason = "the cases before take every value"
+            scope.report(UnreachableStatement(reason, span=scope.span(rest[0].pattern)))
         return (*captured, *then)
-    whole = tests[0] if len(tests) == 1 else And(tests, span=tests[0].span)
-    restore(scope, before, narrowing_maps(whole)[1])
-    for name in _captures(case.pattern) if bound else ():
+    full_test = tests[0] if len(tests) == 1 else And(tests, span=tests[0].span)
+    restore(scope, before, narrowing_maps(full_test)[1])
+    for name in _captures(case.pattern) if early_bindings else ():
         scope.invalidate("local", name)
-    taken = seen if guard is not None else seen | _members(whole)
-    if not rest and guard is None and _is_exhaustive(subject, scope, taken):
-        return (*captured, *then)  # what is left: names have values on this path as well
-    otherwise = _cases(rest, subject, scope, ends, taken)
-    chosen = If(whole, (*captured, *then), otherwise, span=scope.span(case.pattern))
-    return (*bound, chosen)
+    matched = seen if guard is not None else seen | _members(full_test)
+    if not rest and guard is None and _is_exhaustive(subject, scope, matched):
+        return (*captured, *then)  # the last case needs no test, so its names are definitely bound
+    otherwise = _cases(rest, subject, scope, ends, matched)
+    branch = If(full_test, (*captured, *then), otherwise, span=scope.span(case.pattern))
+    return (*early_bindings, branch)
 
 
 def _check_guard(case: ast.match_case, subject: Expr, scope: Scope) -> None:
-    """Check that no comprehension in a guard has a variable named as what the guard is about."""
+    """Reject a guard whose comprehension variable shadows a capture or the subject."""
     names = _captures(case.pattern) | _locals_of(subject)
     guard = () if case.guard is None else ast.walk(case.guard)
     used = [each for each in guard if isinstance(each, ast.Name)]
@@ -147,17 +146,17 @@ def _check_guard(case: ast.match_case, subject: Expr, scope: Scope) -> None:
     for each in used:
         if isinstance(each.ctx, ast.Store) and each.id in names & read:
             problem = f"`{each.id}` is a name of this case already"
-            instead = "give the comprehension's variable another name"
-            raise LoweringError(UnsupportedPattern(problem, instead, span=scope.span(each)))
+            hint = "give the comprehension's variable another name"
+            raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(each)))
 
 
 def _bind_before_guard(
     test: PatternTest, captured: tuple[Stmt, ...], condition: Expr | None, before: FlowState
 ) -> tuple[tuple[Stmt, ...], tuple[Stmt, ...]]:
-    """Give what binds a case's names before its guard is tested, and what does so afterwards.
+    """Split a case's bindings into those made before and after its guard is tested.
 
-    In CPython they are bound first, and stay bound if the guard is false.  That shows where one
-    of them had a value already.
+    CPython binds first, and keeps the bindings if the guard fails. That is observable only if a
+    name already had a value.
     """
     names = {name for name, _ in test.captures}
     if not names & before.assigned:
@@ -172,22 +171,22 @@ def _is_wildcard(pattern: ast.pattern) -> bool:
 
 
 def _test(pattern: ast.pattern, subject: Expr, scope: Scope) -> PatternTest:
-    """Give what a case asks; of a case with a finding nothing, so that the others are read."""
+    """Compile a pattern; on error, report it and return a test that never matches."""
     try:
         return _pattern(pattern, subject, scope)
-    except LoweringError as found:
-        scope.context.keep(found)
+    except LoweringError as error:
+        scope.context.keep(error)
         scope.poisoned |= {*assigned_names(pattern)} - scope.locals.keys()
         return PatternTest((Literal(False, BOOL, span=scope.span(pattern)),))
 
 
-def _substitute_captures(guard: Expr, parts: dict[str, Expr]) -> Expr:
-    """Give a case's guard over the subject's parts: it is tested before the names are bound."""
+def _substitute_captures(guard: Expr, captures: dict[str, Expr]) -> Expr:
+    """Replace captures by the subject's subexpressions, since the guard is tested first."""
 
-    def part(expr: Expr) -> Expr:
-        return parts.get(expr.name, expr) if isinstance(expr, Local) else expr
+    def substitute(expr: Expr) -> Expr:
+        return captures.get(expr.name, expr) if isinstance(expr, Local) else expr
 
-    return rewrite(guard, part)
+    return rewrite(guard, substitute)
 
 
 def _bare(subject: Expr) -> Expr:
@@ -195,19 +194,21 @@ def _bare(subject: Expr) -> Expr:
 
 
 def _is_exhaustive(subject: Expr, scope: Scope, seen: frozenset[object]) -> bool:
-    now = dispatch.apply_narrowing(_bare(subject), scope)
-    if now.type == NEVER:
+    narrowed = dispatch.apply_narrowing(_bare(subject), scope)
+    if narrowed.type == NEVER:
         return True
-    if not isinstance(now.type, EnumType):
+    if not isinstance(narrowed.type, EnumType):
         return False
     names = {
-        each.name for each in seen if isinstance(each, Atom) and each.type_name == now.type.name
+        each.name
+        for each in seen
+        if isinstance(each, Atom) and each.type_name == narrowed.type.name
     }
-    return names == {*now.type.members}
+    return names == {*narrowed.type.members}
 
 
 def _members(condition: Expr) -> frozenset[object]:
-    """Give the enum members for which a test of a subject holds."""
+    """Return the enum members that satisfy a test of the subject."""
     match condition:
         case Compare(op=Relation.EQ, right=Literal(value=value)):
             return frozenset({value})
@@ -229,23 +230,23 @@ def _all_of(conditions: tuple[Expr, ...], pattern: ast.pattern, scope: Scope) ->
 
 def _captured(test: PatternTest, scope: Scope) -> tuple[Stmt, ...]:
     statements: list[Stmt] = []
-    for name, part in test.captures:
-        type_ = erase_bounds(part.type)
-        if name in scope.assigned and (known_type := scope.locals.get(name)) is not None:
-            if not is_assignable(type_, known_type):
-                raise LoweringError(redefinition_error(name, known_type, type_, part.span))
-            type_ = known_type
+    for name, value in test.captures:
+        type_ = erase_bounds(value.type)
+        if name in scope.assigned and (declared := scope.locals.get(name)) is not None:
+            if not is_assignable(type_, declared):
+                raise LoweringError(redefinition_error(name, declared, type_, value.span))
+            type_ = declared
         scope.declare(name, type_)
-        place = LocalPlace(name, type_, span=part.span)
-        record_assignment(place, part, scope)
-        statements.append(Assign(place, part, span=part.span))
+        place = LocalPlace(name, type_, span=value.span)
+        record_assignment(place, value, scope)
+        statements.append(Assign(place, value, span=value.span))
     return tuple(statements)
 
 
 def _pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> PatternTest:
-    """Give what a pattern asks of `subject`.
+    """Compile a pattern against `subject`.
 
-    Raises: `LoweringError` when the pattern is outside of the language, or can never match.
+    Raises: `LoweringError` if it is unsupported or can never match.
     """
     span = scope.span(pattern)
     match pattern:
@@ -279,24 +280,24 @@ def _pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> PatternTest:
 
 
 def _check_capture(name: str, subject: Expr, pattern: ast.pattern, scope: Scope) -> None:
-    """Check that a name that takes any value is not meant as the one value that it reads as."""
+    """Reject a capture pattern whose name suggests an enum member or a constant."""
     enum = subject.type
     if isinstance(enum, EnumType) and name in enum.members:
-        instead = f"write `{enum.name}.{name}`"
+        hint = f"write `{enum.name}.{name}`"
     elif name.isupper() and lookup_global(name, scope) is not MISSING:
-        instead = f"write `case each if each == {name}`"
+        hint = f"write `case each if each == {name}`"
     else:
         return
     problem = f"`{name}` is a new name here, which takes every value"
-    raise LoweringError(UnsupportedPattern(problem, instead, span=scope.span(pattern)))
+    raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
 
 
 def _narrowed(subject: Expr, test: PatternTest) -> Expr:
-    """Give the subject as the pattern that stands before `as` has shown it to be."""
+    """Return the subject, narrowed by the pattern to the left of `as`."""
     place = _bare(subject)
-    known = (narrowing_maps(condition)[0].get(place) for condition in test.conditions)
-    fact = next((each for each in known if each is not None), None)
-    return subject if fact is None else Narrow(place, fact, span=subject.span)
+    types = (narrowing_maps(condition)[0].get(place) for condition in test.conditions)
+    narrowed_type = next((each for each in types if each is not None), None)
+    return subject if narrowed_type is None else Narrow(place, narrowed_type, span=subject.span)
 
 
 def _equals(subject: Expr, value: Expr) -> PatternTest:
@@ -308,28 +309,28 @@ def _equals(subject: Expr, value: Expr) -> PatternTest:
 def _or_pattern(pattern: ast.pattern, tests: list[PatternTest], scope: Scope) -> PatternTest:
     if any(test.captures for test in tests):
         problem = "these alternatives give names to what they find"
-        instead = "write a `case` for each of them, or leave the names out"
-        raise LoweringError(UnsupportedPattern(problem, instead, span=scope.span(pattern)))
+        hint = "write a `case` for each of them, or leave the names out"
+        raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
     if any(not test.conditions for test in tests):
         return PatternTest(())
-    kinds = [test.conditions[0] for test in tests if len(test.conditions) == 1]
-    instances = [kind for kind in kinds if isinstance(kind, IsInstance)]
+    single_conditions = [test.conditions[0] for test in tests if len(test.conditions) == 1]
+    instances = [each for each in single_conditions if isinstance(each, IsInstance)]
     if len(instances) == len(tests):
         options = tuple(option for each in instances for option in each.options)
         return PatternTest((replace(instances[0], options=options, span=scope.span(pattern)),))
-    parts = tuple(
+    alternatives = tuple(
         test.conditions[0]
         if len(test.conditions) == 1
         else And(test.conditions, span=scope.span(pattern))
         for test in tests
     )
-    return PatternTest((Or(parts, span=scope.span(pattern)),))
+    return PatternTest((Or(alternatives, span=scope.span(pattern)),))
 
 
 def _sequence(
     pattern: ast.MatchSequence, patterns: list[ast.pattern], subject: Expr, scope: Scope
 ) -> PatternTest:
-    """Give what `(a, b)` asks of a tuple, or of a `NamedTuple`, which is one."""
+    """Compile a sequence pattern `(a, b)` against a tuple or `NamedTuple`."""
     span = scope.span(pattern)
     options = union_members(subject.type)
     sequences = [
@@ -339,9 +340,9 @@ def _sequence(
     ]
     record = sequences[0] if len(sequences) == 1 else None
     if not isinstance(record, RecordType):
-        instead = "name the class, as in `Name(a, b)`; of a list, test its length with `if`"
+        hint = "name the class, as in `Name(a, b)`; of a list, test its length with `if`"
         raise LoweringError(
-            UnsupportedPattern("only a tuple is taken apart so", instead, span=span)
+            UnsupportedPattern("only a tuple can be unpacked this way", hint, span=span)
         )
     conditions = tuple[Expr, ...]()
     if len(options) > 1:
@@ -367,8 +368,8 @@ def _class(pattern: ast.MatchClass, subject: Expr, scope: Scope) -> PatternTest:
     if not isinstance(type_, RecordType | SortType | EnumType):
         raise LoweringError(UnsupportedPattern(span=span))
     if type_ not in union_members(subject.type) and type_ in union_members(_bare(subject).type):
-        why = f"the value is {format_type(subject.type)} here, as is shown before"
-        raise LoweringError(UnreachableStatement(why, span=span))
+        reason = f"the value is {format_type(subject.type)} here, as is shown before"
+        raise LoweringError(UnreachableStatement(reason, span=span))
     if type_ not in union_members(subject.type):
         raise LoweringError(mismatch(subject.type, type_, span))
     conditions: list[Expr] = []
@@ -377,26 +378,28 @@ def _class(pattern: ast.MatchClass, subject: Expr, scope: Scope) -> PatternTest:
         subject = Narrow(_bare(subject), type_, span=subject.span)
     captures: list[tuple[str, Expr]] = []
     for name, inner in _parts(pattern, type_, scope):
-        part_type = (type_.field_type(name) if isinstance(type_, RecordType) else None) or NEVER
-        part = _pattern(inner, Attribute(subject, name, part_type, span=scope.span(inner)), scope)
-        conditions += part.conditions
-        captures += part.captures
+        field_type = (type_.field_type(name) if isinstance(type_, RecordType) else None) or NEVER
+        subtest = _pattern(
+            inner, Attribute(subject, name, field_type, span=scope.span(inner)), scope
+        )
+        conditions += subtest.conditions
+        captures += subtest.captures
     return PatternTest(tuple(conditions), tuple(captures))
 
 
 def _parts(pattern: ast.MatchClass, type_: Type, scope: Scope) -> list[tuple[str, ast.pattern]]:
-    named = list(zip(pattern.kwd_attrs, pattern.kwd_patterns, strict=True))
+    keywords = list(zip(pattern.kwd_attrs, pattern.kwd_patterns, strict=True))
     if not isinstance(type_, RecordType):
-        if pattern.patterns or named:
+        if pattern.patterns or keywords:
             raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
         return []
     names = [name for name, _ in type_.fields]
-    unnamed = positional_fields(cast("type", lookup_qualified(pattern.cls, scope)))
-    by_number = names if unnamed is None else unnamed
-    if len(pattern.patterns) > len(by_number):
+    positional = positional_fields(cast("type", lookup_qualified(pattern.cls, scope)))
+    positional_names = names if positional is None else positional
+    if len(pattern.patterns) > len(positional_names):
         raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
-    for name, inner in named:
+    for name, inner in keywords:
         if name not in names:
-            advice = f"its fields are {', '.join(names) or 'none'}"
-            raise LoweringError(UnknownAttribute(type_.name, name, advice, span=scope.span(inner)))
-    return [*zip(by_number, pattern.patterns, strict=False), *named]
+            hint = f"its fields are {', '.join(names) or 'none'}"
+            raise LoweringError(UnknownAttribute(type_.name, name, hint, span=scope.span(inner)))
+    return [*zip(positional_names, pattern.patterns, strict=False), *keywords]

@@ -1,6 +1,6 @@
-"""Syntactic termination analysis: find a counter or length that is strictly monotonic.
+"""Syntactic termination analysis: find a ranking term that is strictly monotonic.
 
-The number is a counter, or the length of a list, set or dict.
+The term is a counter, or the length of a list, set or dict.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from modelcheck.frontend.lowering.core.scope import Scope
 
 _SHRINKING_METHODS: Final = frozenset({"pop", "remove", "clear"})
-"""The methods that leave less of what is not empty, or raise."""
+"""Methods that either shrink a non-empty collection or raise."""
 _NOT_MORE: Final = frozenset({"discard", "sort", "difference_update", "intersection_update"})
 _MORE: Final = frozenset({"append", "insert"})
 _READS: Final = frozenset(
@@ -30,7 +30,7 @@ _READS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class _Delta:
-    """What a statement does to a number: it does not rise, or fall, or surely changes."""
+    """The effect of a statement on the ranking term."""
 
     rises: bool
     falls: bool
@@ -45,42 +45,42 @@ _ANY: Final = _Delta(rises=True, falls=True, surely=False)
 
 @dataclass(frozen=True, slots=True)
 class Length:
-    """What is known of a collection whose length is compared, while a loop goes on."""
+    """What is known in a loop about a collection whose length is the ranking term."""
 
     is_filled: bool
-    """It has some element at the beginning of each round."""
+    """It is non-empty at the start of each iteration."""
     is_bag: bool
-    """`del` leaves it as it is where there is no such element."""
+    """It is a `Counter`, where `del` of a missing element does nothing."""
 
 
 def monotonic_direction(
     place: ast.expr, body: list[ast.stmt], scope: Scope, length: Length | None = None
 ) -> int:
-    """Give 1 if each round raises the number, -1 if each lowers it, 0 if nothing shows that.
+    """Return 1 if every iteration provably increases the term, -1 if it decreases it, else 0.
 
-    It is the value of a place, or the `length` of what is there.
-    Requires: the place is the same one in each round.
+    The term is the value of `place`, or its length if `length` is given.
+    Requires: `place` denotes the same location in every iteration.
     """
     root = root_of(place, scope)
     if root is None:
         return 0
-    number = _RankingTerm(ast.unparse(place), root, scope, length)
-    changes = list(number.changes(body))
-    for rises in (True, False):
-        keeps = not any(each.falls if rises else each.rises for each in changes)
-        if keeps and any(number.must_change(body)):
-            return 1 if rises else -1
+    term = _RankingTerm(ast.unparse(place), root, scope, length)
+    deltas = list(term.changes(body))
+    for is_increasing in (True, False):
+        is_monotonic = not any(each.falls if is_increasing else each.rises for each in deltas)
+        if is_monotonic and any(term.must_change(body)):
+            return 1 if is_increasing else -1
     return 0
 
 
 def may_mutate_in_place(name: str, loop: ast.stmt, scope: Scope) -> bool:
-    """Tell whether a loop may change the collection that a local has, without assigning to it."""
-    held = _RankingTerm(name, name, scope, Length(is_filled=False, is_bag=False))
-    return held.is_touched(loop)
+    """Return whether a loop may mutate the collection in the local `name`."""
+    term = _RankingTerm(name, name, scope, Length(is_filled=False, is_bag=False))
+    return term.is_touched(loop)
 
 
 def root_of(place: ast.expr, scope: Scope) -> str | None:
-    """Give the local, or the field as `self.name`, that a place is in; `None` if it is in none."""
+    """Return the local, or the field as `self.name`, at the base of `place`, or `None`."""
     match place:
         case ast.Name(id=name):
             return name
@@ -100,7 +100,7 @@ class _RankingTerm:
     length: Length | None
 
     def changes(self, statements: Iterable[ast.stmt]) -> Iterator[_Delta]:
-        """Give what each statement does to it, inner statements included."""
+        """Yield the effect of each statement that writes the root, including nested ones."""
         for each in statements:
             heads = [node for node in ast.iter_child_nodes(each) if not isinstance(node, ast.stmt)]
             blocks = [node for node in ast.iter_child_nodes(each) if isinstance(node, ast.stmt)]
@@ -116,14 +116,14 @@ class _RankingTerm:
                 yield self._change(each)
 
     def must_change(self, body: Iterable[ast.stmt]) -> Iterator[bool]:
-        """Tell of the statements that every round comes to whether they change it."""
+        """Yield whether each statement that `continue` cannot skip always changes the term."""
         for each in body:
             yield any(change.surely for change in self.changes([each])) and not _has_blocks(each)
             if any(isinstance(node, ast.Continue) for node in ast.walk(each)):
                 return
 
     def is_touched(self, node: ast.AST) -> bool:
-        """Tell whether something in a node may change what is under the root."""
+        """Return whether anything in `node` may write the root variable."""
         return any(self._touching(node))
 
     def _touching(self, node: ast.AST) -> Iterator[ast.expr]:
@@ -146,40 +146,40 @@ class _RankingTerm:
                     pass
 
     def _is_called_with(self, call: ast.Call) -> bool:
-        """Tell whether a call may change what is under the root."""
-        given = [*call.args, *(each.value for each in call.keywords)]
-        is_given = self.length is not None and any(
+        """Return whether a call may mutate the root variable."""
+        arguments = [*call.args, *(each.value for each in call.keywords)]
+        is_argument = self.length is not None and any(
             root_of(each, self.scope) == self.root
-            for each in chain.from_iterable(map(ast.walk, given))
+            for each in chain.from_iterable(map(ast.walk, arguments))
             if isinstance(each, ast.expr)
         )
         match call.func:
             case ast.Attribute(value=value, attr=name):
                 is_helper = self.scope.has_helpers(value)
-                is_change = root_of(value, self.scope) == self.root and name not in _READS
-                return is_change or (is_helper and (is_given or self.root.startswith("self.")))
+                is_mutation = root_of(value, self.scope) == self.root and name not in _READS
+                return is_mutation or (is_helper and (is_argument or self.root.startswith("self.")))
             case ast.Name() as function:
-                return is_given and self._is_authored(function)
+                return is_argument and self._is_authored(function)
             case _:
                 return True
 
     def _is_authored(self, function: ast.Name) -> bool:
-        """Tell whether the spec's author wrote a function: others change nothing."""
+        """Return whether a function is user code; others have no side effects."""
         module = getattr(lookup_qualified(function, self.scope), "__module__", None)
         return module is not None and self.scope.context.loaded.source_of(module) is not None
 
     def _change(self, statement: ast.stmt) -> _Delta:
-        """Tell what a statement without others in it does, which touches the root."""
+        """Return the effect of a simple statement that writes the root."""
         first, *others = self._touching(statement)
         if others:
             return _ANY
         match first, statement:
-            case ast.Call(func=ast.Attribute(value=held, attr=name), args=given), _ if (
-                self.length is not None and self._is_it(held)
+            case ast.Call(func=ast.Attribute(value=receiver, attr=name), args=arguments), _ if (
+                self.length is not None and self._is_it(receiver)
             ):
-                return _of_method(name, len(given), self.length)
-            case ast.Subscript(value=held, slice=key), ast.Delete() if (
-                self.length is not None and self._is_it(held)
+                return _of_method(name, len(arguments), self.length)
+            case ast.Subscript(value=receiver, slice=key), ast.Delete() if (
+                self.length is not None and self._is_it(receiver)
             ):
                 return _NOT_UP if isinstance(key, ast.Slice) or self.length.is_bag else _DOWN
             case _, ast.AugAssign(target=target, op=op, value=value) if self._is_it(target):
@@ -211,9 +211,9 @@ def _counted(op: ast.operator, value: ast.expr) -> _Delta:
             return _ANY
 
 
-def _of_method(name: str, given: int, length: Length) -> _Delta:
+def _of_method(name: str, argument_count: int, length: Length) -> _Delta:
     if name in _SHRINKING_METHODS:
-        may_do_nothing = given > 1 or (name == "clear" and not length.is_filled)
+        may_do_nothing = argument_count > 1 or (name == "clear" and not length.is_filled)
         return _NOT_UP if may_do_nothing else _DOWN  # `pop` may have a default
     if name in _MORE:
         return _UP

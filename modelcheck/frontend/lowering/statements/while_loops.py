@@ -6,8 +6,8 @@
                                          job = queue.pop(0)
                                          done.add(job)
 
-One of the conditions that `and` joins must compare a number that comes nearer to its bound in
-every round: see `nearing`.
+One conjunct of the condition must compare a term that approaches its bound in every iteration; see
+`termination`.
 """
 
 from __future__ import annotations
@@ -49,111 +49,115 @@ _SWAPPED_RELATION: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
 
 
 def lower_while(node: ast.While, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Give the `for` that a `while` is; the body may go on after it.
+    """Lower a `while` as a bounded `for`, which is always assumed to fall through.
 
-    Raises: `LoweringError` when nothing shows that it ends, or it has an `else`.
+    Raises: `LoweringError` if termination cannot be shown, or for an `else`.
     """
     if node.orelse:
         raise LoweringError(LoopElse("while", span=else_span(node, scope)))
-    rounds = next(_trip_count_bounds(node, scope), None)
-    if rounds is None:
+    trip_count = next(_trip_count_bounds(node, scope), None)
+    if trip_count is None:
         dispatch.lower_condition(node.test, scope)
         raise LoweringError(WhileLoop(span=scope.span(node)))
-    leave = ast.If(ast.UnaryOp(ast.Not(), node.test), [ast.Break()], [])
-    several = ast.Call(ast.Name("range", ast.Load()), [rounds], [])
+    exit_test = ast.If(ast.UnaryOp(ast.Not(), node.test), [ast.Break()], [])
+    iterations = ast.Call(ast.Name("range", ast.Load()), [trip_count], [])
     target = ast.Name(fresh("round_", scope), ast.Store())
-    loop = ast.For(target, several, [leave, *node.body], [])
-    _copy_location(leave, node.test)
-    _copy_location(several, node.test)
+    loop = ast.For(target, iterations, [exit_test, *node.body], [])
+    _copy_location(exit_test, node.test)
+    _copy_location(iterations, node.test)
     _copy_location(loop, node)
     return lower_for(loop, scope)
 
 
-def _copy_location(made: ast.AST, at: ast.AST) -> None:
-    """Give what is new in a tree the place of another node."""
-    for each in ast.walk(made):
+def _copy_location(tree: ast.AST, source: ast.AST) -> None:
+    """Set the location of every generated node in `tree` to that of `source`."""
+    for each in ast.walk(tree):
         if isinstance(each, ast.expr | ast.stmt) and not hasattr(each, "lineno"):
-            ast.copy_location(each, at)
+            ast.copy_location(each, source)
 
 
 def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
-    """Give expressions for how many rounds there are at the most."""
+    """Yield expressions that bound the number of iterations."""
     test = node.test
-    joined = isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And)
-    conditions = test.values if isinstance(test, ast.BoolOp) and joined else [test]
-    for number, condition in enumerate(conditions):
+    is_conjunction = isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And)
+    conditions = test.values if isinstance(test, ast.BoolOp) and is_conjunction else [test]
+    for index, condition in enumerate(conditions):
         match condition:
             case ast.Name() | ast.Attribute() | ast.Subscript():
                 size = ast.Call(ast.Name("len", ast.Load()), [condition], [])
-                none = ast.Constant(0)
+                zero = ast.Constant(0)
                 _copy_location(size, condition)
-                _copy_location(none, condition)
-                found = (each for each in (_ranking_function(size, ast.Gt, none, node, scope),))
+                _copy_location(zero, condition)
+                candidates = (
+                    each for each in (_ranking_function(size, ast.Gt, zero, node, scope),)
+                )
             case ast.Compare(left=left, ops=[op], comparators=[right]) if (
                 type(op) in _SWAPPED_RELATION
             ):
                 sides = ((left, type(op), right), (right, _SWAPPED_RELATION[type(op)], left))
-                found = (_ranking_function(*each, node, scope) for each in sides)
+                candidates = (_ranking_function(*each, node, scope) for each in sides)
             case _:
                 continue
-        for rounds in found:
-            if rounds is None:
+        for trip_count in candidates:
+            if trip_count is None:
                 continue
-            _copy_location(rounds, condition)
-            # What stands first is evaluated before anything else in any case.
-            if number == 0 or is_total(dispatch.lower_int(rounds, scope)):
-                yield rounds
+            _copy_location(trip_count, condition)
+            # Only the first conjunct is always evaluated; a later bound must be unable to fail.
+            if index == 0 or is_total(dispatch.lower_int(trip_count, scope)):
+                yield trip_count
 
 
 def _ranking_function(
-    number: ast.expr, relation: type[ast.cmpop], bound: ast.expr, loop: ast.While, scope: Scope
+    term: ast.expr, relation: type[ast.cmpop], bound: ast.expr, loop: ast.While, scope: Scope
 ) -> ast.expr | None:
-    """Give how far a number is from its bound, if each round brings it nearer."""
-    if _is_elsewhere(number, loop, scope):
+    """Return the distance from `term` to `bound` if every iteration reduces it, else `None`."""
+    if _is_elsewhere(term, loop, scope):
         return None
-    match number:
+    match term:
         case ast.Call(func=ast.Name(id="len"), args=[place], keywords=[]):
             is_not_empty = relation is ast.NotEq and ast.unparse(bound) == "0"
-            is_filled = is_not_empty or _implies_positive(relation, bound, scope)
+            stays_non_empty = is_not_empty or _implies_positive(relation, bound, scope)
             is_bag = isinstance(dispatch.lower_expr(place, scope).type, BagType)
-            way = monotonic_direction(place, loop.body, scope, Length(is_filled, is_bag))
-            if way < 0 and (relation in {ast.Gt, ast.GtE} or is_not_empty):
-                # It does not fall below 0, whatever the bound is: where nothing is left, the next
-                # round raises.
-                return number if is_filled else ast.BinOp(number, ast.Add(), ast.Constant(1))
+            direction = monotonic_direction(
+                place, loop.body, scope, Length(stays_non_empty, is_bag)
+            )
+            if direction < 0 and (relation in {ast.Gt, ast.GtE} or is_not_empty):
+                # A length cannot fall below 0, whatever the bound: once the collection is empty,
+                # the next iteration raises.
+                return term if stays_non_empty else ast.BinOp(term, ast.Add(), ast.Constant(1))
         case _:
-            way = monotonic_direction(number, loop.body, scope)
-    if way == 0 or _may_change(bound, loop, scope):
+            direction = monotonic_direction(term, loop.body, scope)
+    if direction == 0 or _may_change(bound, loop, scope):
         return None
-    if way > 0 and relation in {ast.Lt, ast.LtE}:
-        return _distance(bound, number, is_reached=relation is ast.LtE)
-    if way < 0 and relation in {ast.Gt, ast.GtE}:
-        return _distance(number, bound, is_reached=relation is ast.GtE)
+    if direction > 0 and relation in {ast.Lt, ast.LtE}:
+        return _distance(bound, term, is_reached=relation is ast.LtE)
+    if direction < 0 and relation in {ast.Gt, ast.GtE}:
+        return _distance(term, bound, is_reached=relation is ast.GtE)
     return None
 
 
 def _is_elsewhere(place: ast.expr, loop: ast.While, scope: Scope) -> bool:
-    """Tell whether a later round may find another place there, as under another key."""
+    """Return whether `place` may denote another location in a later iteration."""
     keys = (each.slice for each in ast.walk(place) if isinstance(each, ast.Subscript))
     return any(_may_change(each, loop, scope) for each in keys)
 
 
 def _implies_positive(relation: type[ast.cmpop], bound: ast.expr, scope: Scope) -> bool:
-    """Tell whether a number that has this relation to the bound is more than 0."""
+    """Return whether `x relation bound` implies `x > 0`."""
     if relation not in {ast.Gt, ast.GtE}:
         return False
     type_ = dispatch.lower_int(bound, scope).type
-    least = type_.low if isinstance(type_, IntType) else None
-    return least is not None and least >= (relation is ast.GtE)
+    lower_bound = type_.low if isinstance(type_, IntType) else None
+    return lower_bound is not None and lower_bound >= (relation is ast.GtE)
 
 
 def _distance(high: ast.expr, low: ast.expr, *, is_reached: bool) -> ast.expr:
-    apart = ast.BinOp(high, ast.Sub(), low)
-    return ast.BinOp(apart, ast.Add(), ast.Constant(1)) if is_reached else apart
+    difference = ast.BinOp(high, ast.Sub(), low)
+    return ast.BinOp(difference, ast.Add(), ast.Constant(1)) if is_reached else difference
 
 
 def _may_change(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
-    """Tell whether an expression may have another value in a later round."""
+    """Return whether an expression's value may differ between iterations."""
     names = set(block_locals([loop]))
     fields, calls_helper = written_fields(loop, scope)
     for each in ast.walk(value):
@@ -173,6 +177,5 @@ def _may_change(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
 
 
 def _is_mutated_in_loop(name: str, loop: ast.While, scope: Scope) -> bool:
-    """Tell whether a name stands for a collection that the loop may change."""
     type_ = scope.locals.get(name)
     return not isinstance(type_, IntType | None) and may_mutate_in_place(name, loop, scope)
