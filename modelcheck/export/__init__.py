@@ -1,1 +1,1 @@
-"""Specs in the languages of other checkers."""
+"""Interoperation with other model checkers: TLA+ export and trace import."""

@@ -1,1 +1,1 @@
-"""A spec as a TLA+ module, as somebody who knows TLA+ would write it."""
+"""Translate a spec to an idiomatic TLA+ module."""

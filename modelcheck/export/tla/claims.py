@@ -44,130 +44,131 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import GuardedCommand
 
 _EXISTENTIAL_KINDS = {ClaimKind.COVER, ClaimKind.FINAL}
-"""The kinds of claims that are true where some values of their parameters are."""
+"""Claim kinds whose parameters are existentially quantified."""
 
 
-def helpers(source: ExportContext) -> Iterator[Definition]:
-    """Give the helpers."""
-    for name, function in source.helpers():
-        body = source.within(function.parameters)(function_as_expression(source.module, function))
-        names = source.arguments(function.parameters)
-        yield define(source.name(name), body, function.doc, function.span, names)
+def helpers(context: ExportContext) -> Iterator[Definition]:
+    for name, function in context.helpers():
+        body = context.within(function.parameters)(function_as_expression(context.module, function))
+        names = context.arguments(function.parameters)
+        yield define(context.name(name), body, function.doc, function.span, names)
 
 
-def claims(source: ExportContext) -> Iterator[Definition]:
-    """Give the claims about states and steps, and the assumptions."""
-    for claim, normal in zip(source.module.claims, source.normal.claims, strict=True):
-        name = source.name(claim.name)
-        scope = replace(source.within(claim.function.parameters), primed=claim.over_steps)
-        sign = r"\E" if claim.kind in _EXISTENTIAL_KINDS else r"\A"
-        body = quantify_parameters(sign, normal.parameters, scope, scope(normal.condition))
+def claims(context: ExportContext) -> Iterator[Definition]:
+    """Yield the definitions of the state claims, step claims and assumptions."""
+    for claim, normal in zip(context.module.claims, context.normal.claims, strict=True):
+        name = context.name(claim.name)
+        scope = replace(context.within(claim.function.parameters), primed=claim.over_steps)
+        operator = r"\E" if claim.kind in _EXISTENTIAL_KINDS else r"\A"
+        body = quantify_parameters(operator, normal.parameters, scope, scope(normal.condition))
         if claim.kind is ClaimKind.STEP_INVARIANT:
-            yield from _step_invariant(claim, body, normal.condition, source)
+            yield from _step_invariant(claim, body, normal.condition, context)
             continue
-        found = define(name, body, claim.function.doc, claim.function.span)
-        if claim.kind is ClaimKind.ASSUME and claim.name not in source.false:
-            found = replace(found, text=f"{found.text}\nASSUME {name}")
-        yield found
+        definition = define(name, body, claim.function.doc, claim.function.span)
+        if claim.kind is ClaimKind.ASSUME and claim.name not in context.false:
+            definition = replace(definition, text=f"{definition.text}\nASSUME {name}")
+        yield definition
 
 
 def step_name(claim: Claim) -> str:
-    """Return the key in `World.names` of the action that a step invariant is made of."""
+    """Return the key in `ValueEncoding.names` of a step invariant's action formula."""
     return f".{claim.name}_step"
 
 
 def _step_invariant(
-    claim: Claim, body: Term, condition: Expr, source: ExportContext
+    claim: Claim, body: Term, condition: Expr, context: ExportContext
 ) -> Iterator[Definition]:
     """Yield the definitions for the property that every step satisfies `body`.
 
     `[][A]_vars` exempts all stuttering steps, but an action that leaves the state unchanged is
     subject to a step invariant. A second conjunct covers those, unless they cannot violate it.
     """
-    name, doc, span = source.name(claim.name), claim.function.doc, claim.function.span
+    name, doc, span = context.name(claim.name), claim.function.doc, claim.function.span
     if holds_when_unchanged(condition):
         yield define(name, Term(concat("[][", body.text, "]_vars")), doc, span)
         return
-    step = source.scope.world.reference(step_name(claim))
-    yield define(source.name(step_name(claim)), body, doc, span)
+    step = context.scope.world.reference(step_name(claim))
+    yield define(context.name(step_name(claim)), body, doc, span)
     # With `UNCHANGED vars`, TLC warns of each step of `Next` that changes a variable.
     violation = [applied("Next"), Term("vars' = vars"), prefixed("~", step, Precedence.APPLIED)]
-    none = Term(concat("~ENABLED (", junction("/\\", violation).text, ")"), Precedence.NOT)
-    rows = [Term(concat("[][", step.text, "]_vars")), *_in_explored_states(none, source)]
+    no_violation = Term(concat("~ENABLED (", junction("/\\", violation).text, ")"), Precedence.NOT)
+    terms = [Term(concat("[][", step.text, "]_vars")), *_in_explored_states(no_violation, context)]
     doc = "Also of an action that changes nothing."
-    yield define(name, junction("/\\", rows, always=True), doc, span)
+    yield define(name, junction("/\\", terms, always=True), doc, span)
 
 
-def _in_explored_states(condition: Term, source: ExportContext) -> list[Term]:
+def _in_explored_states(condition: Term, context: ExportContext) -> list[Term]:
     """Return the conjuncts of a property: `condition` holds wherever the search takes steps.
 
     TLC also evaluates invariants in the states at which a constraint stops the search.
     """
-    condition = _within_constraints(condition, source)
-    of_steps = _constraints(source, over_steps=True)
-    if not of_steps:
+    condition = _within_constraints(condition, context)
+    step_constraints = _constraints(context, over_steps=True)
+    if not step_constraints:
         return [Term(concat("[](", condition.text, ")"))]
     after = Term(concat("(", condition.text, ")'"))
-    step = infix(junction("/\\", of_steps), "=>", after, Precedence.IMPLIES)
+    step = infix(junction("/\\", step_constraints), "=>", after, Precedence.IMPLIES)
     return [condition, Term(concat("[][", step.text, "]_vars"))]
 
 
-def _within_constraints(condition: Term, source: ExportContext) -> Term:
-    tests = _constraints(source, over_steps=False)
+def _within_constraints(condition: Term, context: ExportContext) -> Term:
+    tests = _constraints(context, over_steps=False)
     return (
         infix(junction("/\\", tests), "=>", condition, Precedence.IMPLIES) if tests else condition
     )
 
 
-def _constraints(source: ExportContext, *, over_steps: bool) -> list[Term]:
-    every = source.module.of_kind(ClaimKind.CONSTRAINT)
-    return [applied(source.name(each.name)) for each in every if each.over_steps == over_steps]
+def _constraints(context: ExportContext, *, over_steps: bool) -> list[Term]:
+    constraints = context.module.of_kind(ClaimKind.CONSTRAINT)
+    return [
+        applied(context.name(each.name)) for each in constraints if each.over_steps == over_steps
+    ]
 
 
-def deadlock_invariant(source: ExportContext) -> Iterator[Definition]:
-    """Give the claim that runs end only where that is fine, if the spec says where it is.
+def deadlock_invariant(context: ExportContext) -> Iterator[Definition]:
+    """Yield `NoDeadlock`, if the spec has `@final` conditions.
 
-    It is an invariant, or a property if the spec has a constraint on steps.
+    It is an invariant, or a property if the spec has a step constraint.
     """
-    finals = source.module.of_kind(ClaimKind.FINAL)
+    finals = context.module.of_kind(ClaimKind.FINAL)
     if finals:
-        rows = [applied(source.name(each.name)) for each in finals]
-        body = junction("\\/", [*rows, Term("ENABLED Next", Precedence.APPLIED)])
-        if _constraints(source, over_steps=True):
-            body = junction("/\\", _in_explored_states(body, source))
+        terms = [applied(context.name(each.name)) for each in finals]
+        body = junction("\\/", [*terms, Term("ENABLED Next", Precedence.APPLIED)])
+        if _constraints(context, over_steps=True):
+            body = junction("/\\", _in_explored_states(body, context))
         else:
-            body = _within_constraints(body, source)
+            body = _within_constraints(body, context)
         yield define("NoDeadlock", body, "A run ends only where that is fine.")
 
 
-def temporal_definitions(source: ExportContext) -> Iterator[Definition]:
-    """Give the claims about whole runs."""
-    for claim in source.module.temporal:
-        body = temporal_property(claim, source.module, source.within(claim.parameters))
-        yield define(source.name(claim.name), body, claim.doc, claim.span)
+def temporal_definitions(context: ExportContext) -> Iterator[Definition]:
+    """Yield the definitions of the temporal claims."""
+    for claim in context.module.temporal:
+        body = temporal_property(claim, context.module, context.within(claim.parameters))
+        yield define(context.name(claim.name), body, claim.doc, claim.span)
 
 
-def fairness(source: ExportContext) -> Iterator[Definition]:
-    """Give the steps that are not put off for ever, if there are any."""
-    rows: list[Term] = []
-    for one, step in zip(source.module.actions, source.normal.actions, strict=True):
-        if one.fair is not None:
-            sign = "WF" if one.fair == "weak" else "SF"
-            names = source.arguments(step.parameters)
-            body = applied(f"{sign}_vars", applied(source.name(one.name), *names))
-            rows.append(_for_all_bindings(step, 0, source.within(step.parameters), body))
-    for steps in source.module.fair:
-        parameters = steps.function.parameters
-        scope = replace(source.within(parameters), primed=True)
-        condition = function_as_expression(source.module, steps.function)
-        of = [scope(condition)]
+def fairness(context: ExportContext) -> Iterator[Definition]:
+    """Yield the `Fairness` definition, if the spec has any fairness condition."""
+    terms: list[Term] = []
+    for action, step in zip(context.module.actions, context.normal.actions, strict=True):
+        if action.fair is not None:
+            operator = "WF" if action.fair == "weak" else "SF"
+            names = context.arguments(step.parameters)
+            body = applied(f"{operator}_vars", applied(context.name(action.name), *names))
+            terms.append(_for_all_bindings(step, 0, context.within(step.parameters), body))
+    for constraint in context.module.fair:
+        parameters = constraint.function.parameters
+        scope = replace(context.within(parameters), primed=True)
+        condition = function_as_expression(context.module, constraint.function)
+        conjuncts = [scope(condition)]
         if not _starts_with_action(condition):
-            of.insert(0, applied("Next"))
-        sign = "WF" if steps.kind == "weak" else "SF"
-        step = applied(f"{sign}_vars", junction("/\\", of))
-        rows.append(quantify_parameters(r"\A", parameters, scope, step))
-    if rows:
-        yield define("Fairness", junction("/\\", rows, always=True))
+            conjuncts.insert(0, applied("Next"))
+        operator = "WF" if constraint.kind == "weak" else "SF"
+        step = applied(f"{operator}_vars", junction("/\\", conjuncts))
+        terms.append(quantify_parameters(r"\A", parameters, scope, step))
+    if terms:
+        yield define("Fairness", junction("/\\", terms, always=True))
 
 
 def _starts_with_action(condition: Expr) -> bool:
@@ -188,37 +189,38 @@ def _starts_with_action(condition: Expr) -> bool:
 
 
 def _for_all_bindings(step: GuardedCommand, start: int, scope: Scope, body: Term) -> Term:
-    r"""Give `body` for all steps of an action that are ever possible, from parameter `start` on.
+    r"""Quantify `body` over an action's parameters from index `start` on.
 
-    Of the messages to somebody, that are those which name them:
-    `\A r \in Receiver : \A m \in {m \in Request : m.receiver = r}`.
+    Equality guards restrict a record parameter: `\A r \in Receiver : \A m \in {m \in Request :
+    m.receiver = r}`.
     """
-    for number, one in enumerate(step.parameters[start:], start):
-        if one.domain is None:
+    for index, parameter in enumerate(step.parameters[start:], start):
+        if parameter.domain is None:
             continue
-        first, name = step.parameters[start:number], scope.names[one.name].shown
+        preceding, name = step.parameters[start:index], scope.names[parameter.name].shown
         tests = [
-            scope(each) for each in _equality_guards(step, one.name, {each.name for each in first})
+            scope(each)
+            for each in _equality_guards(step, parameter.name, {each.name for each in preceding})
         ]
-        of = scope.world.set_of(one.type, one.span)
+        domain = scope.world.set_of(parameter.type, parameter.span)
         if tests:
-            of = subset(name, of, junction("/\\", tests))
-        head = concat(rf"\A {name} \in ", of.at(Precedence.MERGE), " :")
+            domain = subset(name, domain, junction("/\\", tests))
+        head = concat(rf"\A {name} \in ", domain.at(Precedence.MERGE), " :")
         return quantify_parameters(
-            r"\A", first, scope, binder(head, _for_all_bindings(step, number + 1, scope, body))
+            r"\A", preceding, scope, binder(head, _for_all_bindings(step, index + 1, scope, body))
         )
     return quantify_parameters(r"\A", step.parameters[start:], scope, body)
 
 
 def _equality_guards(step: GuardedCommand, name: str, others: set[str]) -> Iterator[Expr]:
-    """Give the guards by which a field of one parameter is another one."""
+    """Yield the guards that equate a field of the parameter `name` with one of `others`."""
     for clause in step.clauses:
         if not isinstance(clause, Guard):
             continue
         for test in clause.test.operands if isinstance(clause.test, And) else (clause.test,):
             match test:
-                case Compare(Relation.EQ, Attribute(Local(of)), Local(other)) if (
-                    of == name and other in others
+                case Compare(Relation.EQ, Attribute(Local(record)), Local(other)) if (
+                    record == name and other in others
                 ):
                     yield test
                 case _:

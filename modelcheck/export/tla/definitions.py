@@ -22,40 +22,40 @@ COLUMNS: Final = 79
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """A named part of a module."""
+    """A top-level definition of a module, as formatted text."""
 
     name: str
     text: str
     symbols: frozenset[str] = frozenset()
-    """What it refers to."""
+    """The symbols that it refers to."""
     span: Span = NO_SPAN
-    """Where the source has it: the order of definitions, as far as they need no others."""
+    """Its source location, which orders independent definitions."""
 
 
 @dataclass(frozen=True, slots=True)
 class ExportContext:
-    """What a module is made from."""
+    """The inputs shared by all generators of one module."""
 
     module: Typed
     normal: NormalModule
     scope: Scope
-    """The place of a definition without parameters."""
+    """The top-level scope."""
     helpers: Callable[[], Iterable[tuple[str, Function]]]
     texts: Mapping[str, str] = field(default_factory=dict[str, str])
-    """What the source says of constants and fields, by their names."""
+    """The docstrings of constants and fields, by name."""
     false: frozenset[str] = frozenset()
-    """The assumptions that are false under these parameters, and not made."""
+    """Assumptions that are false under these parameters, and so get no `ASSUME`."""
 
-    def name(self, of: str) -> str:
-        """Give what a name of the spec is in TLA+."""
-        return self.scope.world.names[of]
+    def name(self, spec_name: str) -> str:
+        """Return the TLA+ identifier for a name of the spec."""
+        return self.scope.world.names[spec_name]
 
     def within(self, parameters: Iterable[Parameter]) -> Scope:
-        """Give the place of a definition with these parameters."""
+        """Return the scope of a definition with these parameters."""
         return self.scope.with_parameters(parameters)
 
     def arguments(self, parameters: Sequence[Parameter]) -> list[Term]:
-        """Return the names that `within` gives to these parameters."""
+        """Return the TLA+ names that `scope_with` binds these parameters to."""
         return [self.within(parameters).names[each.name] for each in parameters]
 
 
@@ -69,78 +69,75 @@ def define(
 
 
 def comment(doc: str) -> list[str]:
-    r"""Give the lines of a docstring as `\*` comments."""
+    r"""Format a docstring as `\*` comment lines."""
     return [f"\\* {line}".rstrip() for line in _wrapped(doc, COLUMNS - 3)]
 
 
 def boxed_comment(text: str) -> list[str]:
-    """Give a comment in a box, as modules of TLA+ begin."""
+    """Format text as the boxed comment that conventionally heads a TLA+ module."""
     border = f"({'*' * (COLUMNS - 2)})"
     lines = _wrapped(text, COLUMNS - 6)
     return [border, *(f"(* {line:<{COLUMNS - 6}} *)" for line in lines), border]
 
 
 def _wrapped(text: str, width: int) -> list[str]:
-    """Give the lines of a text within a width; lines that are further in stay lines."""
-    found: list[str] = []
+    """Wrap paragraphs to `width`, leaving indented and bulleted lines as they are."""
+    lines: list[str] = []
     paragraph: list[str] = []
     for line in [*textwrap.dedent(comment_text(text)).strip().splitlines(), ""]:
         if line and not line.startswith((" ", "-", "*")):
             paragraph.append(line)
             continue
-        found += textwrap.wrap(" ".join(paragraph), width)
+        lines += textwrap.wrap(" ".join(paragraph), width)
         paragraph = []
-        found.append(line)
-    return found[:-1]
+        lines.append(line)
+    return lines[:-1]
 
 
-def declaration_lines(word: str, rows: Sequence[tuple[str, str]]) -> list[str]:
-    """Give a declaration of names, each with what is said of it."""
-    if not rows:
+def declaration_lines(keyword: str, entries: Sequence[tuple[str, str]]) -> list[str]:
+    """Format a `CONSTANTS` or `VARIABLES` declaration from (name, comment) pairs."""
+    if not entries:
         return []
-    if not any(doc for _, doc in rows):
-        names = [*(f"{name}," for name, _ in rows[:-1]), rows[-1][0]]
+    if not any(doc for _, doc in entries):
+        names = [*(f"{name}," for name, _ in entries[:-1]), entries[-1][0]]
         return [
-            f"{word} {line}" if not n else f"{' ' * len(word)} {line}"
-            for n, line in enumerate(render_lines(filled(names), COLUMNS - len(word) - 1))
+            f"{keyword} {line}" if not n else f"{' ' * len(keyword)} {line}"
+            for n, line in enumerate(render_lines(filled(names), COLUMNS - len(keyword) - 1))
         ]
-    wide = max(len(name) for name, _ in rows) + 1
-    lines = [word]
-    for number, (name, doc) in enumerate(rows):
-        text = f"    {name + (',' if number + 1 < len(rows) else ''):<{wide}}"
+    name_width = max(len(name) for name, _ in entries) + 1
+    lines = [keyword]
+    for index, (name, doc) in enumerate(entries):
+        text = f"    {name + (',' if index + 1 < len(entries) else ''):<{name_width}}"
         first = comment_text(doc).strip().splitlines()[:1]
-        said = textwrap.wrap(first[0], COLUMNS - len(text) - 5) if first else []
-        lines.append(f"{text}  \\* {said[0]}" if said else text.rstrip())
-        lines += [f"{' ' * len(text)}  \\* {each}" for each in said[1:]]
+        wrapped = textwrap.wrap(first[0], COLUMNS - len(text) - 5) if first else []
+        lines.append(f"{text}  \\* {wrapped[0]}" if wrapped else text.rstrip())
+        lines += [f"{' ' * len(text)}  \\* {each}" for each in wrapped[1:]]
     return lines
 
 
 def sort_by_dependency(definitions: Iterable[Definition], path: str) -> list[Definition]:
-    """Give definitions in the order of the source, each after those that it needs.
-
-    Those of the file `path` come first.
-    """
+    """Sort definitions topologically, and otherwise in source order with the file `path` first."""
     by_name = {each.name: each for each in definitions}
     done: dict[str, Definition] = {}
 
-    def put(each: Definition) -> None:
+    def visit(each: Definition) -> None:
         if each.name in done:
             return
         for other in sorted(each.symbols & by_name.keys() - {each.name}):
-            put(by_name[other])
+            visit(by_name[other])
         done[each.name] = each
 
     for each in sorted(by_name.values(), key=lambda one: (one.span.path != path, one.span.line)):
-        put(each)
+        visit(each)
     return list(done.values())
 
 
 def dependency_closure(names: Iterable[str], definitions: Iterable[Definition]) -> set[str]:
-    """Give those of the definitions that these names need, themselves included."""
+    """Return the names of the definitions reachable from `names`, inclusive."""
     by_name = {each.name: each.symbols for each in definitions}
-    pending, found = set(names) & by_name.keys(), set[str]()
+    pending, reachable = set(names) & by_name.keys(), set[str]()
     while pending:
         name = pending.pop()
-        found.add(name)
-        pending |= (by_name[name] & by_name.keys()) - found
-    return found
+        reachable.add(name)
+        pending |= (by_name[name] & by_name.keys()) - reachable
+    return reachable

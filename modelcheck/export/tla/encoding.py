@@ -59,13 +59,13 @@ class Encoding:
     def original_names(self) -> dict[str, str]:
         """Return the spec's names for those that values spell differently in TLA+.
 
-        A member that shares its name with another element is given as `Enum.member`.
+        A member that shares its name with another element is written as `Enum.member`.
         """
-        found = {ascii_text(name): name for name in self.tagged}
-        found |= {spelling: name for name, spelling in self.fields.items()}
+        spellings = {ascii_text(name): name for name in self.tagged}
+        spellings |= {spelling: name for name, spelling in self.fields.items()}
         for (type_name, name), spelling in self.atoms.items():
-            found[spelling] = f"{type_name}.{name}" if type_name in self.qualified else name
-        return {spelling: name for spelling, name in found.items() if spelling != name}
+            spellings[spelling] = f"{type_name}.{name}" if type_name in self.qualified else name
+        return {spelling: name for spelling, name in spellings.items() if spelling != name}
 
 
 def encoding_of(module: Module) -> Encoding:
@@ -151,7 +151,7 @@ def _atom_spellings(
     types: Mapping[str, Type], model_values: set[str], qualified: set[str]
 ) -> dict[tuple[str, str], str]:
     """Spell all elements. Only strings that never meet in a union may be spelled alike."""
-    found: dict[tuple[str, str], str] = {}
+    spellings: dict[tuple[str, str], str] = {}
     taken = {*RESERVED, *types}
     for type_name, type_ in sorted(types.items(), key=lambda item: isinstance(item[1], EnumType)):
         is_model_value = type_name in model_values
@@ -162,17 +162,17 @@ def _atom_spellings(
             if is_model_value or spelling != name or not name.isascii():
                 spelling = unique(identifier(spelling), taken)
                 taken.add(spelling)
-            found[type_name, name] = spelling
-    return found
+            spellings[type_name, name] = spelling
+    return spellings
 
 
 def _field_spellings(types: Iterable[Type]) -> dict[str, str]:
     records = (each for each in types if isinstance(each, RecordType) and not is_tuple(each.name))
-    found = {name: name for each in records for name, _ in each.fields}
-    for name in found:
+    spellings = {name: name for each in records for name, _ in each.fields}
+    for name in spellings:
         if name in KEYWORDS or identifier(name) != name:
-            found[name] = unique(identifier(name), KEYWORDS, found.values())
-    return found
+            spellings[name] = unique(identifier(name), KEYWORDS, spellings.values())
+    return spellings
 
 
 def _type_groups(module: Module) -> Iterator[tuple[Type, ...]]:

@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class UnsupportedInTla(Diagnostic):
-    """The spec has a construct that TLA+, or TLC, cannot say."""
+    """The spec uses a construct that TLA+ or TLC cannot express."""
 
     code: ClassVar[str] = "MC610"
     says: ClassVar[str] = "TLA+ cannot say {what}"

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 
 class HelperNames:
-    """The helpers whose calls stay, and their names."""
+    """The operator names of the helpers that are not inlined."""
 
     def __init__(self, module: Typed, normal: NormalModule) -> None:
-        """Find them in what is written of a spec."""
+        """Find and name the helpers that the exported definitions call."""
         self._claims = {each.name: each.function for each in module.claims}
         self._predicates = {
             each.name
@@ -40,26 +40,26 @@ class HelperNames:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names."""
+        """The assigned names."""
         return tuple(self._named)
 
     def own(self) -> Iterator[tuple[str, Function]]:
-        """Give the helpers that are not claims as well, with their names."""
+        """Yield (name, function) for the helpers that are not also claims."""
         for name, function in self._named.items():
             if self._claims.get(name) is None:
                 yield name, function
 
     def name_of(self, function: Function) -> str:
-        """Give the name of a helper."""
-        found = self._by_identity.get(id(function))
-        if found is not None:
-            return found
+        """Return the operator name of a helper."""
+        assigned = self._by_identity.get(id(function))
+        if assigned is not None:
+            return assigned
         return next(name for name, other in self._named.items() if other == function)
 
     def _name(self, function: Function, taken: set[str]) -> None:
         if id(function) in self._by_identity:
             return
-        self._kept.append(function)  # so that its identity stays its own
+        self._kept.append(function)  # keeps it alive, so that its id is not reused
         name, number = function.name, 1
         while not self._fits(name, function, taken):
             number += 1
@@ -77,7 +77,7 @@ class HelperNames:
 
 
 def _callees(module: Typed, normal: NormalModule) -> Iterator[Function]:
-    """Give what is called, each before what it calls itself, with repeats."""
+    """Yield the transitive callees, callers first and with repeats."""
     roots: list[Node] = []
     for step in (normal.init, *normal.actions):
         roots += [*step.clauses, *(value for _, value in step.updates)]

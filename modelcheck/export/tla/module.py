@@ -50,20 +50,20 @@ _SEPARATOR: Final = "-" * COLUMNS
 
 @dataclass(frozen=True, slots=True)
 class TlaModule:
-    """A module of TLA+, its configuration, and the modules that it has instances of."""
+    """A TLA+ module, its TLC configuration, and the abstract modules that it instantiates."""
 
     name: str
     about: str
-    """What is said at the top, and what names have become."""
+    """The header comment, including the table of renamed identifiers."""
     body: str
     definitions: Mapping[str, str] = field(repr=False)
-    """What is defined, by name."""
+    """The text of each definition, by name."""
     config: TlcConfig
     abstract: tuple[TlaModule, ...] = ()
 
     @property
     def text(self) -> str:
-        """The module."""
+        """The contents of the `.tla` file."""
         title = f" MODULE {self.name} ".center(COLUMNS, "-")
         return "\n".join(
             [title, *boxed_comment(self.about), self.body, "=" * COLUMNS, GENERATED_MARKER, ""]
@@ -79,43 +79,45 @@ def export(
     with_symmetry: bool = True,
     encoding: Encoding | None = None,
 ) -> TlaModule:
-    """Give a spec as TLA+.
+    """Translate a spec to TLA+.
 
-    `about` heads it, `texts` say what constants and fields are; the assumptions `false` are not
-    made.  An abstract spec takes the `encoding` of the spec that refines it.
-    Raises: `SpecError` (MC610) for what TLA+ cannot say.
+    `about` is the header comment, and `docs` documents constants and fields. `false_assumptions`
+    get no `ASSUME`. An abstract spec takes the `encoding` of the spec that refines it.
+    Raises: `SpecError` (MC610) for a construct that TLA+ cannot express.
     """
     encoding = encoding or encoding_of(module)
-    source = _source(module, texts or {}, frozenset(false), encoding)
+    context = _source(module, texts or {}, frozenset(false), encoding)
     abstract = tuple(
         export(each.abstract, with_symmetry=False, encoding=encoding) for each in module.refinements
     )
-    first, steps, last = _parts(source, abstract)
-    symmetric = symmetry(source) if with_symmetry else None
+    first, steps, last = _parts(context, abstract)
+    symmetric = symmetry(context) if with_symmetry else None
     if symmetric is not None:
         last = [*last, symmetric]
     symbols = _symbols([*first, *steps, *last])
-    given, kinds = (
-        list(constant_tables(source)),
-        sort_by_dependency(type_definitions(source), module.path),
+    tables, type_sets = (
+        list(constant_tables(context)),
+        sort_by_dependency(type_definitions(context), module.path),
     )
-    used = dependency_closure(symbols, [*given, *kinds])
-    given, kinds = ([each for each in some if each.name in used] for some in (given, kinds))
-    symbols = with_dependencies(symbols | _symbols([*given, *kinds]))
+    used = dependency_closure(symbols, [*tables, *type_sets])
+    tables, type_sets = (
+        [each for each in section if each.name in used] for section in (tables, type_sets)
+    )
+    symbols = with_dependencies(symbols | _symbols([*tables, *type_sets]))
     library = [[text.strip("\n")] for name, text in DEFINITIONS.items() if name in symbols]
-    open_ = constants(source, symbols)
+    parameters = constants(context, symbols)
     declarations = [
-        declaration_lines("CONSTANTS", [(each.name, each.doc) for each in open_]),
-        *([each.text] for each in given),
+        declaration_lines("CONSTANTS", [(each.name, each.doc) for each in parameters]),
+        *([each.text] for each in tables),
     ]
-    is_shadowed = any(each.name in BOUND_NAMES for each in (*open_, *given))
+    is_shadowed = any(each.name in BOUND_NAMES for each in (*parameters, *tables))
     variables = [
-        (source.name(each.name), source.texts.get(each.name, "")) for each in module.fields
+        (context.name(each.name), context.texts.get(each.name, "")) for each in module.fields
     ]
     blocks = [
         [f"EXTENDS {', '.join(required_modules(symbols))}"],
         *(library + declarations if is_shadowed else declarations + library),
-        *([each.text] for each in kinds),
+        *([each.text] for each in type_sets),
         declaration_lines("VARIABLES", variables),
         *([each.text] for each in (*first, *steps)),
         [_SEPARATOR],
@@ -124,10 +126,10 @@ def export(
     body = "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
     return TlaModule(
         module_name(module.name),
-        _header_comment(about or module.doc, source),
+        _header_comment(about or module.doc, context),
         body,
-        {each.name: each.text for each in (*given, *kinds, *first, *steps, *last)},
-        _configuration(source, tuple(open_), {each.name for each in last}),
+        {each.name: each.text for each in (*tables, *type_sets, *first, *steps, *last)},
+        _configuration(context, tuple(parameters), {each.name for each in last}),
         abstract,
     )
 
@@ -137,7 +139,7 @@ def _symbols(definitions: Iterable[Definition]) -> frozenset[str]:
 
 
 def _source(
-    module: Typed, texts: Mapping[str, str], false: frozenset[str], encoding: Encoding
+    module: Typed, docs: Mapping[str, str], false_assumptions: frozenset[str], encoding: Encoding
 ) -> ExportContext:
     normal = normalise(module, keeps=True)
     helpers = HelperNames(module, normal)
@@ -146,44 +148,45 @@ def _source(
         each for one in module.refinements for each in (instance_name(one, module), one.name)
     ]
     steps = map(claims.step_name, module.of_kind(ClaimKind.STEP_INVARIANT))
-    world = build_encoding(module, [*others, *helpers.names, *steps], encoding)
+    values = build_encoding(module, [*others, *helpers.names, *steps], encoding)
     scope = Scope(
         translate,
-        world,
-        lambda each: world.names[helpers.name_of(each)],
+        values,
+        lambda each: values.names[helpers.name_of(each)],
         {each.name: each.function.parameters for each in module.actions},
         field_total_depths(normal),
     )
-    return ExportContext(module, normal, scope, helpers.own, texts, false)
+    return ExportContext(module, normal, scope, helpers.own, docs, false_assumptions)
 
 
 def _parts(
-    source: ExportContext, abstract: tuple[TlaModule, ...]
+    context: ExportContext, abstract: tuple[TlaModule, ...]
 ) -> tuple[list[Definition], list[Definition], list[Definition]]:
-    """Give the definitions: of the state, of the steps with what they need, and the claims."""
-    init = state_machine.init(source)
-    of_steps = list(state_machine.actions(source))
+    """Return the definitions in three sections: state and `Init`, actions and `Spec`, claims."""
+    init = state_machine.init(context)
+    action_definitions = list(state_machine.actions(context))
     others = sort_by_dependency(
-        [*claims.helpers(source), *of_steps, *claims.claims(source)], source.module.init.span.path
+        [*claims.helpers(context), *action_definitions, *claims.claims(context)],
+        context.module.init.span.path,
     )
-    fair = list(claims.fairness(source))
-    next_ = state_machine.next_relation(source)
-    early = dependency_closure(_symbols([init, next_, *fair]), others)
-    names = [source.name(each.name) for each in source.module.fields]
+    fair = list(claims.fairness(context))
+    next_ = state_machine.next_relation(context)
+    needed_by_spec = dependency_closure(_symbols([init, next_, *fair]), others)
+    names = [context.name(each.name) for each in context.module.fields]
     variables = f"vars == <<{', '.join(names)}>>"
     if len(variables) > COLUMNS:
         variables = "vars ==\n    <<" + _wrapped(names) + ">>"
     spec = r"Spec == Init /\ [][Next]_vars" + (r" /\ Fairness" if fair else "")
-    steps = [each for each in others if each.name in early]
-    before = dependency_closure(init.symbols, others)
-    first = [Definition("vars", variables), state_machine.type_ok(source)]
-    first += [*(each for each in steps if each.name in before), init]
-    steps = [each for each in steps if each.name not in before]
+    steps = [each for each in others if each.name in needed_by_spec]
+    needed_by_init = dependency_closure(init.symbols, others)
+    first = [Definition("vars", variables), state_machine.type_ok(context)]
+    first += [*(each for each in steps if each.name in needed_by_init), init]
+    steps = [each for each in steps if each.name not in needed_by_init]
     steps += [next_, *fair, Definition("Spec", spec)]
-    last = [each for each in others if each.name not in early]
-    last += [*claims.deadlock_invariant(source), *claims.temporal_definitions(source)]
-    for mapping, of in zip(source.module.refinements, abstract, strict=True):
-        last += refinement(mapping, source, of.config.constants)
+    last = [each for each in others if each.name not in needed_by_spec]
+    last += [*claims.deadlock_invariant(context), *claims.temporal_definitions(context)]
+    for mapping, abstract_module in zip(context.module.refinements, abstract, strict=True):
+        last += refinement(mapping, context, abstract_module.config.constants)
     return first, steps, last
 
 
@@ -193,14 +196,16 @@ def _wrapped(names: list[str]) -> str:
     return "\n      ".join(render_lines(filled(words), COLUMNS - 8))
 
 
-def _header_comment(text: str, source: ExportContext) -> str:
-    """Give the heading: what the spec is, and which of its names are others here."""
-    world = source.scope.world
-    names = [(source.module.name, module_name(source.module.name)), *world.names.items()]
+def _header_comment(text: str, context: ExportContext) -> str:
+    """Return the header comment, followed by the names that are spelled differently in TLA+."""
+    values = context.scope.world
+    names = [(context.module.name, module_name(context.module.name)), *values.names.items()]
     names += [
-        (f"{of}.{name}", new) for (of, name), new in world.encoding.atoms.items() if new != name
+        (f"{type_name}.{name}", new)
+        for (type_name, name), new in values.encoding.atoms.items()
+        if new != name
     ]
-    names += world.encoding.fields.items()
+    names += values.encoding.fields.items()
     changed = {name: new for name, new in names if new != name.lstrip(".").replace(".", "_")}
     if not changed:
         return text
@@ -209,40 +214,44 @@ def _header_comment(text: str, source: ExportContext) -> str:
 
 
 def _configuration(
-    source: ExportContext, given: tuple[Constant, ...], defined: set[str]
+    context: ExportContext, constant_values: tuple[Constant, ...], defined: set[str]
 ) -> TlcConfig:
-    module = source.module
-    bounds = module.of_kind(ClaimKind.CONSTRAINT)
+    module = context.module
+    constraints = module.of_kind(ClaimKind.CONSTRAINT)
     invariants, properties = ["TypeOK"], list[str]()
     if "NoDeadlock" in defined:
-        (properties if any(each.over_steps for each in bounds) else invariants).append("NoDeadlock")
-    invariants += [source.name(each.name) for each in module.of_kind(ClaimKind.INVARIANT)]
-    of_runs = [each.name for each in (*module.of_kind(ClaimKind.STEP_INVARIANT), *module.temporal)]
-    of_runs += [each.name for each in module.refinements]
+        (properties if any(each.over_steps for each in constraints) else invariants).append(
+            "NoDeadlock"
+        )
+    invariants += [context.name(each.name) for each in module.of_kind(ClaimKind.INVARIANT)]
+    property_names = [
+        each.name for each in (*module.of_kind(ClaimKind.STEP_INVARIANT), *module.temporal)
+    ]
+    property_names += [each.name for each in module.refinements]
     return TlcConfig(
-        given,
+        constant_values,
         tuple(invariants),
-        (*properties, *map(source.name, of_runs)),
-        tuple(source.name(each.name) for each in bounds if not each.over_steps),
-        tuple(source.name(each.name) for each in bounds if each.over_steps),
+        (*properties, *map(context.name, property_names)),
+        tuple(context.name(each.name) for each in constraints if not each.over_steps),
+        tuple(context.name(each.name) for each in constraints if each.over_steps),
         has_symmetry="Symmetry" in defined,
     )
 
 
-def variant_module(twin: TlaModule, base: TlaModule) -> TlaModule:
-    """Give the module of a broken twin, which says how it differs from that of the spec.
+def variant_module(variant: TlaModule, base: TlaModule) -> TlaModule:
+    """Return a variant's module, with a header that lists how it differs from `base`.
 
-    It extends that one where only the constants have other values.
+    If only the values of constants differ, it simply extends `base`.
     """
-    if twin.body == base.body:
-        return replace(twin, body=f"EXTENDS {base.name}\n")
+    if variant.body == base.body:
+        return replace(variant, body=f"EXTENDS {base.name}\n")
     changed = [
-        name for name, text in twin.definitions.items() if base.definitions.get(name) != text
+        name for name, text in variant.definitions.items() if base.definitions.get(name) != text
     ]
-    less = [name for name in base.definitions if name not in twin.definitions]
+    removed = [name for name in base.definitions if name not in variant.definitions]
     lines = [
-        twin.about.strip(),
+        variant.about.strip(),
         "",
-        f"It differs from {base.name} in {', '.join(changed or less)}.",
+        f"It differs from {base.name} in {', '.join(changed or removed)}.",
     ]
-    return replace(twin, about="\n".join(lines))
+    return replace(variant, about="\n".join(lines))

@@ -25,45 +25,46 @@ if TYPE_CHECKING:
 
 
 def refinement(
-    mapping: Refinement, source: ExportContext, given: Iterable[Constant]
+    mapping: Refinement, context: ExportContext, abstract_constants: Iterable[Constant]
 ) -> Iterator[Definition]:
-    """Give the instance, and the claim that every step is one of its steps.
+    """Yield the `INSTANCE` definition and the property that the spec implements it.
 
-    `given` are the constants of the abstract module. Those that this module has too, with the same
-    value, need no substitution.
+    `abstract_constants` that this module also has, with the same value, need no substitution.
     """
-    world, given = source.scope.world, tuple(given)
-    own = {each.name: each.value for each in constants(source, world.taken)}
-    shared = {each.name for each in given if own.get(each.name) == each.value}
-    rows: list[Doc] = [
-        concat(f"{each.name} <- ", world.literal(each.value).text)
-        for each in given
+    values, abstract_constants = context.scope.world, tuple(abstract_constants)
+    own = {each.name: each.value for each in constants(context, values.taken)}
+    shared = {each.name for each in abstract_constants if own.get(each.name) == each.value}
+    substitutions: list[Doc] = [
+        concat(f"{each.name} <- ", values.literal(each.value).text)
+        for each in abstract_constants
         if each.name not in shared
     ]
-    variables = build_encoding(mapping.abstract, (), world.encoding).names
-    for name, value in mapped_fields(mapping, source.module):
-        rows.append(group(f"{variables[name]} <-", source.scope(value).text, by=4))
-    if not rows:
+    variables = build_encoding(mapping.abstract, (), values.encoding).names
+    for name, value in mapped_fields(mapping, context.module):
+        substitutions.append(group(f"{variables[name]} <-", context.scope(value).text, by=4))
+    if not substitutions:
         raise SpecError(unsupported_error("a refinement of nothing", mapping.function.span))
-    *others, last = rows
-    whole = group(*(concat(each, ",") for each in others), last, always=True)
-    lines = render_lines(concat("    ", whole))
-    of = source.name(instance_name(mapping, source.module))
-    instance = "\n".join([f"{of} == INSTANCE {module_name(mapping.abstract.name)} WITH", *lines])
-    yield Definition(of, instance, symbols_in(whole) | shared, mapping.function.span)
-    name = source.name(mapping.name)
-    steps = rf"{name} == {of}!Init /\ [][{of}!Next]_({of}!vars)"
+    *others, last = substitutions
+    with_clause = group(*(concat(each, ",") for each in others), last, always=True)
+    lines = render_lines(concat("    ", with_clause))
+    instance_id = context.name(instance_name(mapping, context.module))
+    instance = "\n".join(
+        [f"{instance_id} == INSTANCE {module_name(mapping.abstract.name)} WITH", *lines]
+    )
+    yield Definition(instance_id, instance, symbols_in(with_clause) | shared, mapping.function.span)
+    name = context.name(mapping.name)
+    steps = rf"{name} == {instance_id}!Init /\ [][{instance_id}!Next]_({instance_id}!vars)"
     # `Spec` has the fairness of the abstract module as well.
-    claim = f"{name} == {of}!Spec" if mapping.compares_fairness else steps
+    claim = f"{name} == {instance_id}!Spec" if mapping.compares_fairness else steps
     text = "\n".join([*comment(mapping.function.doc), claim])
-    yield Definition(name, text, frozenset({of}), mapping.function.span)
+    yield Definition(name, text, frozenset({instance_id}), mapping.function.span)
 
 
 def mapped_fields(mapping: Refinement, module: Typed) -> Iterator[tuple[str, Expr]]:
     """Yield each field of the abstract spec with its value in terms of `module`."""
     for each in mapping.abstract.fields:
-        told = Local(f"{mapping.mapped}.{each.name}", each.type, span=each.span)
-        body = (*mapping.function.body, Return(told, span=each.span))
+        result = Local(f"{mapping.mapped}.{each.name}", each.type, span=each.span)
+        body = (*mapping.function.body, Return(result, span=each.span))
         yield (
             each.name,
             function_as_expression(module, replace(mapping.function, body=body, result=each.type)),
@@ -71,6 +72,6 @@ def mapped_fields(mapping: Refinement, module: Typed) -> Iterator[tuple[str, Exp
 
 
 def instance_name(mapping: Refinement, module: Module) -> str:
-    """Give the name of the instance: of several, each has that of its mapping."""
+    """Return the name of the instance; with several, each includes its mapping's name."""
     # The dot keeps it apart from the spec's own names, and is dropped from the identifier.
     return ".Abstract" if len(module.refinements) == 1 else f".Abstract_{mapping.name}"

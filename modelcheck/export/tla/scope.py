@@ -22,43 +22,43 @@ Translator: TypeAlias = "Callable[[Expr, Scope], Term]"
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """A place in a module; called with an expression, it gives what that is there."""
+    """An immutable translation environment. Calling it translates an expression."""
 
     write: Translator = field(repr=False)
     world: ValueEncoding = field(repr=False)
     helper: Callable[[Function], str] = field(repr=False)
-    """Gives the name of the operator that a helper has become."""
+    """Returns the operator name of a helper."""
     actions: Mapping[str, tuple[Parameter, ...]]
     """The parameters of each action."""
     levels: TotalDepths
-    """How many levels of the dicts in fields and names have every key."""
+    """How many nesting levels of each dict-valued field or local are total."""
     bounds: Mapping[str, Type] = field(default_factory=dict[str, Type])
-    """Between which numbers names lie."""
+    """The interval types of locals."""
     names: Mapping[str, Term] = field(default_factory=dict[str, Term])
-    """What stands for parameters, local names and bound variables."""
+    """The terms for parameters, locals and bound variables."""
     aliases: Mapping[str, Callable[[frozenset[str]], Term]] = field(
         default_factory=dict[str, Callable[[frozenset[str]], Term]], repr=False
     )
-    """Names that stand for an expression, written anew around the variables bound at each use."""
+    """Names that stand for an expression, retranslated at each use to avoid variable capture."""
     taken: frozenset[str] = frozenset()
-    """The bound variables around, which TLA+ lets no other one hide."""
+    """The enclosing bound variables, which TLA+ does not allow to be shadowed."""
     rigid: frozenset[str] = frozenset()
     """The names whose value a prime does not change: bound variables, but not definitions."""
     known: frozenset[Expr] = frozenset()
-    """Conditions that are true here."""
+    """The path condition."""
     primed: bool = False
-    """Whether a state before stands beside this one, whose variables then have primes."""
+    """Whether this is an action formula, in which the current state's variables are primed."""
     held: Expr | None = None
-    """What `@` stands for."""
+    """What `@` stands for in an `EXCEPT` clause."""
 
     def __call__(self, expr: Expr) -> Term:
-        """Give the expression as TLA+."""
+        """Translate `expr` in this scope."""
         return self.write(expr, self)
 
     def binding(self, name: str) -> tuple[str, Scope]:
-        """Give what a bound name is called in TLA+, and the place where it is known."""
-        written, inside = self.free(name)
-        return written, inside.where(name, Term(written), is_rigid=True)
+        """Bind `name` to a fresh rigid variable; return its TLA+ name and the new scope."""
+        tla_name, inner_scope = self.free(name)
+        return tla_name, inner_scope.where(name, Term(tla_name), is_rigid=True)
 
     def with_parameters(self, parameters: Iterable[Parameter]) -> Scope:
         """Return the scope in which `parameters` are bound."""
@@ -67,27 +67,27 @@ class Scope:
             scope = scope.binding(each.name)[1].within(each.name, each.type)
         return scope
 
-    def free(self, wish: str) -> tuple[str, Scope]:
-        """Give a name for a bound variable, and the place where it is taken."""
-        written = plain = self.world.local(wish)
+    def free(self, hint: str) -> tuple[str, Scope]:
+        """Return a fresh TLA+ name based on `hint`, and the scope in which it is taken."""
+        tla_name = stem = self.world.local(hint)
         number = 1
-        while written in self.taken or written in self.world.taken:
+        while tla_name in self.taken or tla_name in self.world.taken:
             number += 1
-            written = f"{plain}{number}"
-        return written, replace(self, taken=self.taken | {written})
+            tla_name = f"{stem}{number}"
+        return tla_name, replace(self, taken=self.taken | {tla_name})
 
-    def where(self, name: str, piece: Term, *, is_rigid: bool = False) -> Scope:
-        """Give the place where `piece` stands for a name."""
+    def where(self, name: str, term: Term, *, is_rigid: bool = False) -> Scope:
+        """Return the scope in which `name` translates to `term`."""
         rigid = self.rigid | {name} if is_rigid else self.rigid - {name}
-        aliases = {each: write for each, write in self.aliases.items() if each != name}
-        names = {**self.names, name: piece}
+        aliases = {each: translate for each, translate in self.aliases.items() if each != name}
+        names = {**self.names, name: term}
         return replace(self._forgetting(name), names=names, aliases=aliases, rigid=rigid)
 
-    def aliasing(self, name: str, write: Callable[[Scope], Term], origin: Scope) -> Scope:
-        """Return the scope in which `name` stands for what `write` returns in `origin`."""
+    def aliasing(self, name: str, translate: Callable[[Scope], Term], origin: Scope) -> Scope:
+        """Return the scope in which `name` stands for what `translate` returns in `origin`."""
 
         def alias(taken: frozenset[str]) -> Term:
-            return write(replace(origin, taken=taken, held=None))
+            return translate(replace(origin, taken=taken, held=None))
 
         aliases = {**self.aliases, name: alias}
         return replace(self._forgetting(name), aliases=aliases, rigid=self.rigid - {name})
@@ -108,38 +108,40 @@ class Scope:
         return self.aliases[name](self.taken) if name in self.aliases else self.names[name]
 
     def defining(self, name: str, value: Expr) -> tuple[str, Scope]:
-        """Give what a name is called that stands for `value`, and the place where it does."""
-        written, inside = self.free(name)
-        inside = inside.where(name, Term(written)).within(name, bounds_of(value, self.bounds))
-        return written, replace(inside, levels=bind_total_depth(name, value, self.levels))
+        """Declare a `LET` name for `value`; return its TLA+ name and the new scope."""
+        tla_name, inner_scope = self.free(name)
+        inner_scope = inner_scope.where(name, Term(tla_name)).within(
+            name, bounds_of(value, self.bounds)
+        )
+        return tla_name, replace(inner_scope, levels=bind_total_depth(name, value, self.levels))
 
     def within(self, name: str, type_: Type) -> Scope:
-        """Give the place where the values of a name are of a type with these bounds."""
+        """Return the scope in which `name` has the bounds of `type_`."""
         return replace(self, bounds={**self.bounds, name: type_})
 
-    def is_from(self, least: int, expr: Expr) -> bool:
-        """Tell whether it is known that a number is never below `least`."""
+    def is_from(self, minimum: int, expr: Expr) -> bool:
+        """Return whether interval analysis shows that `expr >= minimum`."""
         type_ = bounds_of(expr, self.bounds)
-        return isinstance(type_, IntType) and type_.low is not None and type_.low >= least
+        return isinstance(type_, IntType) and type_.low is not None and type_.low >= minimum
 
     def given(self, *conditions: Expr) -> Scope:
-        """Give the place where these conditions are true as well."""
-        found, bounds = set(self.known), dict(self.bounds)
+        """Return the scope in which `conditions` are assumed as well."""
+        facts, bounds = set(self.known), dict(self.bounds)
         pending = list(conditions)
         while pending:
             each = pending.pop()
             if isinstance(each, And):
                 pending += each.operands
-            found.add(each)
+            facts.add(each)
             match each:
-                case Compare(Relation.GT, Local(name) as local, Literal(int() as below)):
+                case Compare(Relation.GT, Local(name) as local, Literal(int() as limit)):
                     type_ = bounds_of(local, bounds)
-                    if isinstance(type_, IntType) and (type_.low is None or type_.low <= below):
-                        bounds[name] = replace(type_, low=below + 1)
+                    if isinstance(type_, IntType) and (type_.low is None or type_.low <= limit):
+                        bounds[name] = replace(type_, low=limit + 1)
                 case _:
                     pass
-        return replace(self, known=frozenset(found), bounds=bounds)
+        return replace(self, known=frozenset(facts), bounds=bounds)
 
     def holding(self, expr: Expr | None) -> Scope:
-        """Give the place where `@` stands for `expr`."""
+        """Return the scope in which `@` stands for `expr`."""
         return replace(self, held=expr)

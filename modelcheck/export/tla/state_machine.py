@@ -24,46 +24,52 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Parameter
 
 
-def type_ok(source: ExportContext) -> Definition:
-    """Give what every value of a variable is like."""
-    rows: list[Term] = []
-    for each in source.module.fields:
+def type_ok(context: ExportContext) -> Definition:
+    """Return the type invariant `TypeOK`."""
+    terms: list[Term] = []
+    for each in context.module.fields:
         if overlapping := overlapping_alternatives(each.type):
             what = f"the difference between {' and '.join(map(show_type, overlapping))}"
             raise SpecError(unsupported_error(what, each.span, "use one field for each of them"))
-        variable = Term(source.name(each.name))
-        rows += type_constraints(variable, each.type, source.scope.levels[each.name], source.scope)
-    return define("TypeOK", junction("/\\", rows, always=True))
+        variable = Term(context.name(each.name))
+        terms += type_constraints(
+            variable, each.type, context.scope.levels[each.name], context.scope
+        )
+    return define("TypeOK", junction("/\\", terms, always=True))
 
 
-def init(source: ExportContext) -> Definition:
-    """Give the initial states."""
-    body = init_body(source.normal.init, source.scope)
-    return define("Init", body, source.module.init.doc)
+def init(context: ExportContext) -> Definition:
+    body = init_body(context.normal.init, context.scope)
+    return define("Init", body, context.module.init.doc)
 
 
-def actions(source: ExportContext) -> Iterator[Definition]:
-    """Give the actions."""
-    fields = [each.name for each in source.module.fields]
-    for one, step in zip(source.module.actions, source.normal.actions, strict=True):
-        scope = source.within(step.parameters)
-        kinds = [kind for each in step.parameters for kind in _type_guard(each, scope)]
-        body, names = action(step, fields, scope, kinds), source.arguments(step.parameters)
-        yield define(source.name(one.name), body, one.function.doc, one.function.span, names)
+def actions(context: ExportContext) -> Iterator[Definition]:
+    fields = [each.name for each in context.module.fields]
+    for declaration, step in zip(context.module.actions, context.normal.actions, strict=True):
+        scope = context.within(step.parameters)
+        type_guards = [guard for each in step.parameters for guard in _type_guard(each, scope)]
+        body, names = action(step, fields, scope, type_guards), context.arguments(step.parameters)
+        yield define(
+            context.name(declaration.name),
+            body,
+            declaration.function.doc,
+            declaration.function.span,
+            names,
+        )
 
 
 def _type_guard(parameter: Parameter, scope: Scope) -> Iterator[Term]:
-    """Give the condition that a parameter is of its type, where its container has others."""
+    """Yield a type test for a parameter whose domain also holds other union members."""
     if parameter.domain is not None:
-        held = element_type(parameter.domain.type)
-        if isinstance(held, UnionType):
-            yield scope(IsInstance(Local(parameter.name, held), (parameter.type,)))
+        item_type = element_type(parameter.domain.type)
+        if isinstance(item_type, UnionType):
+            yield scope(IsInstance(Local(parameter.name, item_type), (parameter.type,)))
 
 
-def next_relation(source: ExportContext) -> Definition:
-    """Give what may happen in a state."""
-    rows: list[Term] = []
-    for one, step in zip(source.module.actions, source.normal.actions, strict=True):
-        body = applied(source.name(one.name), *source.arguments(step.parameters))
-        rows.append(for_some_step(step.parameters, source.within(step.parameters), body))
-    return define("Next", junction("\\/", rows, always=True))
+def next_relation(context: ExportContext) -> Definition:
+    """Return `Next`, the disjunction of all actions."""
+    terms: list[Term] = []
+    for declaration, step in zip(context.module.actions, context.normal.actions, strict=True):
+        body = applied(context.name(declaration.name), *context.arguments(step.parameters))
+        terms.append(for_some_step(step.parameters, context.within(step.parameters), body))
+    return define("Next", junction("\\/", terms, always=True))

@@ -10,12 +10,12 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.constants import Constant
 
 GENERATED_MARKER: Final = "Written by `mc export`, which replaces this file."
-"""Stands in every file, after the end of a module."""
+"""Marks every generated file; in a module, it follows the closing line."""
 
 
 @dataclass(frozen=True, slots=True)
 class TlcConfig:
-    """Constants and claims, by the names that they have in the module."""
+    """A TLC configuration: constants and claims, by their TLA+ names."""
 
     constants: tuple[Constant, ...]
     invariants: tuple[str, ...]
@@ -25,7 +25,7 @@ class TlcConfig:
     has_symmetry: bool = False
 
     def only(self, claims: Collection[str]) -> TlcConfig:
-        """Give the configuration that checks these claims, and no other."""
+        """Return a copy that checks only `claims`."""
         return replace(
             self,
             invariants=tuple(each for each in self.invariants if each in claims),
@@ -34,7 +34,7 @@ class TlcConfig:
 
     @property
     def text(self) -> str:
-        """The text of the file."""
+        """The contents of the `.cfg` file."""
         blocks = [
             ["SPECIFICATION Spec"],
             _block("CONSTANTS", [f"{each.name} = {each.text}" for each in self.constants]),
@@ -46,14 +46,14 @@ class TlcConfig:
         if "NoDeadlock" in (*self.invariants, *self.properties):
             blocks.insert(0, [r"\* Run TLC with -deadlock: NoDeadlock says where a run may end."])
         if self.has_symmetry and self.properties:
-            why = r"\* Only without the properties above: TLC may miss a run that breaks one."
-            blocks.append([why, r"\* SYMMETRY Symmetry"])
+            warning = r"\* Only without the properties above: TLC may miss a run that breaks one."
+            blocks.append([warning, r"\* SYMMETRY Symmetry"])
         elif self.has_symmetry:
             blocks.append(["SYMMETRY Symmetry"])
         blocks.append([rf"\* {GENERATED_MARKER}"])
         return "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
 
 
-def _block(word: str, rows: Iterable[str]) -> list[str]:
-    found = [f"    {each}" for each in rows]
-    return [word, *found] if found else []
+def _block(keyword: str, entries: Iterable[str]) -> list[str]:
+    lines = [f"    {each}" for each in entries]
+    return [keyword, *lines] if lines else []

@@ -4,7 +4,7 @@
     queue = {r: {} for r in Receiver}, queue[r][m] = e     one level, not two
     arrived = {}, arrived[m] = 1                           none: `(m :> 1) @@ arrived`
 
-A number says for how many levels of dicts in dicts that is so.
+The total depth of a value is the number of nested dict levels that have every key.
 """
 
 from __future__ import annotations
@@ -39,107 +39,108 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import GuardedCommand, NormalModule
 
 TotalDepths: TypeAlias = Mapping[str, int]
-"""For fields and local names, how many levels of dicts in them have every key."""
+"""The total depth of each field and local."""
 
 
 def field_total_depths(normal: NormalModule) -> dict[str, int]:
-    """Give the levels of the fields."""
-    found = {each.name: dict_nesting_depth(each.type) for each in normal.module.fields}
+    """Return the total depth of each field, as a greatest fixed point over all steps."""
+    field_depths = {each.name: dict_nesting_depth(each.type) for each in normal.module.fields}
     while True:
-        before = dict(found)
+        before = dict(field_depths)
         for step in (normal.init, *normal.actions):
-            _lower(step, found)
-        if found == before:
-            return found
+            _lower(step, field_depths)
+        if field_depths == before:
+            return field_depths
 
 
 def dict_nesting_depth(type_: Type) -> int:
-    """Give how many dicts in dicts the type has."""
     depth = 0
     while isinstance(type_, MapType):
         depth, type_ = depth + 1, type_.value
     return depth
 
 
-def _lower(step: GuardedCommand, found: dict[str, int]) -> None:
-    known = dict(found)
+def _lower(step: GuardedCommand, field_depths: dict[str, int]) -> None:
+    depths = dict(field_depths)
     for clause in step.clauses:
         if isinstance(clause, Bind):
-            known = bind_total_depth(clause.name, clause.value, known)
+            depths = bind_total_depth(clause.name, clause.value, depths)
     for name, value in step.updates:
-        found[name] = min(found[name], total_depth(value, known))
+        field_depths[name] = min(field_depths[name], total_depth(value, depths))
 
 
-def total_depth(expr: Expr, known: TotalDepths) -> int:
-    """Give the levels of an expression."""
+def total_depth(expr: Expr, depths: TotalDepths) -> int:
+    """Return how many nested dict levels of `expr` provably have every key."""
     if not any(isinstance(each, MapType) for each in union_members(expr.type)):
         return _UNBOUNDED_DEPTH
     match expr:
         case FieldRead(name) | Local(name):
-            return known.get(name, 0)
+            return depths.get(name, 0)
         case Narrow(operand):
-            return total_depth(operand, known)
+            return total_depth(operand, depths)
         case Literal(value):
             return 0 if isinstance(value, MapValue) else _UNBOUNDED_DEPTH
         case Conditional(_, then, otherwise):
-            return min(total_depth(then, known), total_depth(otherwise, known))
+            return min(total_depth(then, depths), total_depth(otherwise, depths))
         case Let(name, value, body):
-            return total_depth(body, {**known, name: total_depth(value, known)})
+            return total_depth(body, {**depths, name: total_depth(value, depths)})
         case Lookup(operand):
-            return max(total_depth(operand, known) - 1, 0)
+            return max(total_depth(operand, depths) - 1, 0)
         case Store(operand, _, value):
-            held = total_depth(operand, known)
-            return min(held, 1 + total_depth(value, known))
+            depth = total_depth(operand, depths)
+            return min(depth, 1 + total_depth(value, depths))
         case Merge(left, right):
-            held = total_depth(left, known)
-            return min(held, max(1, total_depth(right, known))) if held else 0
+            depth = total_depth(left, depths)
+            return min(depth, max(1, total_depth(right, depths))) if depth else 0
         case MapComprehension(Local(key), value, (Generator((target,), _, Domain(of), ()),), type_):
-            return 1 + total_depth(value, known) if key == target and of == type_.key else 0
+            return 1 + total_depth(value, depths) if key == target and of == type_.key else 0
         case TupleItem(Fold() as fold, index):
-            return carried_levels(fold, known)[index]
+            return carried_levels(fold, depths)[index]
         case TupleItem(Local(name), index):
-            return known.get(f"{name}[{index}]", 0)
+            return depths.get(f"{name}[{index}]", 0)
         case _:
             return 0
 
 
-def carried_levels(fold: Fold, known: TotalDepths) -> list[int]:
-    """Give the levels of what a loop carries, in the end."""
-    held = [total_depth(each, known) for each in fold.initial]
+def carried_levels(fold: Fold, depths: TotalDepths) -> list[int]:
+    """Return the total depths of a loop's carried values, at the fixed point."""
+    current = [total_depth(each, depths) for each in fold.initial]
     while True:
-        inside = {**known, **dict(zip(fold.names, held, strict=True))}
+        inside = {**depths, **dict(zip(fold.names, current, strict=True))}
         after = [
             min(before, each)
-            for before, each in zip(held, _of_tuple(fold.step, len(held), inside), strict=True)
+            for before, each in zip(
+                current, _of_tuple(fold.step, len(current), inside), strict=True
+            )
         ]
-        if after == held:
-            return held
-        held = after
+        if after == current:
+            return current
+        current = after
 
 
-def _of_tuple(step: Expr, size: int, known: TotalDepths) -> list[int]:
+def _of_tuple(step: Expr, size: int, depths: TotalDepths) -> list[int]:
     match step:
         case MakeTuple(items):
-            return [total_depth(each, known) for each in items]
+            return [total_depth(each, depths) for each in items]
         case Conditional(_, then, otherwise):
             pairs = zip(
-                _of_tuple(then, size, known), _of_tuple(otherwise, size, known), strict=True
+                _of_tuple(then, size, depths), _of_tuple(otherwise, size, depths), strict=True
             )
             return [min(pair) for pair in pairs]
         case Let(name, value, body):
-            return _of_tuple(body, size, {**known, name: total_depth(value, known)})
+            return _of_tuple(body, size, {**depths, name: total_depth(value, depths)})
         case _:
             return [0] * size
 
 
-def bind_total_depth(name: str, value: Expr, known: TotalDepths) -> dict[str, int]:
-    """Give what is known where `name` stands for `value`."""
+def bind_total_depth(name: str, value: Expr, depths: TotalDepths) -> dict[str, int]:
+    """Return `depths` extended by the binding of `name` to `value`."""
     inner = value.then if isinstance(value, Conditional) else value
-    found = {**known, name: total_depth(value, known)}
+    extended = {**depths, name: total_depth(value, depths)}
     if isinstance(inner, Fold):
-        found |= {f"{name}[{n}]": each for n, each in enumerate(carried_levels(inner, known))}
-    return found
+        extended |= {f"{name}[{n}]": each for n, each in enumerate(carried_levels(inner, depths))}
+    return extended
 
 
 _UNBOUNDED_DEPTH = 99
-"""Of what is not a dict, every level has every key."""
+"""The total depth of a value that is not a dict."""

@@ -21,57 +21,64 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
 
 
-def type_constraints(value: Term, type_: Type, levels: int, scope: Scope) -> list[Term]:
-    """Give the conditions for a value to be of a type; `levels` of its dicts have every key."""
-    world = scope.world
+def type_constraints(value: Term, type_: Type, total_depth: int, scope: Scope) -> list[Term]:
+    """Return the conjuncts that `value` has `type_`, with `total_depth` levels of total dicts."""
+    values = scope.world
     if isinstance(type_, MapType):
-        keys = world.set_of(type_.key)
-        if levels and _is_simple_type_set(type_.value, levels - 1):
-            of = concat("[", keys.text, " -> ", _set_of(type_.value, levels - 1, scope).text, "]")
-            return [infix(value, r"\in", Term(of), Precedence.COMPARE)]
+        keys = values.set_of(type_.key)
+        if total_depth and _is_simple_type_set(type_.value, total_depth - 1):
+            value_set = concat(
+                "[", keys.text, " -> ", _set_of(type_.value, total_depth - 1, scope).text, "]"
+            )
+            return [infix(value, r"\in", Term(value_set), Precedence.COMPARE)]
         domain = prefixed("DOMAIN ", value, Precedence.APPLIED)
         name, scope = _key_variable_name(type_.key, scope)
-        inner = type_constraints(indexed(value, Term(name)), type_.value, max(levels - 1, 0), scope)
-        of = keys if levels else domain
-        every = binder(
-            concat(rf"\A {name} \in ", of.at(Precedence.MERGE), " :"), junction("/\\", inner)
+        inner = type_constraints(
+            indexed(value, Term(name)), type_.value, max(total_depth - 1, 0), scope
         )
-        return [infix(domain, "=" if levels else r"\subseteq", keys, Precedence.COMPARE), every]
+        value_set = keys if total_depth else domain
+        quantified = binder(
+            concat(rf"\A {name} \in ", value_set.at(Precedence.MERGE), " :"), junction("/\\", inner)
+        )
+        return [
+            infix(domain, "=" if total_depth else r"\subseteq", keys, Precedence.COMPARE),
+            quantified,
+        ]
     if isinstance(type_, SetType):
-        return [infix(value, r"\subseteq", world.set_of(type_.element), Precedence.COMPARE)]
+        return [infix(value, r"\subseteq", values.set_of(type_.element), Precedence.COMPARE)]
     if isinstance(type_, ListType):
-        elements = applied("Seq", world.set_of(type_.element))
-        found = [infix(value, r"\in", elements, Precedence.COMPARE)]
+        elements = applied("Seq", values.set_of(type_.element))
+        conjuncts = [infix(value, r"\in", elements, Precedence.COMPARE)]
         if type_.max_length is not None:
-            most = Term(str(type_.max_length))
-            found.append(infix(applied("Len", value), "<=", most, Precedence.COMPARE))
-        return found
+            limit = Term(str(type_.max_length))
+            conjuncts.append(infix(applied("Len", value), "<=", limit, Precedence.COMPARE))
+        return conjuncts
     if isinstance(type_, BagType):
         domain = prefixed("DOMAIN ", value, Precedence.APPLIED)
-        found = [infix(domain, r"\subseteq", world.set_of(type_.element), Precedence.COMPARE)]
+        conjuncts = [infix(domain, r"\subseteq", values.set_of(type_.element), Precedence.COMPARE)]
         if type_.max_count is not None:
             name, _ = _key_variable_name(type_.element, scope)
-            most = infix(
+            limit = infix(
                 indexed(value, Term(name)), "<=", Term(str(type_.max_count)), Precedence.COMPARE
             )
-            found.append(binder(concat(rf"\A {name} \in ", domain.text, " :"), most))
-        return found
-    return [infix(value, r"\in", world.set_of(type_), Precedence.COMPARE)]
+            conjuncts.append(binder(concat(rf"\A {name} \in ", domain.text, " :"), limit))
+        return conjuncts
+    return [infix(value, r"\in", values.set_of(type_), Precedence.COMPARE)]
 
 
-def _set_of(type_: Type, levels: int, scope: Scope) -> Term:
-    """Give the set of all values of a type whose dicts have every key."""
-    if isinstance(type_, MapType) and levels:
-        inner = _set_of(type_.value, levels - 1, scope)
+def _set_of(type_: Type, total_depth: int, scope: Scope) -> Term:
+    """Return the set of all values of a type, with `total_depth` levels of total dicts."""
+    if isinstance(type_, MapType) and total_depth:
+        inner = _set_of(type_.value, total_depth - 1, scope)
         return Term(concat("[", scope.world.set_of(type_.key).text, " -> ", inner.text, "]"))
     return scope.world.set_of(type_)
 
 
-def _is_simple_type_set(type_: Type, levels: int) -> bool:
-    """Tell whether the set of all values of the type can be written out in short."""
+def _is_simple_type_set(type_: Type, total_depth: int) -> bool:
+    """Return whether the type's set of values has a concise TLA+ expression."""
     match type_:
         case MapType(_, value):
-            return levels > 0 and _is_simple_type_set(value, levels - 1)
+            return total_depth > 0 and _is_simple_type_set(value, total_depth - 1)
         case ListType() | BagType():
             return False
         case UnionType(options):

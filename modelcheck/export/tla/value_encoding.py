@@ -1,10 +1,10 @@
 """Map a spec's names, types and values to their TLA+ representation.
 
-a symmetric sort     a set of model values, which the configuration gives
-an ordered sort      the numbers from 1; model values where other kinds of values stand beside them
-an enum              strings; model values where other kinds of values stand beside them
+a symmetric sort     a set of model values, defined in the configuration
+an ordered sort      the numbers from 1; model values if mixed with other kinds of values
+an enum              strings; model values if mixed with other kinds of values
 None                 a model value
-a record             a record, with a `type` where another kind of record stands beside it
+a record             a record, with a `type` field if mixed with other record types
 set, dict, list      a set, a function, a sequence
 """
 
@@ -64,10 +64,10 @@ NONE = applied("None")
 
 @dataclass(frozen=True, slots=True)
 class ValueEncoding:
-    """The names and kinds of values of one spec."""
+    """The TLA+ names and value representations of one spec."""
 
     names: Mapping[str, str]
-    """What the names of the whole spec are in TLA+: types, constants, fields, methods."""
+    """The TLA+ identifier of each type, constant, field and method."""
     orders: Mapping[str, str]
     """The name of the `<` operator of each totally ordered record or sort."""
     taken: frozenset[str]
@@ -79,7 +79,7 @@ class ValueEncoding:
         return applied(self.names[name])
 
     def local(self, name: str) -> str:
-        """Give the name of a parameter or bound variable: no other one of the module's."""
+        """Return an identifier for a local that does not clash with a top-level name."""
         plain = identifier(name)
         return unique(f"the_{plain}", self.taken) if plain in self.taken else plain
 
@@ -96,7 +96,7 @@ class ValueEncoding:
         return Term(concat(value.at(Precedence.APPLIED), f".{self.encoding.fields[name]}"))
 
     def literal(self, value: Value, span: Span = NO_SPAN) -> Term:
-        """Give a value that is written out."""
+        """Translate a constant value."""
         match value:
             case None:
                 return NONE
@@ -124,7 +124,7 @@ class ValueEncoding:
                 return function_literal(pairs)
 
     def record(self, type_name: str, names: Iterable[str], values: Iterable[Term]) -> Term:
-        """Give a record, or a tuple, of these parts."""
+        """Return a record or tuple constructor."""
         if is_tuple(type_name):
             return sequence(list(values))
         encoding = self.encoding
@@ -136,7 +136,7 @@ class ValueEncoding:
     # Types as sets
 
     def set_of(self, type_: Type, span: Span = NO_SPAN) -> Term:
-        """Give the set of all values of a type."""
+        """Return the set of all values of a type."""
         match type_:
             case BoolType():
                 return Term("BOOLEAN")
@@ -189,7 +189,7 @@ class ValueEncoding:
                 )
 
     def fields_of(self, type_: RecordType) -> Term:
-        """Give the set of all records of a type, by their fields."""
+        """Return the set of all records of a type: `[field : Set, ...]`."""
         encoding, name = self.encoding, type_.name
         parts = [f"{encoding.tag} : {{{string(name)}}}"] if name in encoding.tagged else []
         rows = [
@@ -199,26 +199,29 @@ class ValueEncoding:
         return Term(listed("[", [*parts, *rows], "]"))
 
 
-def build_encoding(module: Module, others: Iterable[str], encoding: Encoding) -> ValueEncoding:
-    """Give the world of a module, which has `others`, names that no type or field has."""
+def build_encoding(module: Module, other_names: Iterable[str], encoding: Encoding) -> ValueEncoding:
+    """Assign TLA+ names to a module's types, constants and fields, and to `other_names`."""
     atoms = encoding.atoms.items()
-    taken = {*RESERVED, *(each for (of, _), each in atoms if of in encoding.model_values)}
+    taken = {
+        *RESERVED,
+        *(each for (type_name, _), each in atoms if type_name in encoding.model_values),
+    }
 
     def fresh(name: str) -> str:
-        found = unique(identifier(name), taken)
-        taken.add(found)
-        return found
+        spelling = unique(identifier(name), taken)
+        taken.add(spelling)
+        return spelling
 
     named = [each.type.name for each in module.named]
     named += [each.name for each in (*module.constants, *module.fields)]
-    names = {name: fresh(name) for name in dict.fromkeys([*named, *others])}
+    names = {name: fresh(name) for name in dict.fromkeys([*named, *other_names])}
     ordered_types = (each.type for each in module.named if unorderable_component(each.type) is None)
     orders = {each.name: fresh(f"Less{names[each.name]}") for each in ordered_types}
     return ValueEncoding(names, orders, frozenset(taken), encoding)
 
 
 def fields_by_variable(module: Module) -> dict[str, str]:
-    """Give the fields of a spec by the names of their variables in its module."""
+    """Map each TLA+ variable name to the spec's field name."""
     names = build_encoding(module, (), encoding_of(module)).names
     return {names[each.name]: each.name for each in module.fields}
 
@@ -241,25 +244,28 @@ def _nesting(type_: Type) -> int:
 
 
 def union(sets: list[Term]) -> Term:
-    """Give the union of sets."""
-    found = sets[0]
+    result = sets[0]
     for each in sets[1:]:
-        found = infix(found, r"\union", each, Precedence.SET, chains=True)
-    return found
+        result = infix(result, r"\union", each, Precedence.SET, chains=True)
+    return result
 
 
 def sequence(items: list[Term]) -> Term:
-    """Give a sequence or tuple of these items."""
+    """Return `<<items>>`."""
     return Term(listed("<<", [each.text for each in items], ">>")) if items else Term("<<>>")
 
 
 def function_literal(pairs: list[tuple[Term, Term]]) -> Term:
-    """Give the function that has these values; without any it is the empty sequence."""
-    found: Term | None = None
+    """Return `k :> v @@ ...`, or the empty sequence if there are no pairs."""
+    result: Term | None = None
     for key, value in reversed(pairs):
-        one = infix(key, ":>", value, Precedence.SET)
-        found = one if found is None else infix(one, "@@", found, Precedence.MERGE, chains=True)
-    return found or Term("<<>>")
+        singleton = infix(key, ":>", value, Precedence.SET)
+        result = (
+            singleton
+            if result is None
+            else infix(singleton, "@@", result, Precedence.MERGE, chains=True)
+        )
+    return result or Term("<<>>")
 
 
 def _braced(items: list[Term]) -> Term:
@@ -269,5 +275,5 @@ def _braced(items: list[Term]) -> Term:
 def unsupported_error(
     what: str, span: Span, advice: str = "write it another way, or keep it out"
 ) -> UnsupportedInTla:
-    """Give the finding of a construct that TLA+ cannot say."""
+    """Build the diagnostic for a construct that TLA+ cannot express."""
     return UnsupportedInTla(what, advice, span=span)

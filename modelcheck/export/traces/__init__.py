@@ -1,1 +1,1 @@
-"""Runs that other checkers have found, as states of a spec."""
+"""Import traces from other model checkers as states of a spec."""

@@ -33,14 +33,17 @@ if TYPE_CHECKING:
     from modelcheck.export.traces.raw_trace import RawValue
 
 _TAGS = ("type", "kind", "class", "record", "is")
-"""The fields that may say of which class a record is."""
+"""The field names that may hold a record's class."""
 _UNITS = ((), RawFunction(()), "U_OF_UNIT")
-"""The payloads that stand for none: Quint's, that of its older versions, and Apalache's."""
+"""Encodings of the unit payload in current Quint, older Quint and Apalache."""
 _SOME = re.compile(r"Some\d*")
 
 
-def decode_value(raw: RawValue, type_: Type) -> Value:  # a way for each type
-    """Give the value of the type.  Raises: `TraceParseError` if it is none."""
+def decode_value(raw: RawValue, type_: Type) -> Value:  # a case per type
+    """Decode `raw` as a value of `type_`.
+
+    Raises: `TraceParseError` if it does not have that type.
+    """
     if (variant := _as_variant(raw, type_)) is not None:
         return _decode_variant(*variant, type_)
     match type_:
@@ -145,7 +148,7 @@ def _count(raw: RawValue) -> int:
 
 
 def _element(raw: RawValue, type_: SortType) -> Value:
-    """Give an element by its name; one of an ordered sort is a number as well."""
+    """Decode a sort element from its name or, for an ordered sort, its 1-based number."""
     for index in range(type_.size):
         name = f"{type_.name}{index + 1}"
         if raw == name or (not type_.symmetric and raw == index + 1 and raw is not True):
@@ -158,22 +161,22 @@ def _record(raw: RawValue, type_: RecordType) -> Value:
     if is_tuple(type_.name):
         if not isinstance(raw, tuple) or len(raw) != len(names):
             raise _type_mismatch(raw, type_)
-        given = dict(zip(names, raw, strict=True))
+        raw_fields = dict(zip(names, raw, strict=True))
     elif isinstance(raw, RawFunction):
-        given = {str(key): value for key, value in raw.items}
+        raw_fields = {str(key): value for key, value in raw.items}
         for tag in _TAGS:
-            if tag not in names and given.pop(tag, type_.name) != type_.name:
+            if tag not in names and raw_fields.pop(tag, type_.name) != type_.name:
                 raise _type_mismatch(raw, type_)
     else:
         raise _type_mismatch(raw, type_)
-    if given.keys() != set(names):
+    if raw_fields.keys() != set(names):
         raise _type_mismatch(raw, type_)
-    values = tuple(decode_value(given[name], part) for name, part in type_.fields)
+    values = tuple(decode_value(raw_fields[name], field_type) for name, field_type in type_.fields)
     return Record(type_.name, names, values)
 
 
 def _decode_union(raw: RawValue, options: tuple[Type, ...]) -> Value:
-    # Beside integers, a number is an integer: the elements of an ordered sort have names there.
+    # In a union with integers, a number is an integer: ordered elements are named there.
     for option in sorted(options, key=lambda each: isinstance(each, SortType)):
         try:
             return decode_value(raw, option)
@@ -183,7 +186,7 @@ def _decode_union(raw: RawValue, options: tuple[Type, ...]) -> Value:
 
 
 def _pairs(raw: RawValue, type_: Type) -> tuple[tuple[RawValue, RawValue], ...]:
-    """Give the items of a function; one from the numbers 1 to n is a sequence in TLA+."""
+    """Return the items of a function; TLA+ prints one with domain `1..n` as a sequence."""
     if isinstance(raw, RawFunction):
         return raw.items
     if isinstance(raw, tuple):
@@ -192,7 +195,7 @@ def _pairs(raw: RawValue, type_: Type) -> tuple[tuple[RawValue, RawValue], ...]:
 
 
 def format_raw(raw: RawValue) -> str:
-    """Give what was told, in short."""
+    """Format a raw value for an error message."""
     match raw:
         case RawFunction(items):
             entries = (f"{format_raw(key)} |-> {format_raw(value)}" for key, value in items)

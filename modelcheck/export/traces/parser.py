@@ -19,63 +19,63 @@ _QUINT_PREFIX: Final = "mbt::"
 
 
 def parse_trace(text: str) -> RawTrace | None:
-    """Give the run in `text`, or `None` if that is in none of these forms.
+    """Parse a trace, or return `None` if `text` is in none of the supported formats.
 
-    Raises: `TraceParseError` if it is in one, and not as it should be.
+    Raises: `TraceParseError` if the format is recognised but the trace is malformed.
     """
     stripped = text.strip()
-    told = _parse_json(stripped) if stripped.startswith("{") else parse_tlc_text(text)
-    if told is None:
+    trace = _parse_json(stripped) if stripped.startswith("{") else parse_tlc_text(text)
+    if trace is None:
         return None
-    if not any(told.states):
-        message = "its states have no variables" if told.states else "it has no states"
+    if not any(trace.states):
+        message = "its states have no variables" if trace.states else "it has no states"
         raise TraceParseError(message)
-    if told.loop is not None and not 0 <= told.loop < len(told.states):
-        message = f"its loop returns to none of its {len(told.states)} states"
+    if trace.loop is not None and not 0 <= trace.loop < len(trace.states):
+        message = f"its loop returns to none of its {len(trace.states)} states"
         raise TraceParseError(message)
-    return told
+    return trace
 
 
 def _parse_json(text: str) -> RawTrace | None:
     try:
-        found, end = json.JSONDecoder().raw_decode(text)
+        document, end = json.JSONDecoder().raw_decode(text)
     except (ValueError, RecursionError):
         return None
-    if not _is_object(found) or "schema" in found:
+    if not _is_object(document) or "schema" in document:
         return None
-    inner = found.get("counterexample", found)
-    if "states" in found or "vars" in found:
-        told = _parse_itf(found)
+    inner = document.get("counterexample", document)
+    if "states" in document or "vars" in document:
+        trace = _parse_itf(document)
     elif _is_object(inner) and "state" in inner:
-        told = _parse_tlc_json(inner)
+        trace = _parse_tlc_json(inner)
     else:
         return None
     if end < len(text):
         message = "text follows the trace; a file can hold only one"
         raise TraceParseError(message)
-    return told
+    return trace
 
 
-# What TLC writes with `-dumpTrace json`
+# TLC's `-dumpTrace json`
 
 
-def _parse_tlc_json(found: Mapping[str, object]) -> RawTrace:
-    numbered = sorted(map(_numbered, _list(found["state"], "`state`")), key=lambda each: each[0])
+def _parse_tlc_json(document: Mapping[str, object]) -> RawTrace:
+    numbered = sorted(map(_numbered, _list(document["state"], "`state`")), key=lambda each: each[0])
     numbers = [number for number, _ in numbered]
     if numbers != [*range(1, len(numbers) + 1)]:
         message = f"its states are not numbered from 1 to {len(numbers)}"
         raise TraceParseError(message)
     actions: dict[int, str | None] = {}
     loop: int | None = None
-    for each in _list(found.get("action", []), "`action`"):
+    for each in _list(document.get("action", []), "`action`"):
         before, action, after = _parts(each, 3)
-        first, then = _numbered(before)[0], _numbered(after)[0]
-        if first == len(numbers) and then <= first:
-            loop = then - 1
-        elif then != first + 1 or then not in numbers:
-            message = f"an action from state {first} to state {then} is not a step of the trace"
+        source, target = _numbered(before)[0], _numbered(after)[0]
+        if source == len(numbers) and target <= source:
+            loop = target - 1
+        elif target != source + 1 or target not in numbers:
+            message = f"an action from state {source} to state {target} is not a step of the trace"
             raise TraceParseError(message)
-        actions[first + 1] = _text(action, "name")
+        actions[source + 1] = _text(action, "name")
     return RawTrace(
         tuple(state for _, state in numbered),
         tuple(actions.get(number) for number in numbers),
@@ -84,8 +84,8 @@ def _parse_tlc_json(found: Mapping[str, object]) -> RawTrace:
     )
 
 
-def _numbered(found: object) -> tuple[int, Mapping[str, RawValue]]:
-    number, state = _parts(found, 2)
+def _numbered(entry: object) -> tuple[int, Mapping[str, RawValue]]:
+    number, state = _parts(entry, 2)
     if not isinstance(number, int) or not _is_object(state):
         message = "a state is not a number and its variables"
         raise TraceParseError(message)
@@ -93,7 +93,7 @@ def _numbered(found: object) -> tuple[int, Mapping[str, RawValue]]:
 
 
 def _plain(value: object) -> RawValue:
-    """Give a value whose functions are objects: the keys are values as TLC prints them."""
+    """Decode a TLC JSON value. Functions are objects whose keys are printed TLA+ values."""
     match value:
         case bool() | int() | str():
             return value
@@ -118,11 +118,11 @@ def _key(text: str) -> RawValue:
 # The Informal Trace Format
 
 
-def _parse_itf(found: Mapping[str, object]) -> RawTrace:
+def _parse_itf(document: Mapping[str, object]) -> RawTrace:
     states: list[Mapping[str, RawValue]] = []
     actions: list[str | None] = []
-    parameters = _list(found.get("params", []), "`params`")
-    for number, each in enumerate(_list(found.get("states"), "`states`")):
+    parameters = _list(document.get("params", []), "`params`")
+    for number, each in enumerate(_list(document.get("states"), "`states`")):
         if not _is_object(each):
             message = f"state {number} is not an object"
             raise TraceParseError(message)
@@ -134,7 +134,7 @@ def _parse_itf(found: Mapping[str, object]) -> RawTrace:
         except TraceParseError as error:
             message = f"in state {number}, {error}"
             raise TraceParseError(message) from error
-    loop = None if found.get("loop") is None else _itf(found["loop"])
+    loop = None if document.get("loop") is None else _itf(document["loop"])
     if isinstance(loop, bool) or not isinstance(loop, int | None):
         message = "`loop` is not the index of a state"
         raise TraceParseError(message)
@@ -151,30 +151,30 @@ def _itf(value: object) -> RawValue:
         raise TraceParseError(message)
     if "#bigint" in value:
         return parse_integer(str(value["#bigint"]))
-    for sign in ("#set", "#tup"):
-        if sign in value:
-            return tuple(map(_itf, _list(value[sign], f"`{sign}`")))
+    for tag in ("#set", "#tup"):
+        if tag in value:
+            return tuple(map(_itf, _list(value[tag], f"`{tag}`")))
     if "#map" in value:
         pairs = (_parts(each, 2) for each in _list(value["#map"], "`#map`"))
-        return RawFunction(tuple((_itf(key), _itf(held)) for key, held in pairs))
+        return RawFunction(tuple((_itf(key), _itf(item)) for key, item in pairs))
     return RawFunction(tuple((key, _itf(inner)) for key, inner in value.items()))
 
 
-def _text(found: object, key: str) -> str | None:
-    """Return the string under `key`, if `found` is an object that has one."""
-    value = found.get(key) if _is_object(found) else None
+def _text(container: object, key: str) -> str | None:
+    """Return the string under `key`, if `container` is an object that has one."""
+    value = container.get(key) if _is_object(container) else None
     return value if isinstance(value, str) else None
 
 
-def _parts(found: object, count: int) -> list[object]:
-    """Give the items of a list that must have so many."""
-    if _is_list(found) and len(found) == count:
-        return found
+def _parts(value: object, count: int) -> list[object]:
+    """Return `value`, which must be a list of `count` items."""
+    if _is_list(value) and len(value) == count:
+        return value
     message = f"there is no list of {count} where one belongs"
     raise TraceParseError(message)
 
 
-# JSON comes untyped from a file; these say what its containers hold.
+# Type guards for untyped JSON containers.
 def _is_object(value: object) -> TypeGuard[dict[str, object]]:
     return isinstance(value, dict)
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class RawFunction:
-    """A function, or a record, whose keys are its fields."""
+    """A function, or a record keyed by field name."""
 
     items: tuple[tuple[RawValue, RawValue], ...]
 
@@ -22,15 +22,15 @@ RawValue: TypeAlias = "bool | int | str | RawFunction | tuple[RawValue, ...]"
 
 @dataclass(frozen=True, slots=True)
 class RawTrace:
-    """The states of a run, each with what is said to have led to it."""
+    """The states of a trace, each with the name of the action that led to it, if known."""
 
     states: tuple[Mapping[str, RawValue], ...]
     actions: tuple[str | None, ...]
     loop: int | None = None
-    """The number of the state to which the last one returns, if the run has no end."""
+    """For a lasso, the index of the state that follows the last."""
     loop_action: str | None = None
-    """The action that returns there, if the trace names it."""
+    """The action that closes the lasso, if the trace names it."""
 
 
 class TraceParseError(Exception):
-    """A text is no such run: says why."""
+    """The trace is malformed."""

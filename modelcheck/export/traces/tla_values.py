@@ -19,17 +19,17 @@ _T = TypeVar("_T")
 
 _TOKEN: Final = re.compile(r'\s*("(?:[^"\\]|\\.)*"|-?\d+|\w+|\|->|:>|@@|<<|>>|\.\.|[][{}(),])')
 _ESCAPED: Final = re.compile(r"\\(.)")
-_INTEGER: Final = re.compile(r"-?[0-9]{1,4000}")  # `int` refuses more than 4300 digits.
+_INTEGER: Final = re.compile(r"-?[0-9]{1,4000}")  # `int` rejects more than 4300 digits.
 _MAX_RANGE: Final = 1_000_000
 
 
 def parse_value(text: str) -> RawValue:
-    """Give the value that the text is.  Raises: `TraceParseError`."""
-    reader = _Parser(text)
-    found = reader.value()
-    if not reader.is_done:
-        raise TraceParseError(_unexpected(reader.next))
-    return found
+    """Parse a TLA+ value. Raises: `TraceParseError`."""
+    parser = _Parser(text)
+    value = parser.value()
+    if not parser.is_done:
+        raise TraceParseError(_unexpected(parser.next))
+    return value
 
 
 def parse_integer(text: str) -> int:
@@ -45,17 +45,17 @@ def _unexpected(token: str) -> str:
 
 
 class _Parser:
-    """Goes through the words of a value from left to right."""
+    """A recursive-descent parser."""
 
     def __init__(self, text: str) -> None:
         self._tokens: list[str] = []
-        place, end = 0, len(text.rstrip())
-        while place < end:
-            found = _TOKEN.match(text, place)
-            if found is None:
-                raise TraceParseError(_unexpected(text[place : place + 10].strip()))
-            self._tokens.append(found[1])
-            place = found.end()
+        offset, end = 0, len(text.rstrip())
+        while offset < end:
+            token = _TOKEN.match(text, offset)
+            if token is None:
+                raise TraceParseError(_unexpected(text[offset : offset + 10].strip()))
+            self._tokens.append(token[1])
+            offset = token.end()
         self._at = 0
 
     @property
@@ -66,9 +66,9 @@ class _Parser:
     def next(self) -> str:
         return "" if self.is_done else self._tokens[self._at]
 
-    def _take(self, *wanted: str) -> str:
+    def _take(self, *expected: str) -> str:
         token = self.next
-        if not token or (wanted and token not in wanted):
+        if not token or (expected and token not in expected):
             raise TraceParseError(_unexpected(token))
         self._at += 1
         return token
@@ -108,21 +108,21 @@ class _Parser:
         return tuple(range(first, last + 1))
 
     def _listed(self, end: str, item: Callable[[], _T]) -> list[_T]:
-        found: list[_T] = []
+        items: list[_T] = []
         while self.next != end:
-            found.append(item())
+            items.append(item())
             if self.next != end:
                 self._take(",")
         self._take(end)
-        return found
+        return items
 
-    def _pair(self, sign: str) -> tuple[RawValue, RawValue]:
+    def _pair(self, separator: str) -> tuple[RawValue, RawValue]:
         key = self.value()
-        self._take(sign)
+        self._take(separator)
         return key, self.value()
 
     def _function(self) -> RawFunction:
-        found = [self._pair(":>")]
+        items = [self._pair(":>")]
         while self._take("@@", ")") == "@@":
-            found.append(self._pair(":>"))
-        return RawFunction(tuple(found))
+            items.append(self._pair(":>"))
+        return RawFunction(tuple(items))

@@ -48,17 +48,17 @@ def parse_tlc_text(output: str) -> RawTrace | None:
             message = "this output of TLC has no trace"
             raise TraceParseError(message)
         return None
-    for at, line in enumerate(lines, 1):
+    for line_number, line in enumerate(lines, 1):
         # Skipping such a line would silently shorten the trace.
         if _HEADER_WORDS.search(line) and not _HEADER.match(line):
-            message = f"line {at} has text before `State` or `Back to state`"
+            message = f"line {line_number} has text before `State` or `Back to state`"
             raise TraceParseError(message)
     states: list[Mapping[str, RawValue]] = []
     actions: list[str | None] = []
     ends = [*(each.start() for each in headers[1:]), len(text)]
     for header, end in zip(headers, ends, strict=True):
         label = header["label"]
-        action = found[1] if (found := _ACTION.search(label)) else None
+        action = action_match[1] if (action_match := _ACTION.search(label)) else None
         if back := _BACK.match(label):
             # With `-tool`, the target comes first: "2: Back to state: <...>".
             target = back[1] or header["tool_number"]

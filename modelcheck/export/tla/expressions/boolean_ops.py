@@ -27,44 +27,46 @@ if TYPE_CHECKING:
 
 
 def conjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
-    """Give a conjunction: what is true of the first is known in the others."""
+    """Translate a conjunction, assuming each operand in the later ones."""
     if any(negation(each) in operands for each in operands):
         return Term("FALSE")
-    found: list[Term] = []
+    terms: list[Term] = []
     for each in operands:
-        found.append(scope(each))
+        terms.append(scope(each))
         scope = scope.given(each)
-    return junction("/\\", found)
+    return junction("/\\", terms)
 
 
 def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
-    r"""Give a disjunction; what begins with `not` reads as an implication.
+    """Translate a disjunction, as an implication if it starts with negations.
 
-    So does one of which the rest has no value unless the first is false: in a guard, TLC looks at
-    each disjunct by itself, as at a way to take the step.
+    An implication is also used if a later operand may be undefined when the first is true: in an
+    action, TLC evaluates each disjunct separately.
     """
     if len(operands) == 1:
         return scope(operands[0])
     last = operands[-1]
-    number = next((n for n, each in enumerate(operands) if not _is_negative(each)), len(operands))
-    number = min(number, len(operands) - 1)
+    premise_count = next(
+        (n for n, each in enumerate(operands) if not _is_negative(each)), len(operands)
+    )
+    premise_count = min(premise_count, len(operands) - 1)
     if _is_negative(last):
-        number = 0
-    if number == 0 and any(_may_be_undefined(each, scope) for each in operands[1:]):
-        number = 1
-    if number == 0:
-        found: list[Term] = []
+        premise_count = 0
+    if premise_count == 0 and any(_may_be_undefined(each, scope) for each in operands[1:]):
+        premise_count = 1
+    if premise_count == 0:
+        terms: list[Term] = []
         for each in operands:
-            found.append(scope(each))
+            terms.append(scope(each))
             scope = scope.given(negation(each))
-        return junction("\\/", found)
-    tests = tuple(map(negation, operands[:number]))
-    rest = disjunction(operands[number:], scope.given(*tests))
+        return junction("\\/", terms)
+    tests = tuple(map(negation, operands[:premise_count]))
+    rest = disjunction(operands[premise_count:], scope.given(*tests))
     return infix(conjunction(tests, scope), "=>", rest, Precedence.IMPLIES)
 
 
 def _may_be_undefined(expr: Expr, scope: Scope) -> bool:
-    """Tell whether something in a condition may have no value, or not the type that it needs."""
+    """Return whether a subexpression may be undefined or ill-typed in TLC."""
     for node in walk(expr):
         match node:
             case Narrow(operand) if isinstance(operand.type, UnionType):

@@ -78,12 +78,11 @@ _Outcomes: TypeAlias = "Callable[[Expr, Scope], Term]"
 
 
 def contains_choice(expr: Expr) -> bool:
-    """Tell whether there is a choice in `expr`."""
     return any(isinstance(node, OneOf) for node in walk(expr))
 
 
 def possible_values(expr: Expr, scope: Scope) -> Term:
-    """Give the set of the values that `expr` may have."""
+    """Return the set of values that `expr` may have."""
     match expr:
         case OneOf(options) if not contains_choice(options):
             return elements(options, scope)
@@ -93,8 +92,8 @@ def possible_values(expr: Expr, scope: Scope) -> Term:
             key.name,
         ) == generator.targets and not _chooses_who(generator):
             return _functions(key, value, generator, scope)
-        case SetBinary() if (of := _powerset_base(expr)) is not None:
-            return prefixed("SUBSET ", elements(of, scope), Precedence.APPLIED)
+        case SetBinary() if (base := _powerset_base(expr)) is not None:
+            return prefixed("SUBSET ", elements(base, scope), Precedence.APPLIED)
         case _ if not contains_choice(expr):
             return braces(scope(expr).text)
         case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
@@ -105,7 +104,7 @@ def possible_values(expr: Expr, scope: Scope) -> Term:
             return _branches(expr, scope, possible_values) or _image(expr, scope, possible_values)
 
 
-def _branches(expr: Expr, scope: Scope, write: _Outcomes) -> Term | None:
+def _branches(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term | None:
     """Return the outcomes of an expression that evaluates only some operands, or `None`.
 
     A choice in an operand that is skipped must not be made: it could disable the step.
@@ -113,29 +112,29 @@ def _branches(expr: Expr, scope: Scope, write: _Outcomes) -> Term | None:
     match expr:
         case Conditional(test, then, otherwise) if not contains_choice(test):
             return if_then_else(
-                scope(test), write(then, scope.given(test)), write(otherwise, scope)
+                scope(test), outcomes(then, scope.given(test)), outcomes(otherwise, scope)
             )
         case Let(name, value, body) if not contains_choice(value):
-            found, inside = define(name, value, [body], scope)
-            return let_in(found, write(body, inside))
+            definitions, inner_scope = define(name, value, [body], scope)
+            return let_in(definitions, outcomes(body, inner_scope))
         case Let(name, value, body):
-            written, inside = scope.binding(name)
-            head = concat(rf"{written} \in ", possible_values(value, scope).at(Precedence.MERGE))
-            return prefixed("UNION ", image(write(body, inside), head), Precedence.APPLIED)
+            bound_name, inner_scope = scope.binding(name)
+            head = concat(rf"{bound_name} \in ", possible_values(value, scope).at(Precedence.MERGE))
+            return prefixed("UNION ", image(outcomes(body, inner_scope), head), Precedence.APPLIED)
         case And((first, *rest)):
-            return write(Conditional(first, conjunction(tuple(rest)), FALSE, BOOL), scope)
+            return outcomes(Conditional(first, conjunction(tuple(rest)), FALSE, BOOL), scope)
         case Or((first, *rest)):
-            return write(Conditional(first, TRUE, disjunction(tuple(rest)), BOOL), scope)
+            return outcomes(Conditional(first, TRUE, disjunction(tuple(rest)), BOOL), scope)
         case _:
             return None
 
 
 def _round_outcomes(loop: Loop, step: Expr, scope: Scope) -> Term:
-    """Return the set of results that the loop may have from this round on."""
+    """Return the set of results that the loop may have from this iteration on."""
     if not contains_choice(step):
         return loop.step(step, scope)
-    write = partial(_round_outcomes, loop)
-    return _branches(step, scope, write) or _image(step, scope, write)
+    outcomes = partial(_round_outcomes, loop)
+    return _branches(step, scope, outcomes) or _image(step, scope, outcomes)
 
 
 def _as_loop(
@@ -144,36 +143,38 @@ def _as_loop(
     """Return a comprehension as a loop over its first generator, which accumulates the result."""
     first, *rest = expr.generators
     inner = replace(expr, generators=tuple(rest)) if rest else None
-    so_far = Local(unique("so.far", scope.names), expr.type)
+    accumulator = Local(unique("so.far", scope.names), expr.type)
     start: Expr
     added: Expr
     match expr:
         case SetComprehension(element, _, type_):
             start = SetLiteral((), type_)
-            added = SetBinary(SetOp.UNION, so_far, inner or SetLiteral((element,), type_), type_)
+            added = SetBinary(
+                SetOp.UNION, accumulator, inner or SetLiteral((element,), type_), type_
+            )
         case ListComprehension(element):
             list_type = ListType(element.type)
             start = ListLiteral((), list_type)
-            added = Concat(so_far, inner or ListLiteral((element,), list_type), list_type)
+            added = Concat(accumulator, inner or ListLiteral((element,), list_type), list_type)
         case MapComprehension(key, value, _, type_):
             start = MapLiteral((), type_)
-            added = Merge(so_far, inner or MapLiteral(((key, value),), type_), type_)
+            added = Merge(accumulator, inner or MapLiteral(((key, value),), type_), type_)
         case Quantified(quantifier, body):
             is_all = quantifier is Quantifier.ALL
             start = TRUE if is_all else FALSE
-            added = (And if is_all else Or)((so_far, inner or body))
+            added = (And if is_all else Or)((accumulator, inner or body))
     if first.conditions:
-        added = Conditional(conjunction(first.conditions), added, so_far, expr.type)
-    held = TupleType((expr.type,))
-    step = MakeTuple((added,), held)
+        added = Conditional(conjunction(first.conditions), added, accumulator, expr.type)
+    result_type = TupleType((expr.type,))
+    step = MakeTuple((added,), result_type)
     fold = Fold(
-        (so_far.name,),
+        (accumulator.name,),
         (start,),
         first.targets,
         first.iterable,
         step,
         None,
-        held,
+        result_type,
         unpack=first.unpack,
         span=expr.span,
     )
@@ -185,55 +186,57 @@ def _chooses_who(generator: Generator) -> bool:
 
 
 def _functions(key: Local, value: Expr, generator: Generator, scope: Scope) -> Term:
-    """Give the functions whose values are each chosen on their own."""
-    one = bind_generator(generator, scope)
-    inside = one.scope.given(*one.conditions)
-    of = _powerset_base(value)
-    if of is not None:
-        return _subset_valued_functions(one, of, value.type, scope)
-    options = possible_values(value, inside)
+    """Return the set of functions whose values are chosen independently."""
+    variable = bind_generator(generator, scope)
+    inner_scope = variable.scope.given(*variable.conditions)
+    base = _powerset_base(value)
+    if base is not None:
+        return _subset_valued_functions(variable, base, value.type, scope)
+    options = possible_values(value, inner_scope)
     if any(isinstance(node, Local) and node.name == key.name for node in walk(value)):
-        return applied("Product", function(one.head, options))
-    return Term(concat("[", one.within.text, " -> ", options.text, "]"))
+        return applied("Product", function(variable.head, options))
+    return Term(concat("[", variable.within.text, " -> ", options.text, "]"))
 
 
 def _powerset_base(value: Expr) -> Expr | None:
-    """Give the set of which a value may be any subset, if that is what it may be."""
+    """Return `S` if `value` is an arbitrary subset of `S`, else `None`."""
     match value:
-        case SetBinary(SetOp.DIFFERENCE, of, OneOf(Subsets(taken, Literal(0), None))):
-            return of if taken == of else None
+        case SetBinary(SetOp.DIFFERENCE, base, OneOf(Subsets(taken, Literal(0), None))):
+            return base if taken == base else None
         case Narrow(operand) | Convert(operand, SetType()) if isinstance(operand.type, SetType):
             return _powerset_base(operand)
-        case OneOf(Subsets(of, Literal(0), None)):
-            return of
+        case OneOf(Subsets(base, Literal(0), None)):
+            return base
         case _:
             return None
 
 
-def _subset_valued_functions(one: BoundVariable, of: Expr, type_: Type, scope: Scope) -> Term:
-    r"""Give `{f \in [S -> SUBSET T] : \A x \in S : f[x] \subseteq of}`."""
-    name, _ = one.scope.free("f")
-    every = concat("[", one.within.text, " -> ", scope.world.set_of(type_).text, "]")
-    part = indexed(Term(name), Term(one.name))
-    within = infix(part, r"\subseteq", elements(of, one.scope), Precedence.COMPARE)
-    head = concat(rf"\A {one.name} \in ", one.within.at(Precedence.MERGE), " :")
-    return subset(name, Term(every), binder(head, within))
+def _subset_valued_functions(
+    variable: BoundVariable, base: Expr, type_: Type, scope: Scope
+) -> Term:
+    r"""Return `{f \in [S -> SUBSET T] : \A x \in S : f[x] \subseteq base}`."""
+    name, _ = variable.scope.free("f")
+    functions = concat("[", variable.within.text, " -> ", scope.world.set_of(type_).text, "]")
+    entry = indexed(Term(name), Term(variable.name))
+    inclusion = infix(entry, r"\subseteq", elements(base, variable.scope), Precedence.COMPARE)
+    head = concat(rf"\A {variable.name} \in ", variable.within.at(Precedence.MERGE), " :")
+    return subset(name, Term(functions), binder(head, inclusion))
 
 
-def _image(expr: Expr, scope: Scope, write: _Outcomes) -> Term:
-    """Give what `expr` is for each outcome of the first of its parts that has a choice."""
-    found: list[Expr] = []
+def _image(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term:
+    """Map `expr` over the outcomes of its first nondeterministic operand."""
+    choices: list[Expr] = []
     name = unique("chosen", scope.names, scope.aliases, set(locals_in(expr)))
 
-    def put(node: Node) -> Node:
-        if not found and is_expr(node) and contains_choice(node):
-            found.append(node)
+    def replace_first_choice(node: Node) -> Node:
+        if not choices and is_expr(node) and contains_choice(node):
+            choices.append(node)
             return Local(name, node.type, span=node.span)
         return node
 
-    rest = replace_children(expr, put)
-    written, inside = scope.binding(name)
-    heads = concat(rf"{written} \in ", possible_values(found[0], scope).at(Precedence.MERGE))
-    if contains_choice(rest) or write is not possible_values:
-        return prefixed("UNION ", image(write(rest, inside), heads), Precedence.APPLIED)
-    return image(inside(rest), heads)
+    rest = replace_children(expr, replace_first_choice)
+    bound_name, inner_scope = scope.binding(name)
+    heads = concat(rf"{bound_name} \in ", possible_values(choices[0], scope).at(Precedence.MERGE))
+    if contains_choice(rest) or outcomes is not possible_values:
+        return prefixed("UNION ", image(outcomes(rest, inner_scope), heads), Precedence.APPLIED)
+    return image(inner_scope(rest), heads)

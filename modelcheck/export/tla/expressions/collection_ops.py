@@ -53,7 +53,6 @@ _SETS: Final = {
 
 
 def size(operand: Expr, scope: Scope) -> Term:
-    """Give how many elements there are."""
     operand = unnarrowed(operand)
     if isinstance(operand, ListComprehension):
         counted = index_set(operand, scope)
@@ -67,67 +66,66 @@ def size(operand: Expr, scope: Scope) -> Term:
 
 
 def count(operand: Expr, element: Expr, scope: Scope) -> Term:
-    """Give how often an element is in a list or a bag."""
+    """Translate the number of occurrences of an element in a list or bag."""
     if isinstance(operand.type, BagType):
         return applied("CopiesIn", scope(element), scope(operand))
-    name, inside = scope.free("i")
-    listed_ = inside(operand)
-    same = infix(indexed(listed_, Term(name)), "=", inside(element), Precedence.COMPARE)
+    name, inner_scope = scope.free("i")
+    sequence_term = inner_scope(operand)
+    same = infix(indexed(sequence_term, Term(name)), "=", inner_scope(element), Precedence.COMPARE)
     return applied(
-        "Cardinality", subset(name, prefixed("DOMAIN ", listed_, Precedence.APPLIED), same)
+        "Cardinality", subset(name, prefixed("DOMAIN ", sequence_term, Precedence.APPLIED), same)
     )
 
 
 def min_or_max(expr: MinMax, scope: Scope) -> Term:
-    """Give the least or largest element; where there may be none, the set gets a name."""
-    of = elements(expr.operand, scope)
+    """Translate `min` or `max`; with a default, the set is named so as to test it for emptiness."""
+    candidates = elements(expr.operand, scope)
     if expr.default is None:
-        return _end_of(of, expr, scope)
-    name, inside = scope.free("found")
+        return _end_of(candidates, expr, scope)
+    name, inner_scope = scope.free("found")
     empty = infix(Term(name), "=", EMPTY_SET, Precedence.COMPARE)
-    body = if_then_else(empty, inside(expr.default), _end_of(Term(name), expr, inside))
-    return let_in([hung(f"{name} ==", of.text)], body)
+    body = if_then_else(empty, inner_scope(expr.default), _end_of(Term(name), expr, inner_scope))
+    return let_in([hung(f"{name} ==", candidates.text)], body)
 
 
-def _end_of(of: Term, expr: MinMax, scope: Scope) -> Term:
+def _end_of(candidates: Term, expr: MinMax, scope: Scope) -> Term:
     is_least = expr.extremum is Extremum.MIN
     type_ = element_type(expr.operand.type)
     if not is_numeric(type_, scope):
         order = comparator(type_, scope, expr.span)
-        return applied("Least" if is_least else "Greatest", of, order)
-    return applied("Min" if is_least else "Max", of)
+        return applied("Least" if is_least else "Greatest", candidates, order)
+    return applied("Min" if is_least else "Max", candidates)
 
 
 def index_into(operand: Expr, index: Expr, scope: Scope) -> Term:
-    """Give an element of a sequence, counted from 0 or, below that, from the end."""
-    held = scope(operand)
+    """Translate a 0-based index, which counts from the end if negative."""
+    sequence_term = scope(operand)
     match index:
         case Literal(0):
-            return applied("Head", held)
+            return applied("Head", sequence_term)
         case Literal(int() as value) if value < 0:
-            last = applied("Len", held)
+            last = applied("Len", sequence_term)
             if value < -1:
                 last = infix(last, "-", Term(str(-value - 1)), Precedence.SUM)
-            return indexed(held, last)
+            return indexed(sequence_term, last)
         case _:
-            return indexed(held, one_based_index(operand, index, scope))
+            return indexed(sequence_term, one_based_index(operand, index, scope))
 
 
 def slice_of(expr: Slice, scope: Scope) -> Term:
-    """Give a part of a sequence, of which the bounds may lie outside."""
-    held, start, stop = scope(expr.operand), expr.start, expr.stop
+    """Translate a slice, whose bounds may be out of range."""
+    sequence_term, start, stop = scope(expr.operand), expr.start, expr.stop
     if start is not None and not scope.is_from(0, start):
-        return applied("Between", held, scope(start), scope(stop or Size(expr.operand)))
+        return applied("Between", sequence_term, scope(start), scope(stop or Size(expr.operand)))
     if stop is not None:
         name = "First" if scope.is_from(0, stop) else "Until"
-        held = applied(name, held, scope(stop))
+        sequence_term = applied(name, sequence_term, scope(stop))
     if start is None or start == Literal(0, start.type):
-        return held
-    return applied("SubSeq", held, scope(plus(start, 1)), applied("Len", held))
+        return sequence_term
+    return applied("SubSeq", sequence_term, scope(plus(start, 1)), applied("Len", sequence_term))
 
 
 def sorted_sequence(expr: Sorted, scope: Scope) -> Term:
-    """Give the elements of a collection as a sequence, sorted."""
     type_ = element_type(expr.operand.type)
     order = comparator(type_, scope, expr.span, descending=expr.descending)
     if not is_distinct(expr.operand):
@@ -136,11 +134,10 @@ def sorted_sequence(expr: Sorted, scope: Scope) -> Term:
 
 
 def set_operation(op: SetOp, left: Expr, right: Expr, scope: Scope) -> Term:
-    """Give what is made of two sets."""
     sets = elements(left, scope), elements(right, scope)
     if op is SetOp.SYMMETRIC:
-        only = [infix(a, "\\", b, Precedence.SET) for a, b in (sets, sets[::-1])]
-        return infix(only[0], r"\union", only[1], Precedence.SET)
+        differences = [infix(a, "\\", b, Precedence.SET) for a, b in (sets, sets[::-1])]
+        return infix(differences[0], r"\union", differences[1], Precedence.SET)
     if op is SetOp.DIFFERENCE:
         return infix(sets[0], "\\", sets[1], Precedence.SET)
     return infix(sets[0], _SETS[op], sets[1], Precedence.SET, chains=True)
@@ -149,7 +146,7 @@ def set_operation(op: SetOp, left: Expr, right: Expr, scope: Scope) -> Term:
 def convert_collection(
     operand: Expr, type_: SetType | ListType | MapType | BagType, scope: Scope
 ) -> Term:
-    """Give a collection as one of another type."""
+    """Translate a conversion between collection types."""
     match type_:
         case SetType():
             return elements(operand, scope)

@@ -81,25 +81,26 @@ _NONEMPTY: Final = {(Relation.NE, 0), (Relation.GT, 0), (Relation.GE, 1)}
 
 
 def translate_comparison(expr: Compare, scope: Scope) -> Term:
-    """Give a comparison."""
     op, left, right = expr.op, expr.left, expr.right
     match left, right:
         case Size(operand), Literal(int() as number) if (op, number) in _EMPTY | _NONEMPTY:
             return _empty(operand, scope, is_empty=(op, number) in _EMPTY)
         case IndexOf(first, x), IndexOf(second, y):
-            places = [applied("Position", scope(s), scope(e)) for s, e in ((first, x), (second, y))]
-            return infix(places[0], _SIGNS[op], places[1], Precedence.COMPARE)
+            positions = [
+                applied("Position", scope(s), scope(e)) for s, e in ((first, x), (second, y))
+            ]
+            return infix(positions[0], _SIGNS[op], positions[1], Precedence.COMPARE)
         case GetOr(operand, key, Literal(None)), _ if _is_never_none(right) and op in _SAME:
-            held = scope(operand)
-            there = infix(
+            mapping = scope(operand)
+            has_key = infix(
                 scope(key),
                 r"\in",
-                prefixed("DOMAIN ", held, Precedence.APPLIED),
+                prefixed("DOMAIN ", mapping, Precedence.APPLIED),
                 Precedence.COMPARE,
             )
 
-            same = infix(indexed(held, scope(key)), "=", scope(right), Precedence.COMPARE)
-            both = junction("/\\", [there, same])
+            has_value = infix(indexed(mapping, scope(key)), "=", scope(right), Precedence.COMPARE)
+            both = junction("/\\", [has_key, has_value])
             return both if op is Relation.EQ else prefixed("~", both, Precedence.NOT)
         case _:
             pass
@@ -122,7 +123,7 @@ def _is_never_none(expr: Expr) -> bool:
 
 
 def _is_prefix_test(left: Expr, right: Expr) -> bool:
-    """Tell whether it is `a == b[: len(a)]`."""
+    """Return whether the operands have the form `a == b[: len(a)]`."""
     match right:
         case Slice(_, start, Size(measured)):
             return measured == left and (start is None or start == Literal(0, start.type))
@@ -135,12 +136,12 @@ def _whole(right: Expr) -> Expr:
 
 
 def _empty(operand: Expr, scope: Scope, *, is_empty: bool) -> Term:
-    sign = "=" if is_empty else "#"
+    operator = "=" if is_empty else "#"
     if isinstance(operand.type, ListType):
-        return infix(scope(operand), sign, Term("<<>>"), Precedence.COMPARE)
+        return infix(scope(operand), operator, Term("<<>>"), Precedence.COMPARE)
     if isinstance(operand, Keys | MapValues):
         operand = operand.operand
-    return infix(elements(operand, scope), sign, Term("{}"), Precedence.COMPARE)
+    return infix(elements(operand, scope), operator, Term("{}"), Precedence.COMPARE)
 
 
 def _ordered(expr: Compare, scope: Scope) -> Term:
@@ -150,58 +151,58 @@ def _ordered(expr: Compare, scope: Scope) -> Term:
             if op in _MIRRORED:
                 op, left, right = _MIRRORED[op], right, left
             sets = elements(left, scope), elements(right, scope)
-            within = infix(sets[0], r"\subseteq", sets[1], Precedence.COMPARE)
+            inclusion = infix(sets[0], r"\subseteq", sets[1], Precedence.COMPARE)
             if op is Relation.LE:
-                return within
-            return junction("/\\", [within, infix(sets[0], "#", sets[1], Precedence.COMPARE)])
+                return inclusion
+            return junction("/\\", [inclusion, infix(sets[0], "#", sets[1], Precedence.COMPARE)])
         case type_ if is_numeric(type_, scope):
             return infix(scope(left), _SIGNS[op], scope(right), Precedence.COMPARE)
         case type_:
             first, second = scope(left), scope(right)
             if op in {Relation.GT, Relation.LE}:
                 first, second = second, first
-            before = less(interval_join(type_, right.type), first, second, scope, expr.span)
+            is_less = less(interval_join(type_, right.type), first, second, scope, expr.span)
             return (
-                before
+                is_less
                 if op in {Relation.LT, Relation.GT}
-                else prefixed("~", before, Precedence.APPLIED)
+                else prefixed("~", is_less, Precedence.APPLIED)
             )
 
 
 def member(expr: Membership, scope: Scope, *, holds: bool = True) -> Term:
-    """Give `element in container`, or that it is not."""
-    sign = r"\in" if holds else r"\notin"
-    return infix(scope(expr.element), sign, elements(expr.container, scope), Precedence.COMPARE)
+    """Translate `element in container`, or `not in` if `holds` is false."""
+    operator = r"\in" if holds else r"\notin"
+    return infix(scope(expr.element), operator, elements(expr.container, scope), Precedence.COMPARE)
 
 
 def instance(expr: IsInstance, scope: Scope) -> Term:
-    """Tell of what type a value is, among those that it may be."""
+    """Translate `isinstance` to a test that distinguishes the members of a union."""
     match strip_casts(expr.operand):
         case GetOr(operand, key, Literal(None)) if NONE not in expr.options:
-            there = member(Membership(key, operand), scope)
-            held = Lookup(operand, key, _without_none(expr.operand.type))
-            return junction("/\\", [there, instance(replace(expr, operand=held), scope)])
+            has_key = member(Membership(key, operand), scope)
+            lookup = Lookup(operand, key, _without_none(expr.operand.type))
+            return junction("/\\", [has_key, instance(replace(expr, operand=lookup), scope)])
         case _:
             pass
     value = scope(expr.operand)
-    asked = [each for option in expr.options for each in union_members(option)]
+    tested = [each for option in expr.options for each in union_members(option)]
     others = [
         each
         for each in union_members(expr.operand.type)
-        if not any(same_erased_type(each, one) for one in asked)
+        if not any(same_erased_type(each, one) for one in tested)
     ]
     if not others:
         return Term("TRUE")
-    records = [each for each in asked if not _has_test(each)]
+    records = [each for each in tested if not _has_test(each)]
     tests = [_is_simple(each, value, scope, holds=False) for each in others if _has_test(each)]
-    simple = [_is_simple(each, value, scope, holds=True) for each in asked if _has_test(each)]
+    simple = [_is_simple(each, value, scope, holds=True) for each in tested if _has_test(each)]
     if not records:
         return junction("\\/", simple)
     if all(map(_has_test, others)):
         return junction("/\\", tests)
     rest = [each for each in union_members(expr.operand.type) if not _has_test(each)]
     if not all(isinstance(each, RecordType) and not is_tuple(each.name) for each in rest):
-        names = ", ".join(map(show_type, asked))
+        names = ", ".join(map(show_type, tested))
         raise SpecError(unsupported_error(f"whether a value is of {names} here", expr.span))
     tag = Term(concat(value.at(Precedence.APPLIED), f".{scope.world.encoding.tag}"))
     tags = [string(each.name) for each in records if isinstance(each, RecordType)]
@@ -231,7 +232,7 @@ def _is_simple(type_: Type, value: Term, scope: Scope, *, holds: bool) -> Term:
 
 
 def strip_casts(expr: Expr) -> Expr:
-    """Give the expression without what only its type is for."""
+    """Remove enclosing `Narrow` nodes."""
     while isinstance(expr, Narrow):
         expr = expr.operand
     return expr

@@ -84,18 +84,18 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class BoundVariable:
-    """One variable that goes through a set, and the place where it is known."""
+    """A variable that ranges over a set, and the scope in which it is bound."""
 
     name: str
     of: Term
     conditions: tuple[Expr, ...]
     scope: Scope
     target: str | None = None
-    """The target of the generator that the variable stands for, if there is one."""
+    """The generator target that the variable represents, if any."""
 
     @property
     def within(self) -> Term:
-        r"""The set, without what the conditions leave out: `{x \in S : condition}`."""
+        r"""The domain filtered by the conditions: `{x \in S : condition}`."""
         if not self.conditions:
             return self.of
         return subset(
@@ -104,18 +104,18 @@ class BoundVariable:
 
     @property
     def head(self) -> Doc:
-        r"""The variable and its set: `x \in S`."""
+        r"""The binding `x \in S`."""
         return concat(rf"{self.name} \in ", self.within.at(Precedence.MERGE))
 
 
-def subset(name: str, of: Term, test: Term) -> Term:
-    r"""Give `{name \in of : test}`."""
-    head = concat(rf"{name} \in ", of.at(Precedence.MERGE), " :")
+def subset(name: str, domain: Term, test: Term) -> Term:
+    r"""Return `{name \in domain : test}`."""
+    head = concat(rf"{name} \in ", domain.at(Precedence.MERGE), " :")
     return braces(group(head, test.text, by=2))
 
 
 def image(value: Term, *heads: Doc) -> Term:
-    r"""Give `{value : name \in of}`."""
+    r"""Return `{value : name \in domain}`."""
     # `{x \in S : y \in T}` would be read as a subset of S.
     text = value.text if value.level is Precedence.OPEN else value.at(Precedence.COMPARE)
     return braces(hung(text, concat(": ", *_with_commas(heads)), by=1))
@@ -125,56 +125,70 @@ def _with_commas(heads: tuple[Doc, ...]) -> list[Doc]:
     return [concat(", " if number else "", each) for number, each in enumerate(heads)]
 
 
-def bind_generator(each: Generator, scope: Scope, *, apart: bool = False) -> BoundVariable:
-    """Give a generator as a variable; see `_round_of`."""
-    each = _picked(each)
-    one = _round_of(each, scope, apart=apart)
-    held = element_type(bounds_of(each.iterable, scope.bounds))
-    inside = one.scope
-    for name, type_ in target_types(each.targets, held, unpack=each.unpack).items():
-        inside = inside.within(name, type_)
-    return replace(one, scope=inside)
+def bind_generator(generator: Generator, scope: Scope, *, apart: bool = False) -> BoundVariable:
+    """Bind a generator's variable, with the bounds of its targets; see `_generator_variable`."""
+    generator = _picked(generator)
+    variable = _round_of(generator, scope, apart=apart)
+    item_type = element_type(bounds_of(generator.iterable, scope.bounds))
+    inner_scope = variable.scope
+    for name, type_ in target_types(generator.targets, item_type, unpack=generator.unpack).items():
+        inner_scope = inner_scope.within(name, type_)
+    return replace(variable, scope=inner_scope)
 
 
-def _picked(each: Generator) -> Generator:
-    """Give a generator that goes through some elements of a set as one with more conditions."""
-    match each.iterable:
-        case SetComprehension(Local(element), (Generator((inner,), False) as of,)) if (
-            element == inner and not each.unpack
+def _picked(generator: Generator) -> Generator:
+    """Fuse a generator over `{x for x in s if c}` into one over `s` with more conditions."""
+    match generator.iterable:
+        case SetComprehension(Local(element), (Generator((inner,), False) as inner_generator,)) if (
+            element == inner and not generator.unpack
         ):
-            (target,) = each.targets
-            name: dict[str, Expr] = {inner: Local(target, element_type(of.iterable.type))}
-            tests = tuple(substitute(test, name) for test in of.conditions)
-            whole = replace(each, iterable=of.iterable, conditions=(*tests, *each.conditions))
-            return _picked(whole)
+            (target,) = generator.targets
+            renaming: dict[str, Expr] = {
+                inner: Local(target, element_type(inner_generator.iterable.type))
+            }
+            tests = tuple(substitute(test, renaming) for test in inner_generator.conditions)
+            fused = replace(
+                generator,
+                iterable=inner_generator.iterable,
+                conditions=(*tests, *generator.conditions),
+            )
+            return _picked(fused)
         case _:
-            return each
+            return generator
 
 
-def _round_of(each: Generator, scope: Scope, *, apart: bool) -> BoundVariable:
-    """Give a generator as a variable.
+def _round_of(generator: Generator, scope: Scope, *, apart: bool) -> BoundVariable:
+    """Return the bound variable for a generator.
 
-    With `apart`, equal elements of a list are told apart: the variable is their place.
+    With `keep_duplicates`, it ranges over indexes or keys, so that equal elements stay distinct.
     """
-    iterable = unnarrowed(each.iterable)
-    if isinstance(iterable, Items) and each.unpack:
-        key, value = each.targets
-        name, inside = scope.binding(key)
-        inside = inside.aliasing(value, _entry(partial(scope.write, iterable.operand), name), scope)
-        return BoundVariable(name, _domain(iterable.operand, scope), each.conditions, inside, key)
+    iterable = unnarrowed(generator.iterable)
+    if isinstance(iterable, Items) and generator.unpack:
+        key, value = generator.targets
+        name, inner_scope = scope.binding(key)
+        inner_scope = inner_scope.aliasing(
+            value, _entry(partial(scope.write, iterable.operand), name), scope
+        )
+        return BoundVariable(
+            name, _domain(iterable.operand, scope), generator.conditions, inner_scope, key
+        )
     if apart and isinstance(iterable, MapValues):
-        name, inside = scope.free("k")
+        name, inner_scope = scope.free("k")
         entry = _entry(partial(scope.write, iterable.operand), name)
-        inside = bind_targets(each, entry, inside)
-        return BoundVariable(name, _domain(iterable.operand, scope), each.conditions, inside)
+        inner_scope = bind_targets(generator, entry, inner_scope)
+        return BoundVariable(
+            name, _domain(iterable.operand, scope), generator.conditions, inner_scope
+        )
     if apart and not is_distinct(iterable):
-        name, inside = scope.free("i")
-        inside = bind_targets(each, _entry(partial(as_sequence, iterable), name), inside)
-        of = prefixed("DOMAIN ", as_sequence(iterable, scope), Precedence.APPLIED)
-        return BoundVariable(name, of, each.conditions, inside)
-    name, inside = bind_element(each, scope)
-    target = None if each.unpack else each.targets[0]
-    return BoundVariable(name, elements(iterable, scope), each.conditions, inside, target)
+        name, inner_scope = scope.free("i")
+        inner_scope = bind_targets(
+            generator, _entry(partial(as_sequence, iterable), name), inner_scope
+        )
+        indexes = prefixed("DOMAIN ", as_sequence(iterable, scope), Precedence.APPLIED)
+        return BoundVariable(name, indexes, generator.conditions, inner_scope)
+    name, inner_scope = bind_element(generator, scope)
+    target = None if generator.unpack else generator.targets[0]
+    return BoundVariable(name, elements(iterable, scope), generator.conditions, inner_scope, target)
 
 
 def unnarrowed(collection: Expr) -> Expr:
@@ -184,31 +198,31 @@ def unnarrowed(collection: Expr) -> Expr:
     return collection
 
 
-def _entry(of: Callable[[Scope], Term], key: str) -> Callable[[Scope], Term]:
-    return lambda scope: indexed(of(scope), Term(key))
+def _entry(translate_container: Callable[[Scope], Term], key: str) -> Callable[[Scope], Term]:
+    return lambda scope: indexed(translate_container(scope), Term(key))
 
 
-def bind_element(each: Generator, scope: Scope) -> tuple[str, Scope]:
-    """Return a bound variable for the elements of `each`, and the scope that has its targets."""
-    if not each.unpack:
-        return scope.binding(each.targets[0])
-    name, inside = scope.free("_".join(each.targets))
-    return name, bind_targets(each, lambda _: Term(name), inside)
+def bind_element(generator: Generator, scope: Scope) -> tuple[str, Scope]:
+    """Return a variable for the elements of `generator`, and a scope with its targets."""
+    if not generator.unpack:
+        return scope.binding(generator.targets[0])
+    name, inner_scope = scope.free("_".join(generator.targets))
+    return name, bind_targets(generator, lambda _: Term(name), inner_scope)
 
 
-def bind_targets(each: Generator, element: Callable[[Scope], Term], scope: Scope) -> Scope:
-    """Return the scope in which the targets stand for an element, or for its parts."""
-    if not each.unpack:
-        return scope.aliasing(each.targets[0], element, scope)
+def bind_targets(generator: Generator, element: Callable[[Scope], Term], scope: Scope) -> Scope:
+    """Return the scope in which the targets stand for an element, or for its components."""
+    if not generator.unpack:
+        return scope.aliasing(generator.targets[0], element, scope)
 
-    def part(field: str, at: Scope) -> Term:
-        return scope.world.attribute(element(at), field)
+    def component(field: str, use_scope: Scope) -> Term:
+        return scope.world.attribute(element(use_scope), field)
 
-    type_, inside = element_type(each.iterable.type), scope
-    for number, target in enumerate(each.targets):
-        field = type_.fields[number][0] if isinstance(type_, RecordType) else str(number)
-        inside = inside.aliasing(target, partial(part, field), scope)
-    return inside
+    type_, inner_scope = element_type(generator.iterable.type), scope
+    for index, target in enumerate(generator.targets):
+        field = type_.fields[index][0] if isinstance(type_, RecordType) else str(index)
+        inner_scope = inner_scope.aliasing(target, partial(component, field), scope)
+    return inner_scope
 
 
 def is_distinct(iterable: Expr) -> bool:
@@ -231,7 +245,7 @@ def _is_sequence(type_: Type) -> bool:
 def as_sequence(iterable: Expr, scope: Scope) -> Term:
     """Return the elements of `iterable` as a sequence.
 
-    Unordered ones come in any order: the front end refuses a spec that could observe it.
+    Unordered ones come in any order: the front end rejects a spec that could observe it.
     """
     iterable = unnarrowed(iterable)
     match iterable:
@@ -249,9 +263,9 @@ def as_sequence(iterable: Expr, scope: Scope) -> Term:
         case ListComprehension():
             return _sequence(iterable, scope)
         case MapValues(operand):
-            keys, inside = scope.free("keys")
-            name, inside = inside.free("i")
-            value = indexed(inside(operand), indexed(Term(keys), Term(name)))
+            keys, inner_scope = scope.free("keys")
+            name, inner_scope = inner_scope.free("i")
+            value = indexed(inner_scope(operand), indexed(Term(keys), Term(name)))
             listed_ = applied("AnyOrder", _domain(operand, scope))
             values = function(rf"{name} \in DOMAIN {keys}", value)
             return let_in([hung(f"{keys} ==", listed_.text)], values)
@@ -268,7 +282,7 @@ def _domain(operand: Expr, scope: Scope) -> Term:
 
 
 def elements(iterable: Expr, scope: Scope) -> Term:
-    """Give the set of the elements of whatever can be gone through."""
+    """Translate any iterable to the set of its elements."""
     iterable = unnarrowed(iterable)
     match iterable:
         case Keys(operand) | Reversed(operand) | Sorted(operand):
@@ -283,8 +297,8 @@ def elements(iterable: Expr, scope: Scope) -> Term:
         case MapValues(operand):
             return applied("Range", scope(operand))
         case Items(operand):
-            name, inside = scope.free("k")
-            pair = concat(f"<<{name}, ", indexed(inside(operand), Term(name)).text, ">>")
+            name, inner_scope = scope.free("k")
+            pair = concat(f"<<{name}, ", indexed(inner_scope(operand), Term(name)).text, ">>")
             return image(Term(pair), concat(rf"{name} \in ", _domain(operand, scope).text))
         case ListLiteral((Literal(True), Literal(False))):
             return Term("BOOLEAN")
@@ -318,21 +332,20 @@ def _braced(items: list[Term]) -> Term:
 
 
 def minus_one(expr: Expr) -> Expr:
-    """Give the integer before `expr`."""
     return plus(expr, -1)
 
 
-def plus(expr: Expr, number: int) -> Expr:
-    """Give `expr + number`, in short."""
+def plus(expr: Expr, offset: int) -> Expr:
+    """Return `expr + offset`, folding constants."""
     match expr:
         case Literal(int() as value):
-            return Literal(value + number, expr.type, span=expr.span)
+            return Literal(value + offset, expr.type, span=expr.span)
         case Arith(ArithOp.ADD, left, Literal(int() as value)):
-            total = value + number
+            total = value + offset
         case Arith(ArithOp.SUB, left, Literal(int() as value)):
-            total = number - value
+            total = offset - value
         case _:
-            left, total = expr, number
+            left, total = expr, offset
     if total == 0:
         return left
     op = ArithOp.ADD if total > 0 else ArithOp.SUB
@@ -340,7 +353,7 @@ def plus(expr: Expr, number: int) -> Expr:
 
 
 def one_based_index(operand: Expr, index: Expr, scope: Scope) -> Term:
-    """Give where the element of a list stands that Python counts from 0, or from the end."""
+    """Convert a Python list index, possibly negative, to a TLA+ sequence index."""
     match index:
         case IndexOf(searched, element):
             return applied("Position", scope(searched), scope(element))
@@ -351,42 +364,42 @@ def one_based_index(operand: Expr, index: Expr, scope: Scope) -> Term:
 
 
 def _subsets(expr: Subsets, scope: Scope) -> Term:
-    every = prefixed("SUBSET ", elements(expr.operand, scope), Precedence.APPLIED)
-    name, inside = scope.free("s")
+    powerset = prefixed("SUBSET ", elements(expr.operand, scope), Precedence.APPLIED)
+    name, inner_scope = scope.free("s")
     size = applied("Cardinality", Term(name))
-    least, most = expr.minimum, expr.maximum
-    if least == most:
-        return subset(name, every, infix(size, "=", inside(least), Precedence.COMPARE))
+    minimum, maximum = expr.minimum, expr.maximum
+    if minimum == maximum:
+        return subset(name, powerset, infix(size, "=", inner_scope(minimum), Precedence.COMPARE))
     tests: list[Term] = []
-    if least != Literal(0, least.type):
-        tests.append(infix(size, ">=", inside(least), Precedence.COMPARE))
-    if most is not None:
-        tests.append(infix(size, "<=", inside(most), Precedence.COMPARE))
-    return subset(name, every, junction("/\\", tests)) if tests else every
+    if minimum != Literal(0, minimum.type):
+        tests.append(infix(size, ">=", inner_scope(minimum), Precedence.COMPARE))
+    if maximum is not None:
+        tests.append(infix(size, "<=", inner_scope(maximum), Precedence.COMPARE))
+    return subset(name, powerset, junction("/\\", tests)) if tests else powerset
 
 
 def _set_of(element: Expr, generators: tuple[Generator, ...], scope: Scope) -> Term:
     if len(generators) == 1:
-        one = bind_generator(generators[0], scope)
-        return _image(element, generators[0], one)
+        variable = bind_generator(generators[0], scope)
+        return _image(element, generators[0], variable)
     first, *rest = generators
-    one = bind_generator(first, scope)
+    variable = bind_generator(first, scope)
     if not any(_mentions(each.iterable, other) for each in rest for other in generators):
-        rounds = [one]
+        variables = [variable]
         for each in rest:
-            rounds.append(bind_generator(each, rounds[-1].scope))
-        if not any(each.conditions for each in rounds[1:]):
-            return image(rounds[-1].scope(element), *(each.head for each in rounds))
-    inner = _set_of(element, tuple(rest), one.scope.given(*one.conditions))
-    return prefixed("UNION ", image(inner, one.head), Precedence.APPLIED)
+            variables.append(bind_generator(each, variables[-1].scope))
+        if not any(each.conditions for each in variables[1:]):
+            return image(variables[-1].scope(element), *(each.head for each in variables))
+    inner = _set_of(element, tuple(rest), variable.scope.given(*variable.conditions))
+    return prefixed("UNION ", image(inner, variable.head), Precedence.APPLIED)
 
 
-def _image(element: Expr, generator: Generator, one: BoundVariable) -> Term:
+def _image(element: Expr, generator: Generator, variable: BoundVariable) -> Term:
     while isinstance(element, Narrow):
         element = element.operand
     if isinstance(element, Local) and (element.name,) == generator.targets and not generator.unpack:
-        return one.within
-    return image(one.scope.given(*one.conditions)(element), one.head)
+        return variable.within
+    return image(variable.scope.given(*variable.conditions)(element), variable.head)
 
 
 def _mentions(expr: Expr, generator: Generator) -> bool:
@@ -396,7 +409,6 @@ def _mentions(expr: Expr, generator: Generator) -> bool:
 def comprehension(
     expr: SetComprehension | ListComprehension | MapComprehension | Quantified, scope: Scope
 ) -> Term:
-    """Give a comprehension."""
     match expr:
         case SetComprehension(element, generators):
             return _set_of(element, generators, scope)
@@ -411,97 +423,108 @@ def comprehension(
 def quantified(
     quantifier: Quantifier, body: Expr, generators: tuple[Generator, ...], scope: Scope
 ) -> Term:
-    r"""Give `\A` or `\E`."""
-    sign = r"\A" if quantifier is Quantifier.ALL else r"\E"
-    rounds: list[BoundVariable] = []
-    for number, each in enumerate(generators):
-        one = bind_generator(each, scope)
-        rounds.append(one)
-        scope = one.scope
+    r"""Translate `all` to `\A` and `any` to `\E`."""
+    operator = r"\A" if quantifier is Quantifier.ALL else r"\E"
+    variables: list[BoundVariable] = []
+    for index, each in enumerate(generators):
+        variable = bind_generator(each, scope)
+        variables.append(variable)
+        scope = variable.scope
         if each.conditions:
-            rest = generators[number + 1 :]
-            inside = scope.given(*each.conditions)
-            inner = quantified(quantifier, body, rest, inside) if rest else inside(body)
+            rest = generators[index + 1 :]
+            inner_scope = scope.given(*each.conditions)
+            inner = quantified(quantifier, body, rest, inner_scope) if rest else inner_scope(body)
             inner = _under(quantifier, [scope(test) for test in each.conditions], inner)
-            return binder(_quantifier(sign, rounds), inner)
-        if number + 1 < len(generators) and any(
-            _mentions(generators[number + 1].iterable, one) for one in generators[: number + 1]
+            return binder(_quantifier(operator, variables), inner)
+        if index + 1 < len(generators) and any(
+            _mentions(generators[index + 1].iterable, variable)
+            for variable in generators[: index + 1]
         ):
-            inner = quantified(quantifier, body, generators[number + 1 :], scope)
-            return binder(_quantifier(sign, rounds), inner)
-    return binder(_quantifier(sign, rounds), scope(body))
+            inner = quantified(quantifier, body, generators[index + 1 :], scope)
+            return binder(_quantifier(operator, variables), inner)
+    return binder(_quantifier(operator, variables), scope(body))
 
 
-def _quantifier(sign: str, rounds: list[BoundVariable]) -> Doc:
-    heads = tuple(concat(rf"{each.name} \in ", each.of.at(Precedence.MERGE)) for each in rounds)
-    return concat(f"{sign} ", *_with_commas(heads), " :")
+def _quantifier(operator: str, variables: list[BoundVariable]) -> Doc:
+    heads = tuple(concat(rf"{each.name} \in ", each.of.at(Precedence.MERGE)) for each in variables)
+    return concat(f"{operator} ", *_with_commas(heads), " :")
 
 
 def _under(quantifier: Quantifier, tests: list[Term], body: Term) -> Term:
-    """Give the body for those only that pass the tests."""
+    """Restrict the body of a quantifier to the values that pass `tests`."""
     if quantifier is Quantifier.ANY:
         return junction("/\\", [*tests, body])
     return infix(junction("/\\", tests), "=>", body, Precedence.IMPLIES)
 
 
 def _function(expr: MapComprehension, scope: Scope) -> Term:
-    r"""Give a function: `[x \in S |-> value]`."""
-    one = bind_generator(expr.generators[0], scope)
-    if len(expr.generators) == 1 and isinstance(expr.key, Local) and expr.key.name == one.target:
-        return function(one.head, one.scope.given(*one.conditions)(expr.value))
+    r"""Translate a dict comprehension to `[x \in S |-> value]`."""
+    variable = bind_generator(expr.generators[0], scope)
+    if (
+        len(expr.generators) == 1
+        and isinstance(expr.key, Local)
+        and expr.key.name == variable.target
+    ):
+        return function(variable.head, variable.scope.given(*variable.conditions)(expr.value))
     pair = MakeTuple((expr.key, expr.value), TupleType((expr.key.type, expr.value.type)))
     pairs = ListComprehension(pair, expr.generators, ListType(pair.type), span=expr.span)
     return applied("FromPairs", _sequence(pairs, scope))
 
 
 def function(head: Doc, value: Term) -> Term:
-    """Give `[head |-> value]`."""
+    """Return `[head |-> value]`."""
     return Term(concat("[", hung(concat(head, " |->"), value.text), "]"))
 
 
 def _sequence(expr: ListComprehension, scope: Scope) -> Term:
-    """Give a list that is made from another one."""
-    each, *rest = expr.generators
+    generator, *rest = expr.generators
     if rest:
         inner = replace(expr, generators=tuple(rest))
         return applied(
-            "Flatten", _sequence(replace(expr, element=inner, generators=(each,)), scope)
+            "Flatten", _sequence(replace(expr, element=inner, generators=(generator,)), scope)
         )
-    match each:
+    match generator:
         case Generator((target,), False, Range(Literal(0), stop, Literal(1)), ()):
-            name, inside = scope.free(target)
-            before = inside.where(target, Term(f"{name} - 1", Precedence.SUM))
+            name, inner_scope = scope.free(target)
+            shifted = inner_scope.where(target, Term(f"{name} - 1", Precedence.SUM))
             head = concat(rf"{name} \in 1..", scope(stop).at(Precedence.RANGE))
-            return function(head, before(expr.element))
+            return function(head, shifted(expr.element))
         case _:
             pass
-    of = as_sequence(each.iterable, scope)
-    if each.conditions:
-        name, inside = bind_element(each, scope)
-        test = junction("/\\", map(inside, each.conditions))
-        of = applied("SelectSeq", of, binder(f"LAMBDA {name} :", test))
-    if isinstance(expr.element, Local) and (expr.element.name,) == each.targets and not each.unpack:
-        return of
-    is_named = not each.conditions and isinstance(each.iterable, FieldRead)
-    kept, inside = scope.free("kept")
-    name, inside = inside.free("i")
-    source = of if is_named and isinstance(each.iterable.type, ListType) else Term(kept)
-    inside = bind_targets(each, lambda _: indexed(source, Term(name)), inside)
-    whole = function(
-        concat(rf"{name} \in DOMAIN ", source.at(Precedence.APPLIED)), inside(expr.element)
+    items = as_sequence(generator.iterable, scope)
+    if generator.conditions:
+        name, inner_scope = bind_element(generator, scope)
+        test = junction("/\\", map(inner_scope, generator.conditions))
+        items = applied("SelectSeq", items, binder(f"LAMBDA {name} :", test))
+    if (
+        isinstance(expr.element, Local)
+        and (expr.element.name,) == generator.targets
+        and not generator.unpack
+    ):
+        return items
+    is_named = not generator.conditions and isinstance(generator.iterable, FieldRead)
+    items_name, inner_scope = scope.free("kept")
+    name, inner_scope = inner_scope.free("i")
+    source = (
+        items if is_named and isinstance(generator.iterable.type, ListType) else Term(items_name)
     )
-    return whole if source is of else let_in([group(f"{kept} ==", of.text, by=4)], whole)
+    inner_scope = bind_targets(generator, lambda _: indexed(source, Term(name)), inner_scope)
+    result = function(
+        concat(rf"{name} \in DOMAIN ", source.at(Precedence.APPLIED)), inner_scope(expr.element)
+    )
+    return (
+        result if source is items else let_in([group(f"{items_name} ==", items.text, by=4)], result)
+    )
 
 
 def index_set(expr: ListComprehension, scope: Scope) -> Term | None:
-    """Give a set with as many elements as the list has; `None` if that takes two loops."""
+    """Return a set with the list's length as cardinality; `None` for several generators."""
     if len(expr.generators) != 1:
         return None
     return bind_generator(expr.generators[0], scope, apart=True).within
 
 
 def translate_sum(operand: Expr, scope: Scope) -> Term:
-    """Give the sum of numbers."""
     match operand:
         case MapValues(inner):
             return applied("Sum", scope(inner))
@@ -510,13 +533,13 @@ def translate_sum(operand: Expr, scope: Scope) -> Term:
         ) is not None:
             return applied("Cardinality", counted)
         case ListComprehension(element, (generator,)):
-            one = bind_generator(generator, scope, apart=True)
-            value = one.scope.given(*one.conditions)(element)
-            return applied("Sum", function(one.head, value))
+            variable = bind_generator(generator, scope, apart=True)
+            value = variable.scope.given(*variable.conditions)(element)
+            return applied("Sum", function(variable.head, value))
         case ListComprehension(element, (first, *rest)):
-            one = bind_generator(first, scope, apart=True)
+            variable = bind_generator(first, scope, apart=True)
             inner = ListComprehension(element, tuple(rest), operand.type, span=operand.span)
-            return applied("Sum", function(one.head, translate_sum(inner, one.scope)))
+            return applied("Sum", function(variable.head, translate_sum(inner, variable.scope)))
         case ListLiteral(items) if items:
             total = scope(items[0])
             for each in items[1:]:

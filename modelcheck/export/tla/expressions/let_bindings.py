@@ -6,7 +6,7 @@ until status != running                           IF n = 0 \/ ready = {} THEN lo
 with (log_2, left) if not ready                   ELSE Loop(n - 1, Append(log_2, first))
      else (log_2 + [first], running)      IN  Loop(TOTAL, log)
 
-TLC looks at a name only where it is used, so that no name needs the condition for its value.
+TLC evaluates a definition lazily, so it needs no guard for the case in which it is undefined.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ _LOOP: Final = "Loop"
 
 
 def let(expr: Let, scope: Scope) -> Term:
-    """Give names and what is said with them; several in a row stand in one `LET`."""
+    """Translate nested `Let` nodes to a single `LET`."""
     definitions: list[Doc] = []
     body: Expr = expr
     scope = scope.holding(None)
@@ -89,34 +89,34 @@ def let(expr: Let, scope: Scope) -> Term:
         if isinstance(body.body, Local) and body.body.name == body.name:
             body = body.value
             break
-        found, scope = define(body.name, body.value, [body.body], scope)
-        definitions += found
+        added, scope = define(body.name, body.value, [body.body], scope)
+        definitions += added
         body = body.body
     return let_in(definitions, scope(body))
 
 
 def define(name: str, value: Expr, rest: Sequence[Node], scope: Scope) -> tuple[list[Doc], Scope]:
-    """Give the definition of a name that stands in `rest`, and the place where it is known.
+    """Return the definitions for a local used in `rest`, and the scope that has it.
 
-    That of a loop stands before it.
+    For a loop, the recursive operator is defined first.
     """
     value = _where_used(name, value, rest)
-    plain = scope.holding(None)
-    written, inside = plain.defining(name, value)
-    inside = inside.given(*membership_facts(Local(name, value.type), value))
+    outer_scope = scope.holding(None)
+    tla_name, inner_scope = outer_scope.defining(name, value)
+    inner_scope = inner_scope.given(*membership_facts(Local(name, value.type), value))
     if not isinstance(value, Fold):
-        return [hung(f"{written} ==", plain(value).text)], inside
+        return [hung(f"{tla_name} ==", outer_scope(value).text)], inner_scope
     used = _used_results(name, rest)
-    piece = loop_operator(value, plain, used)
-    _, inside = inside.free(_LOOP)
+    term = loop_operator(value, outer_scope, used)
+    _, inner_scope = inner_scope.free(_LOOP)
     for index in used or ():
-        part = f"{written}.{_field(value, index)}" if len(used or ()) > 1 else written
-        inside = inside.where(f"{name}[{index}]", Term(part))
-    return [*piece.definitions, hung(f"{written} ==", (piece.body or piece).text)], inside
+        reference = f"{tla_name}.{_field(value, index)}" if len(used or ()) > 1 else tla_name
+        inner_scope = inner_scope.where(f"{name}[{index}]", Term(reference))
+    return [*term.definitions, hung(f"{tla_name} ==", (term.body or term).text)], inner_scope
 
 
 def membership_facts(name: Local, value: Expr) -> Iterator[Expr]:
-    """Give what is known of a name from how its value was found: of what it is an element."""
+    """Yield the membership and subset facts that follow from a local's definition."""
     match value:
         case OneOf(options) | UniqueElement(options, None) | MinMax(_, options, None):
             yield Membership(name, options)
@@ -139,7 +139,7 @@ def _picked(name: Local, options: ListComprehension | SetComprehension) -> Itera
 
 
 def _where_used(name: str, value: Expr, rest: Iterable[Node]) -> Expr:
-    """Give a value without the condition under which it is asked for, and the `None` beside it."""
+    """Simplify `x if c else None` to `x` if every use narrows the `None` away."""
     match value:
         case Conditional(_, then, Literal(None)):
             nodes = [node for each in rest for node in walk(each)]
@@ -157,10 +157,10 @@ def _is(node: Node, name: str) -> bool:
 
 
 def _used_results(name: str, rest: Sequence[Node]) -> list[int] | None:
-    """Give the places of a loop's results that are asked for; `None` if the whole tuple is."""
+    """Return the indexes of the loop results in use, or `None` if the whole tuple is."""
     nodes = [node for each in rest for node in walk(each)]
-    found = [n.index for n in nodes if isinstance(n, TupleItem) and _is(_bare(n.operand), name)]
-    return sorted(set(found)) if 0 < len(found) == sum(_is(n, name) for n in nodes) else None
+    indexes = [n.index for n in nodes if isinstance(n, TupleItem) and _is(_bare(n.operand), name)]
+    return sorted(set(indexes)) if 0 < len(indexes) == sum(_is(n, name) for n in nodes) else None
 
 
 def _bare(expr: Expr) -> Expr:
@@ -170,7 +170,7 @@ def _bare(expr: Expr) -> Expr:
 
 
 def loop_result(expr: TupleItem, scope: Scope) -> Term:
-    """Give one of the results of a loop."""
+    """Translate one of a loop's results."""
     operand = _bare(expr.operand)
     match operand:
         case Fold():
@@ -192,28 +192,28 @@ def _field(fold: Fold, index: int) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Loop:
-    """A loop on its way to become an operator: its name, what goes on, and what it gives."""
+    """A loop being translated to a recursive operator."""
 
     fold: Fold
     name: str
     carried: tuple[int, ...]
-    """The places of what is passed on; a status is not."""
+    """The indexes of the loop-carried values, without the exit status."""
     used: Sequence[int] | None
-    """The places of the results, or `None` for a tuple of all."""
+    """The indexes of the results in use, or `None` for the whole tuple."""
     is_set: bool
     """Whether the operator returns the set of possible results."""
     onwards: Term
-    """What is left to go through after a round."""
+    """The rest of the iterable after an iteration."""
 
     def step(self, step: Expr, scope: Scope) -> Term:
-        """Give what a round without choices comes to: the next one, or the end."""
+        """Translate a deterministic iteration to a recursive call or a final result."""
         match step:
             case Conditional(test, then, otherwise):
-                yes = self.step(then, scope.given(test))
-                return if_then_else(scope(test), yes, self.step(otherwise, scope))
+                then_term = self.step(then, scope.given(test))
+                return if_then_else(scope(test), then_term, self.step(otherwise, scope))
             case Let(name, value, body):
-                found, inside = define(name, value, [body], scope)
-                return let_in(found, self.step(body, inside))
+                definitions, inner_scope = define(name, value, [body], scope)
+                return let_in(definitions, self.step(body, inner_scope))
             case MakeTuple(items):
                 if self._goes_on(items):
                     return applied(
@@ -224,17 +224,17 @@ class Loop:
                 raise SpecError(unsupported_error("a loop like this one", self.fold.span))
 
     def result(self, values: Sequence[Expr], scope: Scope) -> Term:
-        """Give what the loop gives: what is used of it."""
+        """Return the operator's final value, restricted to the results in use."""
         if self.used is None:
-            found = sequence([scope(each) for each in values])
+            term = sequence([scope(each) for each in values])
         elif len(self.used) == 1:
-            found = scope(values[self.used[0]])
+            term = scope(values[self.used[0]])
         else:
-            parts = [
+            fields = [
                 concat(f"{_field(self.fold, n)} |-> ", scope(values[n]).text) for n in self.used
             ]
-            found = Term(listed("[", parts, "]"))
-        return braces(found.text) if self.is_set else found
+            term = Term(listed("[", fields, "]"))
+        return braces(term.text) if self.is_set else term
 
     def ends_with(self, step: Expr, values: Sequence[Expr]) -> bool:
         """Check whether `step` leaves the loop with these `values` as its used results."""
@@ -253,85 +253,104 @@ def loop_operator(
     fold: Fold,
     scope: Scope,
     used: Sequence[int] | None = None,
-    choosing: Callable[[Loop, Expr, Scope], Term] | None = None,
+    iteration_outcomes: Callable[[Loop, Expr, Scope], Term] | None = None,
 ) -> Term:
-    """Return a loop as a recursive operator, applied to the initial values.
+    """Translate a loop to a recursive operator, applied to the initial values.
 
-    Its value has the results at the places `used`, or is the tuple of all. For a loop with choices,
-    `choosing` writes a round, and the value is the set of possible results.
+    Its value has the results at the indexes `used`, or is the tuple of all. For a loop with
+    choices, `iteration_outcomes` translates an iteration, and the value is the set of possible
+    results.
     """
     is_status = [fold.until is not None and use_count(fold.until, each) > 0 for each in fold.names]
     carried = tuple(n for n, each in enumerate(is_status) if not each)
     name, scope = scope.holding(None).free(_LOOP)
-    inside, parameters, known = scope, list[str](), dict(scope.levels)
+    inner_scope, parameters, depths = scope, list[str](), dict(scope.levels)
     for n in carried:
-        written, inside = inside.free(fold.names[n])
-        inside = inside.where(fold.names[n], Term(written))
-        parameters.append(written)
-    known |= zip(fold.names, carried_levels(fold, scope.levels), strict=True)
-    rest, end, head, next_, start, inside = _iteration(fold, scope, replace(inside, levels=known))
-    loop = Loop(fold, name, carried, used, choosing is not None, next_)
+        tla_name, inner_scope = inner_scope.free(fold.names[n])
+        inner_scope = inner_scope.where(fold.names[n], Term(tla_name))
+        parameters.append(tla_name)
+    depths |= zip(fold.names, carried_levels(fold, scope.levels), strict=True)
+    rest, end, head, next_, start, inner_scope = _iteration(
+        fold, scope, replace(inner_scope, levels=depths)
+    )
+    loop = Loop(fold, name, carried, used, iteration_outcomes is not None, next_)
     final = [
         Local(each, type_) if n in carried else fold.initial[n]
         for n, (each, type_) in enumerate(zip(fold.names, fold.type.items, strict=True))
     ]
     step = fold.step
     while (
-        not (head or choosing)
+        not (head or iteration_outcomes)
         and isinstance(step, Conditional)
         and loop.ends_with(step.then, final)
     ):
-        end, step = junction("\\/", [end, inside(step.test)]), step.otherwise
-    round_ = (choosing or Loop.step)(loop, step, inside)
-    body = if_then_else(end, loop.result(final, inside), let_in(head, round_))
+        end, step = junction("\\/", [end, inner_scope(step.test)]), step.otherwise
+    iteration = (iteration_outcomes or Loop.step)(loop, step, inner_scope)
+    body = if_then_else(end, loop.result(final, inner_scope), let_in(head, iteration))
     operator = f"{name}({', '.join([rest, *parameters])})"
-    blanks = ", ".join("_" * (1 + len(parameters)))
+    placeholders = ", ".join("_" * (1 + len(parameters)))
     declared = group(
-        f"RECURSIVE {name}({blanks})", group(f"{operator} ==", body.text, by=4), always=True
+        f"RECURSIVE {name}({placeholders})", group(f"{operator} ==", body.text, by=4), always=True
     )
     initial = [scope(fold.initial[n]) for n in carried]
     return let_in([declared], applied(name, start, *initial))
 
 
 def _iteration(
-    fold: Fold, scope: Scope, inside: Scope
+    fold: Fold, scope: Scope, inner_scope: Scope
 ) -> tuple[str, Term, list[Doc], Term, Term, Scope]:
-    """Give how a loop goes through its elements.
+    """Return how the operator iterates over the loop's iterable.
 
-    These are the parameter for what is left, whether that is nothing, the definition of the
-    element, what is left after it, what there is to begin with, and the place inside of a round.
+    The tuple has the parameter for the remaining elements, its exit test, the definition of the
+    current element, the parameter's next and initial values, and the scope of the body.
     """
     iterable = unnarrowed(fold.iterable)
     generator = Generator(fold.targets, fold.unpack, iterable, ())
     if isinstance(iterable, Range) and iterable.step == Literal(1, iterable.step.type):
         (target,) = fold.targets
         if not use_count(fold.step, target):
-            name, inside = inside.free("n")
-            number = Arith(ArithOp.SUB, iterable.stop, iterable.start)
-            count = iterable.stop if iterable.start == Literal(0, iterable.start.type) else number
+            name, inner_scope = inner_scope.free("n")
+            difference = Arith(ArithOp.SUB, iterable.stop, iterable.start)
+            count = (
+                iterable.stop if iterable.start == Literal(0, iterable.start.type) else difference
+            )
             end = infix(
                 Term(name), "=" if scope.is_from(0, count) else "<=", Term("0"), Precedence.COMPARE
             )
-            return name, end, [], Term(f"{name} - 1", Precedence.SUM), scope(count), inside
-        name, inside = inside.free(target)
-        stop = replace(scope, taken=inside.taken)(iterable.stop)
-        end, inside = (
+            return name, end, [], Term(f"{name} - 1", Precedence.SUM), scope(count), inner_scope
+        name, inner_scope = inner_scope.free(target)
+        stop = replace(scope, taken=inner_scope.taken)(iterable.stop)
+        end, inner_scope = (
             infix(Term(name), ">=", stop, Precedence.COMPARE),
-            inside.where(target, Term(name)),
+            inner_scope.where(target, Term(name)),
         )
-        return name, end, [], Term(f"{name} + 1", Precedence.SUM), scope(iterable.start), inside
-    rest, inside = inside.free("rest")
-    name, inside = inside.free("_".join(fold.targets))
-    inside = bind_targets(generator, lambda _: Term(name), inside)
-    left = Term(rest)
+        return (
+            name,
+            end,
+            [],
+            Term(f"{name} + 1", Precedence.SUM),
+            scope(iterable.start),
+            inner_scope,
+        )
+    rest, inner_scope = inner_scope.free("rest")
+    name, inner_scope = inner_scope.free("_".join(fold.targets))
+    inner_scope = bind_targets(generator, lambda _: Term(name), inner_scope)
+    remaining = Term(rest)
     if isinstance(iterable, Domain) and is_numeric(iterable.of, scope):
-        first = applied("Min", left).text
+        first = applied("Min", remaining).text
     elif is_distinct(iterable) and not has_iteration_order(iterable.type):
-        first = rf"CHOOSE {inside.free(f'{name}_')[0]} \in {rest} : TRUE"
+        first = rf"CHOOSE {inner_scope.free(f'{name}_')[0]} \in {rest} : TRUE"
     else:
-        end = infix(left, "=", Term("<<>>"), Precedence.COMPARE)
-        head = [concat(f"{name} == ", applied("Head", left).text)]
-        return rest, end, head, applied("Tail", left), as_sequence(iterable, scope), inside
-    end = infix(left, "=", Term("{}"), Precedence.COMPARE)
-    onwards = Term(rf"{rest} \ {{{name}}}", Precedence.SET)
-    return rest, end, [concat(f"{name} == ", first)], onwards, elements(iterable, scope), inside
+        end = infix(remaining, "=", Term("<<>>"), Precedence.COMPARE)
+        head = [concat(f"{name} == ", applied("Head", remaining).text)]
+        return (
+            rest,
+            end,
+            head,
+            applied("Tail", remaining),
+            as_sequence(iterable, scope),
+            inner_scope,
+        )
+    end = infix(remaining, "=", Term("{}"), Precedence.COMPARE)
+    after = Term(rf"{rest} \ {{{name}}}", Precedence.SET)
+    return rest, end, [concat(f"{name} == ", first)], after, elements(iterable, scope), inner_scope

@@ -5,8 +5,8 @@ for q in Process:                        [queues EXCEPT ![p] =
         queues[p][q] += [MARKER]                                THEN Append(@[q], "MARKER")
                                                                 ELSE @[q]]]
 
-A loop over the entries of `queues[p]` is one over those of `queues` that has `[p]` in each round:
-where every dict has every key, what is in `queues[p]` can be said alone.
+If the outer dict is total and every iteration updates the same key `p`, the loop is rewritten as
+one over the entry `queues[p]` alone.
 """
 
 from __future__ import annotations
@@ -27,29 +27,29 @@ if TYPE_CHECKING:
 
 
 def loop_as_function(fold: Fold, scope: Scope) -> Expr | None:
-    """Give the only result of a loop without a loop; `None` where rounds depend on each other."""
+    """Return a loop-free form of a loop's only result; `None` if iterations are dependent."""
     if fold.until is not None or len(fold.names) != 1:
         return None
-    found = folds_to_comprehensions(fold)
-    return found[0] if found is not None else _within(fold, scope)
+    results = folds_to_comprehensions(fold)
+    return results[0] if results is not None else _within(fold, scope)
 
 
 def _within(fold: Fold, scope: Scope) -> Expr | None:
-    """Give the dict in which the loop changes what is under one key, the same in each round."""
+    """Rewrite a loop that only updates the entry at one loop-invariant key."""
     (name,), (start,) = fold.names, fold.initial
-    changed = _iteration_update(fold.step, name)
-    if changed is None or not total_depth(start, scope.levels):
+    update = _iteration_update(fold.step, name)
+    if update is None or not total_depth(start, scope.levels):
         return None
-    key, type_ = changed.key, changed.value.type
+    key, type_ = update.key, update.value.type
     if use_count(key, name) or any(_is_target(each, fold) for each in walk(key)):
         return None
     entry = Local(f"{name}[]", type_)
 
     def rule(expr: Expr) -> Expr:
         match expr:
-            case Lookup(Local(own), at) if own == name and at == key:
+            case Lookup(Local(variable), index) if variable == name and index == key:
                 return entry
-            case Store(Local(own), at, value) if own == name and at == key:
+            case Store(Local(variable), index, value) if variable == name and index == key:
                 return value
             case _:
                 return expr
@@ -57,14 +57,14 @@ def _within(fold: Fold, scope: Scope) -> Expr | None:
     step = _replaced_own(rewrite(fold.step, rule), name, entry)
     if use_count(step, name):
         return None
-    held = TupleType((type_,))
-    before = Local(f"{name}[0]", type_)  # as only a name is short enough to be repeated
+    result_type = TupleType((type_,))
+    before = Local(f"{name}[0]", type_)  # a name, since it may be duplicated
     inner = replace(
         fold,
         names=(entry.name,),
         initial=(before,),
-        step=replace(step, type=held) if isinstance(step, MakeTuple) else step,
-        type=held,
+        step=replace(step, type=result_type) if isinstance(step, MakeTuple) else step,
+        type=result_type,
     )
     value = loop_as_function(inner, scope)
     if value is None or not isinstance(start.type, MapType):
@@ -78,20 +78,20 @@ def _is_target(node: object, fold: Fold) -> bool:
 
 
 def _iteration_update(step: Expr, name: str) -> Store | None:
-    """Give the change that a round makes, perhaps under conditions."""
+    """Return the possibly conditional store that an iteration makes to `name`."""
     match step:
         case MakeTuple((item,)):
             return _iteration_update(item, name)
         case Conditional(_, then, otherwise):
             return _iteration_update(then, name) or _iteration_update(otherwise, name)
-        case Store(Local(own)) if own == name:
+        case Store(Local(variable)) if variable == name:
             return step
         case _:
             return None
 
 
 def _replaced_own(step: Expr, name: str, entry: Local) -> Expr:
-    """Give the step with the entry where it leaves the dict as it is."""
+    """Replace `name` by `entry` in the branches that leave the dict unchanged."""
     match step:
         case MakeTuple((item,)):
             return replace(step, items=(_replaced_own(item, name, entry),))
@@ -102,7 +102,7 @@ def _replaced_own(step: Expr, name: str, entry: Local) -> Expr:
                 otherwise=_replaced_own(otherwise, name, entry),
                 type=entry.type,
             )
-        case Local(own) if own == name:
+        case Local(variable) if variable == name:
             return entry
         case _:
             return step

@@ -66,15 +66,15 @@ def comparator(type_: Type, scope: Scope, span: Span, *, descending: bool = Fals
 
 def lexicographic(type_: RecordType, a: Term, b: Term, scope: Scope, span: Span) -> Term:
     """Return the condition `a < b` for records or tuples: the first differing field decides."""
-    found: Term | None = None
-    for name, part in reversed(type_.fields):
-        one, other = (scope.world.attribute(each, name) for each in (a, b))
-        before = less(part, one, other, scope, span)
-        if found is not None:
-            same = infix(one, "=", other, Precedence.COMPARE)
-            before = junction("\\/", [before, junction("/\\", [same, found])])
-        found = before
-    return found or Term("FALSE")
+    result: Term | None = None
+    for name, field_type in reversed(type_.fields):
+        left, right = (scope.world.attribute(each, name) for each in (a, b))
+        is_less = less(field_type, left, right, scope, span)
+        if result is not None:
+            is_equal = infix(left, "=", right, Precedence.COMPARE)
+            is_less = junction("\\/", [is_less, junction("/\\", [is_equal, result])])
+        result = is_less
+    return result or Term("FALSE")
 
 
 def _named_order(type_: Type, scope: Scope) -> str | None:

@@ -2,7 +2,7 @@
 
 A condition that reads the previous step (`happened`, `old`) becomes an action. TLA+ formulas are
 invariant under stuttering, and TLC takes actions only as `[]<><<A>>_vars`, `<>[][A]_vars` and,
-in a top-level conjunct, `[][A]_vars`. Other uses are refused.
+in a top-level conjunct, `[][A]_vars`. Other uses are rejected.
 """
 
 from __future__ import annotations
@@ -55,32 +55,32 @@ def temporal_property(claim: Temporal, module: Typed, scope: Scope) -> Term:
     """
     actions: list[Term] = []
     body = _formula(claim.formula, module, scope, actions)
-    rows = (
+    conjuncts = (
         []
         if body is _TRUE and actions
         else [quantify_parameters(r"\A", claim.parameters, scope, body)]
     )
     for action in actions:
-        every = quantify_parameters(r"\A", claim.parameters, scope, action)
-        rows.append(Term(concat("[][", every.text, "]_vars"), Precedence.NOT))
-    return junction("/\\", rows)
+        quantified = quantify_parameters(r"\A", claim.parameters, scope, action)
+        conjuncts.append(Term(concat("[][", quantified.text, "]_vars"), Precedence.NOT))
+    return junction("/\\", conjuncts)
 
 
-def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Term] | None) -> Term:
-    """Return `of` in TLA+.
+def _formula(formula: Formula, module: Typed, scope: Scope, actions: list[Term] | None) -> Term:
+    """Return `formula` in TLA+.
 
-    If it is a conjunct of the whole claim, its parts `[][A]_vars` are left out and each `A` is
-    appended to `actions`, since TLC does not take them under a quantifier. Else that is `None`.
+    If it is a conjunct of the whole claim, each `[][A]_vars` in it is omitted and `A` is
+    appended to `actions`, since TLC does not take them under a quantifier. Otherwise it is `None`.
     """
 
     def operand(each: Formula) -> Term:
         return _formula(each, module, scope, None)
 
-    match of:
+    match formula:
         case StatePredicate(condition):
             return _state_predicate(_without_step(condition, module), scope)
-        case TemporalOp(outer, TemporalOp(inner, StatePredicate(condition) as now)) if (
-            outer is not inner and _is_about_steps(now)
+        case TemporalOp(outer, TemporalOp(inner, StatePredicate(condition) as predicate)) if (
+            outer is not inner and _is_about_steps(predicate)
         ):
             limit = _infinitely_often if outer is Quantifier.ALL else _eventually_always
             return limit(condition, module, scope)
@@ -88,16 +88,18 @@ def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Term] | Non
             outer is inner or _is_prefix_independent(rest)
         ):
             return _formula(rest, module, scope, actions)
-        case TemporalOp(Quantifier.ALL, StatePredicate(condition) as now) if (
-            actions is not None and _is_about_steps(now)
+        case TemporalOp(Quantifier.ALL, StatePredicate(condition) as predicate) if (
+            actions is not None and _is_about_steps(predicate)
         ):
             actions.append(Term(_action(condition, module, scope), Precedence.OPEN))
             return _at_both_ends(_without_step(condition, module), scope)
-        case TemporalOp() if _is_about_steps(of):
+        case TemporalOp() if _is_about_steps(formula):
             what = "a condition on steps at this place in a temporal claim"
             advice = "record the step in a `Ghost` field, and state the claim about that field"
             raise SpecError(
-                unsupported_error(what, next(filter(_reads_step, _conditions(of))).span, advice)
+                unsupported_error(
+                    what, next(filter(_reads_step, _conditions(formula))).span, advice
+                )
             )
         case TemporalOp(Quantifier.ALL, Implies(first, TemporalOp(Quantifier.ANY, then))):
             return infix(operand(_normal_form(first)), "~>", operand(then), Precedence.IMPLIES)
@@ -105,66 +107,66 @@ def _formula(of: Formula, module: Typed, scope: Scope, actions: list[Term] | Non
             return _temporal("[]" if quantifier is Quantifier.ALL else "<>", operand(inner))
         case Implies(first, then):
             return infix(operand(_normal_form(first)), "=>", operand(then), Precedence.IMPLIES)
-        case Junction(Quantifier.ALL, parts):
-            pieces = [_formula(each, module, scope, actions) for each in parts]
-            return junction("/\\", pieces) if pieces else _TRUE
-        case Junction(_, parts):
-            return junction("\\/", map(operand, parts)) if parts else Term("FALSE")
+        case Junction(Quantifier.ALL, operands):
+            terms = [_formula(each, module, scope, actions) for each in operands]
+            return junction("/\\", terms) if terms else _TRUE
+        case Junction(_, operands):
+            return junction("\\/", map(operand, operands)) if operands else Term("FALSE")
         case QuantifiedFormula(quantifier, generators, inner):
-            rounds: list[BoundVariable] = []
+            variables: list[BoundVariable] = []
             for each in generators:
-                rounds.append(bind_generator(each, rounds[-1].scope if rounds else scope))
-            sign = r"\A " if quantifier is Quantifier.ALL else r"\E "
+                variables.append(bind_generator(each, variables[-1].scope if variables else scope))
+            operator = r"\A " if quantifier is Quantifier.ALL else r"\E "
             inner_actions = (
                 None if actions is None or quantifier is Quantifier.ANY else list[Term]()
             )
-            pieces = [
-                _formula(inner, module, rounds[-1].scope, inner_actions),
+            terms = [
+                _formula(inner, module, variables[-1].scope, inner_actions),
                 *(inner_actions or ()),
             ]
-            for each in reversed(rounds):
-                pieces = [binder(concat(sign, each.head, " :"), piece) for piece in pieces]
+            for each in reversed(variables):
+                terms = [binder(concat(operator, each.head, " :"), term) for term in terms]
             if actions is not None:
-                actions += pieces[1:]
-            return pieces[0]
+                actions += terms[1:]
+            return terms[0]
         case FormulaCall(_, parameters, arguments, inner):
             inside = scope
             for parameter, argument in zip(parameters, arguments, strict=True):
                 inside = inside.aliasing(parameter.name, partial(scope.write, argument), scope)
             return _formula(inner, module, inside, actions)
         case _:
-            assert_never(of)
+            assert_never(formula)
 
 
-def _normal_form(of: Formula, *, is_negated: bool = False) -> Formula:
-    """Return `of`, or its negation, in negation normal form: without implications.
+def _normal_form(formula: Formula, *, is_negated: bool = False) -> Formula:
+    """Return `formula`, or its negation, in negation normal form: without implications.
 
     TLC 2.15 reports false violations if a premise has an implication between temporal formulas.
     """
-    part = partial(_normal_form, is_negated=is_negated)
+    recurse = partial(_normal_form, is_negated=is_negated)
 
     def dual(quantifier: Quantifier) -> Quantifier:
         return Quantifier.ALL if (quantifier is Quantifier.ALL) != is_negated else Quantifier.ANY
 
-    match of:
+    match formula:
         case StatePredicate(condition):
-            return StatePredicate(negation(condition)) if is_negated else of
+            return StatePredicate(negation(condition)) if is_negated else formula
         case Implies(first, then):
             premise = _normal_form(first, is_negated=not is_negated)
-            return Junction(dual(Quantifier.ANY), (premise, part(then)))
-        case Junction(quantifier, parts):
-            return Junction(dual(quantifier), tuple(map(part, parts)))
+            return Junction(dual(Quantifier.ANY), (premise, recurse(then)))
+        case Junction(quantifier, operands):
+            return Junction(dual(quantifier), tuple(map(recurse, operands)))
         case TemporalOp() | QuantifiedFormula():
-            return replace(of, quantifier=dual(of.quantifier), of=part(of.of))
+            return replace(formula, quantifier=dual(formula.quantifier), of=recurse(formula.of))
         case FormulaCall():
-            return replace(of, of=part(of.of))
+            return replace(formula, of=recurse(formula.of))
         case _:
-            assert_never(of)
+            assert_never(formula)
 
 
-def expressions_in(of: Formula, module: Typed) -> Iterator[Expr]:
-    """Yield the normalised expressions that `temporal_property` may write for `of`."""
-    for each in _subformulas(of):
+def expressions_in(formula: Formula, module: Typed) -> Iterator[Expr]:
+    """Yield the normalised expressions that `temporal_property` may write for `formula`."""
+    for each in _subformulas(formula):
         match each:
             case StatePredicate(condition):
                 yield _without_step(condition, module)
@@ -178,23 +180,23 @@ def expressions_in(of: Formula, module: Typed) -> Iterator[Expr]:
                 pass
 
 
-def _subformulas(of: Formula) -> Iterator[Formula]:
-    yield of
-    match of:
+def _subformulas(formula: Formula) -> Iterator[Formula]:
+    yield formula
+    match formula:
         case StatePredicate():
-            parts = ()
+            operands = ()
         case Implies(first, then):
-            parts = (first, then)
+            operands = (first, then)
         case Junction():
-            parts = of.of
+            operands = formula.of
         case TemporalOp() | QuantifiedFormula() | FormulaCall():
-            parts = (of.of,)
-    for each in parts:
+            operands = (formula.of,)
+    for each in operands:
         yield from _subformulas(each)
 
 
-def _conditions(of: Formula) -> Iterator[Expr]:
-    return (each.condition for each in _subformulas(of) if isinstance(each, StatePredicate))
+def _conditions(formula: Formula) -> Iterator[Expr]:
+    return (each.condition for each in _subformulas(formula) if isinstance(each, StatePredicate))
 
 
 def _function(condition: Expr) -> Function:
@@ -205,21 +207,21 @@ def _reads_step(condition: Expr) -> bool:
     return is_step_dependent(_function(condition))
 
 
-def _is_about_steps(of: Formula) -> bool:
-    return any(map(_reads_step, _conditions(of)))
+def _is_about_steps(formula: Formula) -> bool:
+    return any(map(_reads_step, _conditions(formula)))
 
 
-def _is_prefix_independent(of: Formula) -> bool:
-    """Check whether `of` is `[]<>f` or `<>[]f`, which is true at all moments or at none."""
+def _is_prefix_independent(formula: Formula) -> bool:
+    """Check whether `formula` is `[]<>f` or `<>[]f`, which holds at all positions or at none."""
     return (
-        isinstance(of, TemporalOp)
-        and isinstance(of.of, TemporalOp)
-        and of.quantifier is not of.of.quantifier
+        isinstance(formula, TemporalOp)
+        and isinstance(formula.of, TemporalOp)
+        and formula.quantifier is not formula.of.quantifier
     )
 
 
 def _without_step(condition: Expr, module: Typed) -> Expr:
-    """Return the condition as it is at the first moment, and after a behaviour has ended."""
+    """Return the condition as evaluated in the initial state and in final stuttering."""
     function = _function(condition)
     return simplify(
         function_as_expression(
@@ -280,30 +282,30 @@ def _if_it_ends(at_end: Expr, scope: Scope) -> list[Term]:
     return [junction("\\/", [_NEVER_ENDS, *final])]
 
 
-def _temporal(sign: str, operand: Term) -> Term:
+def _temporal(operator: str, operand: Term) -> Term:
     text = operand.text if operand.level is Precedence.NOT else operand.at(Precedence.APPLIED)
-    return Term(concat(sign, text), Precedence.NOT)
+    return Term(concat(operator, text), Precedence.NOT)
 
 
 def quantify_parameters(
-    sign: str, parameters: Iterable[Parameter], scope: Scope, body: Term
+    operator: str, parameters: Iterable[Parameter], scope: Scope, body: Term
 ) -> Term:
     r"""Return `body` under `\A` or `\E` over `parameters`, which `scope` binds."""
     heads: list[Doc] = []
-    for type_, same in groupby(parameters, key=lambda each: each.type):
-        group = list(same)
+    for type_, same_type in groupby(parameters, key=lambda each: each.type):
+        group = list(same_type)
         names = ", ".join(scope.names[each.name].shown for each in group)
-        of = scope.world.set_of(type_, group[0].span)
-        heads.append(concat(", " if heads else "", rf"{names} \in ", one_line(of.text)))
-    return binder(concat(f"{sign} ", *heads, " :"), body) if heads else body
+        domain = scope.world.set_of(type_, group[0].span)
+        heads.append(concat(", " if heads else "", rf"{names} \in ", one_line(domain.text)))
+    return binder(concat(f"{operator} ", *heads, " :"), body) if heads else body
 
 
 def for_some_step(parameters: tuple[Parameter, ...], scope: Scope, body: Term) -> Term:
     """Return `body` for some values of an action's parameters, taken from their containers."""
-    for number, one in enumerate(parameters):
-        if one.domain is not None:
-            of = elements(one.domain, scope).at(Precedence.MERGE)
-            head = concat(r"\E ", scope.names[one.name].text, r" \in ", of, " :")
-            inner = binder(head, for_some_step(parameters[number + 1 :], scope, body))
-            return quantify_parameters(r"\E", parameters[:number], scope, inner)
+    for index, parameter in enumerate(parameters):
+        if parameter.domain is not None:
+            domain = elements(parameter.domain, scope).at(Precedence.MERGE)
+            head = concat(r"\E ", scope.names[parameter.name].text, r" \in ", domain, " :")
+            inner = binder(head, for_some_step(parameters[index + 1 :], scope, body))
+            return quantify_parameters(r"\E", parameters[:index], scope, inner)
     return quantify_parameters(r"\E", parameters, scope, body)

@@ -132,14 +132,14 @@ _BAGS: Final = {BagOp.SUM: "(+)", BagOp.UPDATE: "(+)", BagOp.DIFFERENCE: "(-)"}
 
 
 def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per node
-    """Give an expression.
+    """Translate an expression.
 
-    Raises: `SpecError` (MC610) where TLA+ has no words for it.
+    Raises: `SpecError` (MC610) if TLA+ cannot express it.
     """
     if scope.held is not None and expr == scope.held:
         return Term("@")
     match expr:
-        # Names and parts
+        # Names, records and tuples
         case Literal(value):
             if value == () and isinstance(expr.type, SetType):
                 return EMPTY_SET
@@ -207,11 +207,11 @@ def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per 
         case MinMax():
             return min_or_max(expr, scope)
         case UniqueElement(operand, default):
-            found = elements(operand, scope)
+            candidates = elements(operand, scope)
             if default is None:
-                return applied("The", found)
-            return applied("TheOr", found, scope(default))
-        # Parts of collections
+                return applied("The", candidates)
+            return applied("TheOr", candidates, scope(default))
+        # Element access
         case Lookup(operand, key):
             return indexed(scope(operand), scope(key))
         case GetOr(operand, key) if is_known_member(key, operand, scope):
@@ -281,12 +281,12 @@ def _possible(expr: Possible, scope: Scope) -> Term:
     def enabled(step: Term) -> Term:
         return Term(concat("ENABLED <<", step.text, ">>_vars"), Precedence.NOT)
 
-    def write_(arguments: tuple[Expr, ...], at: Scope) -> Term:
-        return _some_step(expr.action, arguments, at, enabled)
+    def apply_to(arguments: tuple[Expr, ...], use_scope: Scope) -> Term:
+        return _some_step(expr.action, arguments, use_scope, enabled)
 
     if not scope.primed:
-        return write_(expr.arguments, scope)
-    return _in_one_state(write_, expr.arguments, scope, is_next=not expr.old)
+        return apply_to(expr.arguments, scope)
+    return _in_one_state(apply_to, expr.arguments, scope, is_next=not expr.old)
 
 
 def _some_step(
@@ -296,10 +296,12 @@ def _some_step(
     parameters = scope.actions[action]
     rest = parameters[len(arguments) :]
     # The action's parameter names may hide names that the arguments read.
-    inside = scope.with_parameters(rest)
-    outer = replace(scope, taken=inside.taken)
-    given = [outer(each) for each in arguments]
-    step = applied(scope.world.names[action], *given, *(inside.names[each.name] for each in rest))
+    inner_scope = scope.with_parameters(rest)
+    outer = replace(scope, taken=inner_scope.taken)
+    actuals = [outer(each) for each in arguments]
+    step = applied(
+        scope.world.names[action], *actuals, *(inner_scope.names[each.name] for each in rest)
+    )
     in_range = [
         infix(
             scope(argument),
@@ -310,7 +312,7 @@ def _some_step(
         for each, argument in zip(parameters, arguments, strict=False)
         if not _is_within(argument, each.type, scope)
     ]
-    return junction("/\\", [*in_range, quantify_parameters(r"\E", rest, inside, wrap(step))])
+    return junction("/\\", [*in_range, quantify_parameters(r"\E", rest, inner_scope, wrap(step))])
 
 
 def _is_within(argument: Expr, type_: Type, scope: Scope) -> bool:
@@ -319,7 +321,7 @@ def _is_within(argument: Expr, type_: Type, scope: Scope) -> bool:
 
 
 def _in_one_state(
-    write_: Callable[[tuple[Expr, ...], Scope], Term],
+    apply_to: Callable[[tuple[Expr, ...], Scope], Term],
     arguments: tuple[Expr, ...],
     scope: Scope,
     *,
@@ -331,21 +333,21 @@ def _in_one_state(
     the same state is bound to its value first.
     """
     heads: list[Doc] = []
-    given: list[Expr] = []
-    inside = scope
-    for number, each in enumerate(arguments):
+    actuals: list[Expr] = []
+    inner_scope = scope
+    for index, each in enumerate(arguments):
         if _is_of_state(each, scope, is_next=is_next):
-            given.append(each)
+            actuals.append(each)
             continue
-        local = Local(f"argument.{number + 1}", each.type)
-        value = braces(inside(each).text)
-        name, inside = inside.binding(local.name)
+        local = Local(f"argument.{index + 1}", each.type)
+        value = braces(inner_scope(each).text)
+        name, inner_scope = inner_scope.binding(local.name)
         heads.append(concat(rf"{name} \in ", value.text))
-        given.append(local)
-    piece = write_(tuple(given), replace(inside, primed=False, held=None))
+        actuals.append(local)
+    term = apply_to(tuple(actuals), replace(inner_scope, primed=False, held=None))
     if is_next:
-        piece = Term(concat(piece.at(Precedence.APPLIED), "'"))
-    return applied("The", image(piece, *heads)) if heads else piece
+        term = Term(concat(term.at(Precedence.APPLIED), "'"))
+    return applied("The", image(term, *heads)) if heads else term
 
 
 def _is_of_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
@@ -379,11 +381,11 @@ def _arith(expr: Arith, scope: Scope) -> Term:
 
 
 def _call(expr: Call, scope: Scope) -> Term:
-    """Give a helper on its arguments; of the state after a step it has a prime."""
+    """Translate a helper call, primed if it reads the next state."""
     name = scope.helper(expr.function)
     if scope.primed and not expr.old and _reads_state(expr):
         return _in_one_state(
-            lambda arguments, at: applied(name, *map(at, arguments)),
+            lambda arguments, use_scope: applied(name, *map(use_scope, arguments)),
             expr.arguments,
             scope,
             is_next=True,
@@ -392,5 +394,5 @@ def _call(expr: Call, scope: Scope) -> Term:
 
 
 def _reads_state(call: Call) -> bool:
-    """Tell whether a helper asks the state, or its arguments do."""
+    """Return whether the helper reads the state, directly or through its callees."""
     return any(isinstance(node, FieldRead) for node in transitive_nodes(call.function))

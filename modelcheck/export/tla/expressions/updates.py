@@ -53,30 +53,32 @@ if TYPE_CHECKING:
 
 
 def translate_update(expr: Store, scope: Scope) -> Term:
-    """Give a function or sequence with another value in one place."""
+    """Translate a store into a function, sequence or bag."""
     if isinstance(expr.type, BagType):
         value, key = scope(expr.value), scope(expr.key)
         return applied("WithCount", scope(expr.operand), key, value)
     if isinstance(expr.type, MapType) and not total_depth(expr.operand, scope.levels):
         inner = scope.holding(None)
-        one = infix(inner(expr.key), ":>", inner(expr.value), Precedence.SET)
-        return infix(Term(concat("(", one.text, ")")), "@@", scope(expr.operand), Precedence.MERGE)
-    base, changes = _changes(expr, scope)
+        singleton = infix(inner(expr.key), ":>", inner(expr.value), Precedence.SET)
+        return infix(
+            Term(concat("(", singleton.text, ")")), "@@", scope(expr.operand), Precedence.MERGE
+        )
+    base, clauses = _changes(expr, scope)
     head = concat(scope(base).at(Precedence.MERGE), " EXCEPT")
-    return Term(concat("[", hung(head, listed("", changes, ""), by=1), "]"))
+    return Term(concat("[", hung(head, listed("", clauses, ""), by=1), "]"))
 
 
 def _changes(expr: Store, scope: Scope) -> tuple[Expr, list[Doc]]:
-    """Give what is changed, and each change in the order in which they are made."""
+    """Return the base value and the `EXCEPT` clauses of a chain of stores, in order."""
     base, before = expr.operand, list[Doc]()
     if isinstance(base, Store) and _has_place(base, scope):
         base, before = _changes(base, scope)
-    path, held, value = [_place(expr.key, expr, scope)], _at(expr), expr.value
-    while isinstance(value, Store) and value.operand == held and _has_place(value, scope):
+    path, previous, value = [_place(expr.key, expr, scope)], _at(expr), expr.value
+    while isinstance(value, Store) and value.operand == previous and _has_place(value, scope):
         path.append(_place(value.key, value, scope))
-        held, value = _at(value), value.value
-    written = scope.holding(held)(value)
-    return base, [*before, hung(concat("!", *path, " ="), written.text)]
+        previous, value = _at(value), value.value
+    term = scope.holding(previous)(value)
+    return base, [*before, hung(concat("!", *path, " ="), term.text)]
 
 
 def _has_place(expr: Store, scope: Scope) -> bool:
@@ -96,36 +98,38 @@ def _at(expr: Store) -> Expr:
 
 
 def _place(key: Expr, expr: Store, scope: Scope) -> Doc:
-    plain = scope.holding(None)
-    at = (
-        one_based_index(expr.operand, key, plain) if isinstance(expr.type, ListType) else plain(key)
+    outer_scope = scope.holding(None)
+    index = (
+        one_based_index(expr.operand, key, outer_scope)
+        if isinstance(expr.type, ListType)
+        else outer_scope(key)
     )
-    return concat("[", at.text, "]")
+    return concat("[", index.text, "]")
 
 
 def translate_merge(expr: Merge, scope: Scope) -> Term:
-    """Give two functions as one, in which the values of the right one count."""
+    """Translate a dict union, in which the right operand wins."""
     match expr.right:
         case MapComprehension(Local(key), value, (generator,)) if (
             total_depth(expr.left, scope.levels) and (key,) == generator.targets
         ):
-            every = scope.world.set_of(expr.type.key)
-            one = bind_generator(generator, scope)
-            tests = list(map(one.scope, one.conditions))
+            keys = scope.world.set_of(expr.type.key)
+            variable = bind_generator(generator, scope)
+            tests = list(map(variable.scope, variable.conditions))
             if not (
                 isinstance(generator.iterable, Domain) and generator.iterable.of == expr.type.key
             ):
-                tests.insert(0, infix(Term(one.name), r"\in", one.of, Precedence.COMPARE))
-            old = indexed(scope.free(key)[1](expr.left), Term(one.name))
-            new = one.scope.given(*one.conditions)(value)
+                tests.insert(0, infix(Term(variable.name), r"\in", variable.of, Precedence.COMPARE))
+            old = indexed(scope.free(key)[1](expr.left), Term(variable.name))
+            new = variable.scope.given(*variable.conditions)(value)
             body = if_then_else(junction("/\\", tests), new, old) if tests else new
-            return function(concat(rf"{one.name} \in ", every.text), body)
+            return function(concat(rf"{variable.name} \in ", keys.text), body)
         case _:
             return infix(scope(expr.right), "@@", scope(expr.left), Precedence.MERGE, chains=True)
 
 
 def translate_removal(expr: Removed, scope: Scope) -> Term:
-    """Give a collection without something that must be in it."""
+    """Translate the removal of an element or key that must be present."""
     match expr.type:
         case ListType():
             if expr.key == Literal(0, expr.key.type):
@@ -136,35 +140,40 @@ def translate_removal(expr: Removed, scope: Scope) -> Term:
         case MapType():
             return applied("Without", scope(expr.operand), _present(expr, scope))
         case _:
-            gone = braces(_present(expr, scope).text)
-            return infix(scope(expr.operand), "\\", gone, Precedence.SET)
+            removed = braces(_present(expr, scope).text)
+            return infix(scope(expr.operand), "\\", removed, Precedence.SET)
 
 
 def _present(expr: Removed, scope: Scope) -> Term:
-    """Give what is removed; where it may not be there, it is looked for first."""
-    plain = scope.holding(None)
-    key = plain(expr.key)
+    """Translate the removed element, asserting its presence unless that is known."""
+    outer_scope = scope.holding(None)
+    key = outer_scope(expr.key)
     if is_known_member(expr.key, expr.operand, scope):
         return key
-    held = plain(expr.operand)
+    container = outer_scope(expr.operand)
     if isinstance(expr.type, MapType):
-        held = prefixed("DOMAIN ", held, Precedence.APPLIED)
-    return applied("Present", key, held)
+        container = prefixed("DOMAIN ", container, Precedence.APPLIED)
+    return applied("Present", key, container)
 
 
 def is_known_member(element: Expr, container: Expr, scope: Scope) -> bool:
-    """Tell whether the element is known to be in the container."""
-    held = _plain(container)
-    for known in scope.known:
-        match known:
-            case Membership(other, of) if other == element:
-                if _plain(of) == held or Compare(Relation.LE, _plain(of), held) in scope.known:
+    """Return whether the scope's facts imply that `element` is in `container`."""
+    target = _plain(container)
+    for fact in scope.known:
+        match fact:
+            case Membership(other, collection) if other == element:
+                if (
+                    _plain(collection) == target
+                    or Compare(Relation.LE, _plain(collection), target) in scope.known
+                ):
                     return True
-            case Compare(Relation.EQ, GetOr(of, key, Literal(None)), value) if key == element:
-                if _plain(of) == held and value != Literal(None, NONE):
+            case Compare(Relation.EQ, GetOr(collection, key, Literal(None)), value) if (
+                key == element
+            ):
+                if _plain(collection) == target and value != Literal(None, NONE):
                     return True
-            case IsInstance(GetOr(of, key, Literal(None)), options) if key == element:
-                if _plain(of) == held and NONE not in options:
+            case IsInstance(GetOr(collection, key, Literal(None)), options) if key == element:
+                if _plain(collection) == target and NONE not in options:
                     return True
             case _:
                 pass

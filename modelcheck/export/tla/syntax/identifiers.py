@@ -28,11 +28,11 @@ def identifier(name: str) -> str:
 
 def unique(name: str, *taken: Container[str]) -> str:
     """Return `name`, or the first of `name_2`, `name_3`, ... that none of `taken` contains."""
-    found, number = name, 1
-    while any(found in each for each in taken):
+    candidate, number = name, 1
+    while any(candidate in each for each in taken):
         number += 1
-        found = identifier(f"{name}_{number}")
-    return found
+        candidate = identifier(f"{name}_{number}")
+    return candidate
 
 
 def module_name(class_name: str) -> str:

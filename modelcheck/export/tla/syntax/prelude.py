@@ -116,7 +116,7 @@ Remainder(a, b) == IF b > 0 THEN a % b ELSE -((-a) % (-b))""",
 Product(S) ==
     {f \in [DOMAIN S -> UNION Range(S)] : \A x \in DOMAIN S : f[x] \in S[x]}""",
 }
-"""Operators by name, in the order in which a module has them."""
+"""The operators by name, in output order."""
 
 _USES: Final[Mapping[str, set[str]]] = {
     "WithCount": {"Without", ":>"},
@@ -149,7 +149,7 @@ _MODULES: Final = {
     "Bags": {"(+)", "(-)", "SetToBag", "BagToSet", "CopiesIn", "BagCardinality", "EmptyBag"},
     "TLC": {"@@", ":>", "Assert", "Permutations", "SortSeq"},
 }
-"""The standard modules, and what of them a module may use."""
+"""The standard modules, and the operators of each that an export may use."""
 
 KEYWORDS: Final = frozenset(
     [
@@ -270,19 +270,19 @@ RESERVED: Final = KEYWORDS.union(
         "NoDeadlock",
     ],
 )
-"""What no name of a spec may be: keywords, the standard modules, and what each module has."""
+"""Identifiers unavailable to a spec: keywords, standard operators and generated definitions."""
 
 
 def with_dependencies(symbols: Iterable[str]) -> frozenset[str]:
     """Return `symbols` and all that the library definitions among them use."""
-    found = set(symbols)
+    closure = set(symbols)
     for name in reversed(list(DEFINITIONS)):
-        if name in found:
-            found |= _USES.get(name, set())
-    return frozenset(found)
+        if name in closure:
+            closure |= _USES.get(name, set())
+    return frozenset(closure)
 
 
 def required_modules(symbols: Iterable[str]) -> list[str]:
     """Return the standard modules to extend: `Integers`, and those that define `symbols`."""
     used = set(symbols)
-    return ["Integers", *(name for name, having in _MODULES.items() if having & used)]
+    return ["Integers", *(name for name, operators in _MODULES.items() if operators & used)]

@@ -4,8 +4,8 @@ r"""A pretty printer that keeps TLA+ conjunction lists aligned.
     /\ network' = network
                   \union {[message |-> m, receiver |-> r] : r \in Receiver}
 
-A text is on one line where that fits.  Where it breaks, whatever follows stands in the column in
-which its part began.
+A document is printed on one line if it fits. Otherwise its continuation lines are aligned with
+the column in which it starts.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Word:
 
 @dataclass(frozen=True, slots=True)
 class Concat:
-    """Parts on one line; of parts that break, the next one goes on where the last line ends."""
+    """Horizontal concatenation: each part starts where the previous part's last line ends."""
 
     parts: tuple[Doc, ...]
     flat: str
@@ -37,18 +37,18 @@ class Concat:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Parts with a space between them, or each on a line of its own, `by` columns further in."""
+    """Parts separated by spaces if they fit, and otherwise by newlines and `indent`."""
 
     parts: tuple[Doc, ...]
     flat: str
     by: int = field(default=0, kw_only=True)
     always: bool = field(default=False, kw_only=True)
-    """It is never on one line."""
+    """Whether the group always breaks."""
 
 
 @dataclass(frozen=True, slots=True)
 class Hung:
-    """A text behind its head if all of its lines fit there, else below it, `by` columns in."""
+    """A body beside its head if all its lines fit there, else below it with a hanging indent."""
 
     head: Doc
     text: Doc
@@ -58,7 +58,7 @@ class Hung:
 
 @dataclass(frozen=True, slots=True)
 class Filled:
-    """Words with spaces, in lines that are as full as can be."""
+    """Words separated by spaces, wrapped greedily."""
 
     words: tuple[str, ...]
     flat: str
@@ -68,16 +68,15 @@ Doc: TypeAlias = str | Word | Concat | Group | Hung | Filled
 
 
 def flat(text: Doc) -> str:
-    """Give the text on one line."""
+    """Render a document on one line."""
     return text if isinstance(text, str) else text.flat
 
 
 def concat(*parts: Doc) -> Doc:
-    """Give parts without anything between them."""
-    whole = "".join(map(flat, parts))
+    flat_text = "".join(map(flat, parts))
     if all(isinstance(each, str | Word) for each in parts):
-        return Word(whole, symbols_in(*parts))
-    return Concat(parts, whole)
+        return Word(flat_text, symbols_in(*parts))
+    return Concat(parts, flat_text)
 
 
 def symbol(name: str) -> Word:
@@ -87,19 +86,19 @@ def symbol(name: str) -> Word:
 
 def symbols_in(*texts: Doc) -> frozenset[str]:
     """Return the symbols that `texts` refer to."""
-    found: set[str] = set()
+    referenced: set[str] = set()
     pending = list(texts)
     while pending:
         match pending.pop():
             case Word(symbols=symbols):
-                found |= symbols
+                referenced |= symbols
             case Concat(parts) | Group(parts):
                 pending += parts
             case Hung(head, inner):
                 pending += (head, inner)
             case str() | Filled():
                 pass
-    return frozenset(found)
+    return frozenset(referenced)
 
 
 def one_line(text: Doc) -> Word:
@@ -108,37 +107,35 @@ def one_line(text: Doc) -> Word:
 
 
 def group(*parts: Doc, by: int = 0, always: bool = False) -> Doc:
-    """Give parts with spaces, or each on a line; all but the first are `by` further in."""
+    """Return a `Group`; if it breaks, all parts but the first are indented."""
     if len(parts) == 1:
         return parts[0]
     return Group(parts, " ".join(map(flat, parts)), by=by, always=always)
 
 
 def hung(head: Doc, text: Doc, by: int = 4) -> Doc:
-    """Give a head and what follows it."""
     return Hung(head, text, f"{flat(head)} {flat(text)}", by)
 
 
 def filled(words: Iterable[str]) -> Doc:
-    """Give words with spaces, in lines that are as full as can be."""
-    every = tuple(words)
-    return Filled(every, " ".join(every))
+    word_tuple = tuple(words)
+    return Filled(word_tuple, " ".join(word_tuple))
 
 
 def listed(left: Doc, items: Iterable[Doc], right: str) -> Doc:
-    """Give items with commas, in brackets; where they break, a line has one."""
+    """Return comma-separated items in brackets, one per line if they do not fit."""
     *others, last = items
-    within = [concat(each, ",") for each in others]
-    return concat(left, group(*within, last), right)
+    with_commas = [concat(each, ",") for each in others]
+    return concat(left, group(*with_commas, last), right)
 
 
 def render_lines(text: Doc, width: int = WIDTH) -> list[str]:
-    """Give the lines of the text, none wider than `width` where that is possible."""
+    """Render a document, within `width` where possible."""
     return _Layout().lines(text, width)
 
 
 class _Layout:
-    """Lays out texts; what was laid out within a width is known the next time."""
+    """Lays out documents, memoised by identity and width."""
 
     def __init__(self) -> None:
         self._known: dict[tuple[int, int], list[str]] = {}
@@ -147,14 +144,14 @@ class _Layout:
     def lines(self, text: Doc, width: int) -> list[str]:
         if isinstance(text, str | Word):
             return [flat(text)]
-        at = id(text), width
-        if at not in self._known:
+        key = id(text), width
+        if key not in self._known:
             fits = len(text.flat) <= width and not self._is_broken(text)
-            self._known[at] = [text.flat] if fits else self._apart(text, width)
-        return self._known[at]
+            self._known[key] = [text.flat] if fits else self._apart(text, width)
+        return self._known[key]
 
     def _is_broken(self, text: Doc) -> bool:
-        """Tell whether something in the text is never on one line."""
+        """Return whether the document contains a group that always breaks."""
         if isinstance(text, str | Word | Filled):
             return False
         if id(text) not in self._broken:
@@ -167,28 +164,28 @@ class _Layout:
         match text:
             case Filled(words):
                 return _filled(words, width)
-            case Hung(head, inner, by=by):
-                behind = self._beside((head, " ", inner), width)
-                below = _indented(self.lines(inner, width - by), by)
-                fits = max(map(len, behind)) <= width
-                if fits and len(behind) <= len(below) + (1 if len(below) > 1 else 0):
-                    return behind
+            case Hung(head, inner, by=indent):
+                beside = self._beside((head, " ", inner), width)
+                below = _indented(self.lines(inner, width - indent), indent)
+                fits = max(map(len, beside)) <= width
+                if fits and len(beside) <= len(below) + (1 if len(below) > 1 else 0):
+                    return beside
                 return [*self.lines(head, width), *below]
-            case Group(parts, by=by):
+            case Group(parts, by=indent):
                 first, *others = parts
-                found = list(self.lines(first, width))
+                lines = list(self.lines(first, width))
                 for part in others:
-                    found += _indented(self.lines(part, width - by), by)
-                return found
+                    lines += _indented(self.lines(part, width - indent), indent)
+                return lines
             case Concat(parts):
                 return self._beside(parts, width)
 
     def _beside(self, parts: tuple[Doc, ...], width: int) -> list[str]:
         lines = [""]
-        for number, part in enumerate(parts):
+        for index, part in enumerate(parts):
             column = len(lines[-1])
             after = sum(
-                len(flat(each)) for each in parts[number + 1 :] if isinstance(each, str | Word)
+                len(flat(each)) for each in parts[index + 1 :] if isinstance(each, str | Word)
             )
             first, *others = self.lines(part, width - column - after)
             lines[-1] += first
@@ -196,8 +193,8 @@ class _Layout:
         return lines
 
 
-def _indented(lines: list[str], by: int) -> list[str]:
-    return [f"{' ' * by}{line}" for line in lines]
+def _indented(lines: list[str], indent: int) -> list[str]:
+    return [f"{' ' * indent}{line}" for line in lines]
 
 
 def _filled(words: tuple[str, ...], width: int) -> list[str]:

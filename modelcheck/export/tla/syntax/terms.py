@@ -1,7 +1,7 @@
 r"""TLA+ terms with operator precedence, parenthesized only where needed.
 
-TLA+ has ranges of precedence, and refuses `a \union b \ c` and `a /\ b \/ c`: operators that
-people mix up are no tighter than each other here, and get parentheses.
+TLA+ has precedence ranges, and rejects `a \union b \ c` and `a /\ b \/ c`. Operators that are
+easily confused share a level here, and so get parentheses.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 
 
 class Precedence(IntEnum):
-    """How tightly a piece holds together, the loosest first."""
+    """Binding strength, loosest first."""
 
     OPEN = 0
-    """It goes on as far as it can: `IF`, `LET`, `CHOOSE`, a quantifier."""
+    """Extends as far right as possible: `IF`, `LET`, `CHOOSE`, quantifiers."""
     IMPLIES = 1
     JUNCTION = 2
     NOT = 3
@@ -44,14 +44,14 @@ class Precedence(IntEnum):
 
 
 _SHORT = 4
-"""A name as short as this is not left alone on a line."""
+"""A left operand up to this length is never left alone on a line."""
 
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A text and how tightly it holds together; `sign` is the operator of one that has several.
+    """A document with its precedence; `operator` is set for an associative operator.
 
-    A `LET` has its `definitions` and its `body`: one around it takes them in.
+    A `LET` also keeps its `definitions` and `body`, so that an enclosing `LET` can absorb it.
     """
 
     text: Doc
@@ -60,9 +60,9 @@ class Term:
     definitions: tuple[Doc, ...] = ()
     body: Term | None = None
 
-    def at(self, level: Precedence, sign: str = "") -> Doc:
-        """Give the text, in parentheses where it is looser than `level`, or of another `sign`."""
-        fits = self.level > level or (self.level == level and self.sign == sign != "")
+    def at(self, level: Precedence, operator: str = "") -> Doc:
+        """Return the text, parenthesized unless it binds tighter than `level` or chains with it."""
+        fits = self.level > level or (self.level == level and self.sign == operator != "")
         return self.text if fits else concat("(", self.text, ")")
 
     @property
@@ -71,56 +71,56 @@ class Term:
         return flat(self.text)
 
 
-def junction(sign: str, pieces: Iterable[Term], *, always: bool = False) -> Term:
-    """Give conjuncts or disjuncts; broken into a list, they need no parentheses."""
-    parts = tuple(pieces)
+def junction(operator: str, operands: Iterable[Term], *, always: bool = False) -> Term:
+    """Return a conjunction or disjunction, which breaks into a bulleted list."""
+    parts = tuple(operands)
     if len(parts) == 1:
         return parts[0]
-    whole = f" {sign} ".join(flat(each.at(Precedence.JUNCTION, sign)) for each in parts)
-    rows = tuple(concat(f"{sign} ", each.text) for each in parts)
-    return Term(Group(rows, whole, always=always), Precedence.JUNCTION, sign)
+    flat_text = f" {operator} ".join(flat(each.at(Precedence.JUNCTION, operator)) for each in parts)
+    bullets = tuple(concat(f"{operator} ", each.text) for each in parts)
+    return Term(Group(bullets, flat_text, always=always), Precedence.JUNCTION, operator)
 
 
-def infix(left: Term, sign: str, right: Term, level: Precedence, *, chains: bool = False) -> Term:
-    """Give a binary operation; one that `chains` goes on to the left without parentheses."""
-    first, second = left.at(level, sign if chains else ""), right.at(level)
+def infix(
+    left: Term, operator: str, right: Term, level: Precedence, *, chains: bool = False
+) -> Term:
+    """Return a binary operation; with `chains`, it is left-associative."""
+    first, second = left.at(level, operator if chains else ""), right.at(level)
     if level is Precedence.RANGE:
-        return Term(concat(first, sign, second), level)
-    if sign == ":>":
-        return Term(concat(first, " ", symbol(sign), " ", second), level)
+        return Term(concat(first, operator, second), level)
+    if operator == ":>":
+        return Term(concat(first, " ", symbol(operator), " ", second), level)
     is_short = len(flat(first)) <= _SHORT and isinstance(first, str | Word)
-    whole = (
-        concat(first, " ", symbol(sign), " ", second)
+    doc = (
+        concat(first, " ", symbol(operator), " ", second)
         if is_short
-        else group(first, concat(symbol(sign), " ", second))
+        else group(first, concat(symbol(operator), " ", second))
     )
-    return Term(whole, level, sign if chains else "")
+    return Term(doc, level, operator if chains else "")
 
 
 def applied(name: str, *arguments: Term) -> Term:
-    """Give an operator on its arguments."""
+    """Return `name(arguments)`, or just `name` if there are none."""
     if not arguments:
         return Term(symbol(name))
     return Term(listed(concat(symbol(name), "("), [each.text for each in arguments], ")"))
 
 
 def indexed(function: Term, index: Term) -> Term:
-    """Give `function[index]`."""
+    """Return `function[index]`."""
     return Term(concat(function.at(Precedence.APPLIED), "[", index.text, "]"))
 
 
-def prefixed(sign: str, operand: Term, level: Precedence) -> Term:
-    """Give an operator before its operand."""
-    return Term(concat(sign, operand.at(level)), level)
+def prefixed(operator: str, operand: Term, level: Precedence) -> Term:
+    return Term(concat(operator, operand.at(level)), level)
 
 
 def binder(head: Doc, body: Term) -> Term:
-    r"""Give `\A x \in S : body`, and whatever else goes on as far as it can."""
+    r"""Return `\A x \in S : body` or another construct that extends to the right."""
     return Term(group(head, body.text, by=4), Precedence.OPEN)
 
 
 def if_then_else(test: Term, then: Term, otherwise: Term) -> Term:
-    """Give `IF test THEN then ELSE otherwise`."""
     parts = (
         concat("IF ", test.text),
         concat("THEN ", then.text),
@@ -130,18 +130,17 @@ def if_then_else(test: Term, then: Term, otherwise: Term) -> Term:
 
 
 def let_in(definitions: Iterable[Doc], body: Term) -> Term:
-    """Give `LET definitions IN body`."""
-    found = tuple(definitions)
-    if not found:
+    """Return `LET definitions IN body`, merging a nested `LET`."""
+    merged = tuple(definitions)
+    if not merged:
         return body
     while body.body is not None:
-        found, body = (*found, *body.definitions), body.body
-    text = group(concat("LET ", group(*found, always=True)), concat("IN  ", body.text))
-    return Term(text, Precedence.OPEN, definitions=found, body=body)
+        merged, body = (*merged, *body.definitions), body.body
+    text = group(concat("LET ", group(*merged, always=True)), concat("IN  ", body.text))
+    return Term(text, Precedence.OPEN, definitions=merged, body=body)
 
 
 def braces(*parts: Doc) -> Term:
-    """Give parts in braces."""
     return Term(concat("{", *parts, "}"))
 
 
