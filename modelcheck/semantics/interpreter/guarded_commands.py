@@ -39,8 +39,8 @@ def normal_successors(normal: NormalModule, state: State) -> Iterator[Step]:
     fields = named_fields(normal.module, state)
     for action in normal.actions:
 
-        def run_action(moment: Env, action: GuardedCommand = action) -> Env:
-            return apply_command(action, moment)
+        def run_action(start: Env, action: GuardedCommand = action) -> Env:
+            return apply_command(action, start)
 
         yield from action_successors(
             normal.module, action.name, action.parameters, fields, run_action

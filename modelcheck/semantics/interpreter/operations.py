@@ -109,7 +109,7 @@ def unpack(value: Value) -> tuple[Value, ...]:
         case tuple():
             return value
         case _:
-            message = f"{format_value(value)} cannot be taken apart"
+            message = f"{format_value(value)} cannot be unpacked"
             raise OperationError(message)
 
 
