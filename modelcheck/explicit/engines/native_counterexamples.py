@@ -178,7 +178,7 @@ class TraceBuilder:
         """Give what was seen first of each kind that raises, and when."""
         found = self._found
         if RAISED in found.first:
-            *before, index = found.arrays.path(found.first[RAISED])
+            *before, index = found.store.path(found.first[RAISED])
             state = found.state(index)
             moment = self._leading(before[-1], state) if before else self._beginning(state)
             yield (*moment, 1), hit_location(found, index)
@@ -223,7 +223,7 @@ class TraceBuilder:
         if not findings.looked_at(options):
             return
 
-        found, known = self._found, len(self._found.levels)
+        found, known = self._found, len(self._found.store.level_starts)
         wanted = targets(self._model, findings, options, lambda where: where.is_stuck)
         near = [each for each in wanted if known > each.depth + each.is_over]
         if not near:

@@ -68,7 +68,7 @@ def _collect(
 
 
 def _to_state_set(found: SearchResult, layout: Layout) -> PackedStates:
-    states, size = found.arrays.packed(), layout.words * WORD_BITS // 8
+    states, size = found.store.packed(), layout.words * WORD_BITS // 8
     return PackedStates(
         len(states) // size, size, states, scalar_fields(layout), is_complete=found.stopped is None
     )

@@ -80,7 +80,7 @@ class ResultBuilder:
             engine="native",
             symmetry=Symmetry(self.group.names, self.group.order),
             matched=self.witness.matched(),
-            outside=found.arrays.stored - found.arrays.distinct,
+            outside=found.store.stored - found.store.distinct,
             untested=self.witness.untested(properties) if stopped is None else (),
         )
 

@@ -32,8 +32,9 @@ from modelcheck.explicit.limits import (
 )
 from modelcheck.explicit.search.interface import Fallback, SearchConfig, SearchResult
 from modelcheck.explicit.search.thread_pool import ThreadPool, thread_pool
+from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.memory import Budget
-from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers, max_buffer_capacity
+from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_capacity
 from modelcheck.semantics.results.verdict import Reason
 
 _KERNEL_TIME_SLICE_S: Final = 0.1
@@ -114,7 +115,7 @@ class _Search:
         words, indexes = kernel.words, kernel.indexes
         self._desks = self._desks_of(effort.room)
         self._side = WorkerBuffers(effort.workers, words, indexes, 1)
-        self.arrays = StateStore(
+        self.arrays = ArrayStateStore(
             words, indexes, effort.actions, effort.buckets, Budget.of(effort.limits.memory_bytes)
         )
         self._numbers = self.arrays.numbers
@@ -129,7 +130,6 @@ class _Search:
         """Of the states that are being found."""
         self._farthest = 0
         self._expanded = 0
-        self._levels_begin: list[int] = []
         self._raising: int | None = None
         self._unclear: int | None = None
         self._bytes_looked_at = 0
@@ -150,14 +150,14 @@ class _Search:
         most = self._effort.limits.depth
         while self.arrays.distinct > distinct:
             distinct = self.arrays.distinct
-            self._levels_begin.append(self._expanded)
+            self.arrays.begin_level(self._expanded)
             if self._any_violation and not self._effort.keep_going:
                 return Reason.STOPPED
             if self._depth == most:
                 return Reason.DEPTH
             self._depth += 1
             self._expand_level(self.arrays.stored, distinct)
-        self._levels_begin.append(self._expanded)
+        self.arrays.begin_level(self._expanded)
         return Reason.CONSTRAINT if self._numbers[SearchField.OUTSIDE] else None
 
     @property
@@ -260,17 +260,10 @@ class _Search:
         self._kernel.explore(self._numbers.address, desk.numbers.address)
         return time.thread_time() - began
 
-    def _add(self, desk: WorkerBuffers) -> int:
-        """Add what is on a desk."""
-        return self._kernel.follow(self._numbers.address, desk.numbers.address)
-
     def _call(self, *calls: Callable[[], _T]) -> list[_T]:
         """Give what calls of compiled code give, which write into our memory."""
-        self._numbers[SearchField.HALT] = 0
-        return self._crew.call(self._halt, *calls)
-
-    def _halt(self) -> None:
-        self._numbers[SearchField.HALT] = 1
+        self.arrays.set_halt(is_halted=False)
+        return self._crew.call(partial(self.arrays.set_halt, is_halted=True), *calls)
 
     # What the kernel leaves to be done
 
@@ -336,17 +329,15 @@ class _Search:
 
     def _add_all(self, desk: WorkerBuffers, count: int) -> None:
         """Add the first so many that are on a desk."""
-        desk.numbers[WorkerField.COUNT] = count
         start = 0
         while start < count:
-            desk.numbers[WorkerField.START] = start
-            (status,) = self._call(partial(self._add, desk))
-            start = self._after(Status(status), desk, count)
+            insert = partial(self.arrays.insert_batch, self._kernel, desk, start, count)
+            ((status, position),) = self._call(insert)
+            start = self._after(status, desk, position, count)
             self._look_up()
 
-    def _after(self, status: Status, desk: WorkerBuffers, count: int) -> int:
+    def _after(self, status: Status, desk: WorkerBuffers, position: int, count: int) -> int:
         """Do what the kernel leaves to be done; give the position to go on from."""
-        position = self._numbers[SearchField.POSITION]
         match status:
             case Status.FULL:
                 self._grow_table()
@@ -386,7 +377,7 @@ class _Search:
         done = 0
         while not done:
             status = self._kernel.admit(self._numbers.address, side.numbers.address)
-            done = self._after(Status(status), side, 1)  # a limit may end the search here
+            done = self._after(Status(status), side, self._numbers[SearchField.POSITION], 1)
         if bits >> RAISED:
             self._fallback.keep()
 
@@ -418,7 +409,7 @@ class _Search:
             taken=arrays.taken,
             stopped=stopped,
             expanded=self._expanded,
-            levels=tuple(self._levels_begin),
+            always=self._numbers[SearchField.ALWAYS],
             first=arrays.first(),
             steps=arrays.first_steps(),
             raising=self._raising,

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol
 
-from modelcheck.explicit.abi.search_context import SearchField
 from modelcheck.explicit.jit.compiler import Kernel
 from modelcheck.explicit.jit.options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 from modelcheck.explicit.options import Options
+from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.state_store import StateStore
 from modelcheck.ir.module import Module
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
@@ -118,28 +118,29 @@ class SearchResult:
     taken: tuple[int, ...]
     stopped: Reason | None
     expanded: int
-    levels: tuple[int, ...]
+    always: int
+    """A bit for each action that is enabled in every non-final state."""
     first: Mapping[int, int]
     steps: Mapping[int, tuple[int, int]]
     raising: int | None
     unclear: int | None
     bytes: int
-    arrays: StateStore
+    arrays: ArrayStateStore
     kernels: tuple[Kernel, ...]
+
+    @property
+    def store(self) -> StateStore:
+        """The visited states.  Only the drivers of compiled code use `arrays` instead."""
+        return self.arrays
 
     def path(self, index: int) -> list[int]:
         """Give a shortest run to a state, packed states, an initial one first."""
-        return [self.arrays.state(at) for at in self.arrays.path(index)]
+        return [self.store.state(at) for at in self.store.path(index)]
 
     def state(self, index: int) -> int:
         """Give a state, packed."""
-        return self.arrays.state(index)
-
-    @property
-    def always(self) -> int:
-        """A bit for each action that is possible in every state that is not final."""
-        return self.arrays.numbers[SearchField.ALWAYS]
+        return self.store.state(index)
 
     def states(self) -> Iterator[int]:
         """Give the states that count, packed, in the order in which they were found."""
-        return self.arrays.states()
+        return self.store.states()

@@ -32,7 +32,7 @@ from modelcheck.explicit.kernel.state_vector import hash_state
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.initial_states import each_state
 from modelcheck.explicit.store.memory import Region
-from modelcheck.explicit.store.state_store import U64Array
+from modelcheck.explicit.store.worker_buffers import U64Array
 from modelcheck.explicit.traces.shortest import BEAM_WIDTH, NextStep, Target, steps_on
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ class NativePathOracle:
         self._reference, self._machine = reference, reference.machine
         is_fault = bytes(each.fault for each in self._machine.program.module.actions)
         arrays = found.arrays
-        self._levels = [*found.levels, arrays.stored]
+        self._levels = [arrays.level(depth) for depth in range(len(arrays.level_starts))]
         self._near = U64Array(_PLACES)
         sizes = {
             _SweepField.FAULTS: arrays.stored * _FAULTS // 8,
@@ -149,17 +149,17 @@ class NativePathOracle:
             depth -= 1
             self._sweep(functions.last, depth, partial(self._fewest, depth + 1))
         for number in reversed(range(depth)):
-            self._near[_SweepField.BEGIN], self._near[_SweepField.END] = self._levels[
-                number + 1 : number + 3
-            ]
+            following = self._levels[number + 1]
+            self._near[_SweepField.BEGIN] = following.start
+            self._near[_SweepField.END] = following.stop
             self._sweep(functions.near, number, partial(self._fewest, number + 1))
 
     def _sweep(
         self, function: _Sweep, level: int, by_class: Callable[[InternedState], int | None]
     ) -> None:
         """Look at the states of a level; the class tells of those that are left to it."""
-        at, end = self._levels[level : level + 2]
-        places = self._found.arrays.numbers.address, self._near.address
+        at, end = self._levels[level].start, self._levels[level].stop
+        places = self._found.arrays.context_address, self._near.address
         while at < end:
             until = min(at + _BATCH_SIZE, end)
             at = function(*places, at, until)
@@ -211,9 +211,8 @@ class NativePathOracle:
 
     def _known(self, number: int, packed: bytes) -> int | None:
         here = ctypes.create_string_buffer(packed, len(packed))
-        numbers = self._found.arrays.numbers
-        at = self._functions.number(numbers.address, ctypes.addressof(here))
-        if not self._levels[number] <= at < self._levels[number + 1]:
+        at = self._functions.number(self._found.arrays.context_address, ctypes.addressof(here))
+        if at not in self._levels[number]:
             return None
         return self._faults[at] - 1 if self._faults[at] else None
 

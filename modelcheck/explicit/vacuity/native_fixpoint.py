@@ -38,7 +38,7 @@ def prune_to_fixpoint(found: SearchResult, code: SpecCode, final: int) -> None:
         (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))(),
         (ctypes.c_uint16 * _MAX_SUCCESSORS)(),
     )
-    given = found.arrays.numbers.address, ctypes.addressof(out), ctypes.addressof(actions), final
+    given = found.arrays.context_address, ctypes.addressof(out), ctypes.addressof(actions), final
     pieces = range(0, found.arrays.stored, _BATCH_SIZE)
     while sum(
         clear(*given, begin, min(begin + _BATCH_SIZE, found.arrays.stored))

@@ -39,13 +39,13 @@ def first_hidden_deadlock(found: SearchResult, code: CompiledSpec, final: int) -
     is_reached = any(final >> bit & 1 for bit in found.first)
     if not is_reached and all(is_always(at) for at, taken in enumerate(found.taken) if taken):
         return None
-    if sum(1 for _ in islice(found.arrays.resting(), NATIVE_THRESHOLD)) == NATIVE_THRESHOLD:
+    if sum(1 for _ in islice(found.store.resting(), NATIVE_THRESHOLD)) == NATIVE_THRESHOLD:
         from modelcheck.explicit.vacuity.native_fixpoint import (
             prune_to_fixpoint,  # is seldom needed
         )
 
         prune_to_fixpoint(found, code, final)
-        first = next(found.arrays.resting(), None)
+        first = next(found.store.resting(), None)
     else:
         first = _first_in_python(found, code, steps, final, is_always)
     if first is None or final:
@@ -71,7 +71,7 @@ def _first_in_python(
     """Give the first state at rest by looking at each that was noted."""
     numbers: dict[int, int] = {}
     leads: dict[int, set[int]] = {}
-    for index in found.arrays.resting():
+    for index in found.store.resting():
         state = found.state(index)
         ways = steps.of(state)
         idle = (is_always(action) or (final and after == state) for action, after in ways)

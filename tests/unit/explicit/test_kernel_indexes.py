@@ -17,8 +17,9 @@ from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import U64, FunctionBuilder, define
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
 from modelcheck.explicit.kernel.hash_table import bucket_of
+from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.memory import Budget, max_budget_bytes
-from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers
+from modelcheck.explicit.store.worker_buffers import WorkerBuffers
 
 GIB = 1 << 30
 ALL_BITS = 64
@@ -101,7 +102,7 @@ FAR = (1 << 32) + 5
 def test_states_past_four_billion_are_found_again_with_their_parents(words: int) -> None:
     # No state is written but those that are added here: the others are address space.
     kernel = grid_kernel(5, words, IDS_64)
-    arrays = StateStore(words, IDS_64, 5, 16, Budget(1 << 40))
+    arrays = ArrayStateStore(words, IDS_64, 5, 16, Budget(1 << 40))
     assert arrays.left > (FAR + 4) * (words * 8 + IDS_64.bytes)
     desk = WorkerBuffers(0, words, IDS_64, 4)
     for place, value in (
@@ -128,7 +129,7 @@ def test_states_past_four_billion_are_found_again_with_their_parents(words: int)
 
 
 def test_narrow_numbers_end_before_they_say_something_else() -> None:
-    arrays = StateStore(1, IDS_32, 5, 16, Budget(1 << 40))
+    arrays = ArrayStateStore(1, IDS_32, 5, 16, Budget(1 << 40))
     assert arrays.left > 1 << 39
     assert not arrays.grow_table(IDS_32.no_parent + 1)
     assert arrays.numbers[SearchField.CAPACITY] == 16 * IDS_32.filled

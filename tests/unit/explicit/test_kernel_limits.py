@@ -20,8 +20,9 @@ from modelcheck.explicit.abi.search_context import MOST_ACTIONS, SearchField, St
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
 from modelcheck.explicit.search.bfs import search
 from modelcheck.explicit.search.interface import SearchConfig
+from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.memory import Budget
-from modelcheck.explicit.store.state_store import StateStore, WorkerBuffers, max_buffer_capacity
+from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_capacity
 from modelcheck.semantics.results.verdict import Limits, Reason
 
 
@@ -67,7 +68,7 @@ def test_a_worker_has_room_for_what_it_can_number_and_hold(
 def test_a_call_ends_once_its_work_is_done_whatever_its_chunks() -> None:
     # A chunk is as many states as had few steps so far; the next ones may have many.
     kernel, states, room = grid_kernel(5, 1), 300, 5
-    arrays = StateStore(1, IDS_32, 5, 1 << 10, Budget(1 << 24))
+    arrays = ArrayStateStore(1, IDS_32, 5, 1 << 10, Budget(1 << 24))
     desk, first = WorkerBuffers(0, 1, IDS_32, room), WorkerBuffers(0, 1, IDS_32, states)
     for state in range(states):
         first.put(state, 5, IDS_32.no_parent, state)

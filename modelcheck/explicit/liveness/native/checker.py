@@ -11,7 +11,6 @@ from functools import cache
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.errors import NeedsReferenceEngine, Unsupported
-from modelcheck.explicit.abi.search_context import SearchField
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, reason_of
 from modelcheck.explicit.liveness.checker import (
@@ -123,10 +122,10 @@ def _judged(
     with thread_pool(1) as crew:
 
         def halt() -> None:
-            found.arrays.numbers[SearchField.HALT] = 1
+            found.arrays.set_halt(is_halted=True)
 
         def call(function: Callable[[], int]) -> int:
-            found.arrays.numbers[SearchField.HALT] = 0
+            found.arrays.set_halt(is_halted=False)
             return crew.call(halt, function)[0]
 
         def judge(finder: NativeLassoFinder | None) -> LivenessResult:
@@ -186,12 +185,12 @@ class _StoredGraph:
     def __init__(self, seen: CompleteSearch, machine: TransitionSystem) -> None:
         self._seen, self._machine = seen, machine
         expanded = seen.found.expanded
-        self.starts = [at for at in seen.found.arrays.starts() if at < expanded]
+        self.starts = [at for at in seen.found.store.starts() if at < expanded]
         self._known: dict[int, InternedState] = {}
         self._explored: ReferenceStateGraph | None = None
 
     def __len__(self) -> int:
-        return self._seen.found.arrays.stored
+        return self._seen.found.store.stored
 
     def state(self, number: int, /) -> InternedState:
         known = self._known.get(number)
@@ -203,17 +202,17 @@ class _StoredGraph:
     def cut_starts(self) -> list[InternedState]:
         """Return the initial states that were not expanded."""
         expanded = set(self.starts)
-        return [self.state(at) for at in self._seen.found.arrays.initial() if at not in expanded]
+        return [self.state(at) for at in self._seen.found.store.initial() if at not in expanded]
 
     def path(self, at: int, /) -> list[int]:
-        return self._seen.found.arrays.path(at)
+        return self._seen.found.store.path(at)
 
     def ways(self, number: int, /) -> tuple[int, ...]:
         """Ask the class, which has to be given all states first."""
         if self._explored is None:
-            arrays = self._seen.found.arrays
+            store = self._seen.found.store
             states = [self.state(each) for each in range(self._seen.found.expanded)]
-            numbers = {state: at for at, state in enumerate(states) if not arrays.is_outside(at)}
+            numbers = {state: at for at, state in enumerate(states) if not store.is_outside(at)}
             ways, cuts = self._machine.ways, self._seen.reference.judge_of.cuts
             self._explored = ReferenceStateGraph(
                 states, numbers, self.starts, self.path, ways, cuts

@@ -14,7 +14,7 @@ from itertools import chain
 from typing import Any, Final, TypeAlias
 
 from modelcheck.explicit.abi.errors import NeedsReferenceEngine
-from modelcheck.explicit.abi.search_context import ACTION, RAISED, SearchField
+from modelcheck.explicit.abi.search_context import ACTION, RAISED
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
 from modelcheck.explicit.liveness.automata.fair_scc import sample
@@ -35,7 +35,7 @@ from modelcheck.explicit.liveness.native.context import (
 )
 from modelcheck.explicit.search.interface import SearchResult
 from modelcheck.explicit.store.memory import Region
-from modelcheck.explicit.store.state_store import U64Array
+from modelcheck.explicit.store.worker_buffers import U64Array
 
 _ROOM: Final = 1 << 14
 """The most steps that a state may have here."""
@@ -209,7 +209,7 @@ class StateGraph:
         return self.web[LivenessField.EVER]
 
     def _in_pieces(self, function: Callable[[int, int, int, int], int], call: Call) -> None:
-        places, web, states = self.arrays.numbers.address, self.web.address, self.arrays.stored
+        places, web, states = self.arrays.context_address, self.web.address, self.arrays.stored
         for begin in range(0, states, _PIECE):
             end = min(begin + _PIECE, states)
             if call(partial(function, places, web, begin, end)) != end:
@@ -222,8 +222,8 @@ class NativeFairnessLabels:
     def __init__(self, links: StateGraph, functions: Functions) -> None:
         """Ask these functions of the states that are linked."""
         self._functions, self._links = functions, links
-        self._places, self._web = links.arrays.numbers.address, links.web.address
-        self._store, self._size = links.arrays.numbers[SearchField.STORE], links.arrays.words * 8
+        self._places, self._web = links.arrays.context_address, links.web.address
+        self._store, self._size = links.arrays.states_address, links.arrays.words * 8
 
     def taken(self, before: int, after: int) -> int:
         """Give a bit for each fair set that this step is in.  Raises: `NeedsReferenceEngine`."""
@@ -244,7 +244,7 @@ class NativeProduct:
     def __init__(self, links: StateGraph, tables: BuchiTables, sets: int) -> None:
         """Take the memory for them; `sets` says how many fair sets there are."""
         self._links, self._tables = links, tables
-        self._places, self.web = links.arrays.numbers.address, links.web
+        self._places, self.web = links.arrays.context_address, links.web
         most = min(tables.owed * links.arrays.stored, NO_NODE - 1)
         self._columns = {
             place: MappedArray(width, count)

@@ -193,7 +193,7 @@ def test_a_machine_that_runs_short_ends_a_search_without_a_limit(
 ) -> None:
     hasten(monkeypatch)
     assert explored(NO_LIMITS).stopped is None
-    monkeypatch.setattr("modelcheck.explicit.limits.is_short", lambda: True)
+    monkeypatch.setattr("modelcheck.explicit.limits.is_memory_low", lambda: True)
     assert explored(NO_LIMITS).stopped is Reason.MEMORY
 
 
