@@ -41,7 +41,7 @@ ISIS: Final = ROOT / "specs/isis.py"
 def test_wide_indexes_give_the_results_of_narrow_ones(file: str, name: str) -> None:
     program, options = program_of(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
     narrow = natively(program, options, workers=2, cares=(OptLevel.QUICK,))
-    with patch("modelcheck.explicit.jit.tiered_compilation.indexes_for", return_value=IDS_64):
+    with patch("modelcheck.explicit.jit.tiered_compilation.state_id_format", return_value=IDS_64):
         assert natively(program, options, workers=2, cares=(OptLevel.QUICK,)) == narrow
 
 

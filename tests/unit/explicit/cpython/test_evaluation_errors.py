@@ -420,17 +420,16 @@ SCRIPT = """
 import sys
 from dataclasses import asdict
 sys.path[:0] = {paths!r}
-from handmade import program_of
+from support.manual_programs import program_of
 import test_evaluation_errors as errors, test_bfs as searches
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.simulation import simulate
-from modelcheck.ir.values import order_key
-from modelcheck.ir.values import show
+from modelcheck.ir.values import format_value
 
 def shown(value):
     if isinstance(value, frozenset):
-        return show(value)
+        return format_value(value)
     if isinstance(value, tuple):
         return tuple(map(shown, value))
     fields = getattr(value, "__dataclass_fields__", {{}})
@@ -447,8 +446,8 @@ print(shown(simulate(network, SimulationOptions(runs=20, max_length=9, seed=7)))
 
 
 def test_the_result_does_not_depend_on_the_seed_of_hashes() -> None:
-    here = Path(__file__).parents[2]
-    script = SCRIPT.format(paths=[str(here), str(here.parent)])
+    here = Path(__file__).parent
+    script = SCRIPT.format(paths=[str(here), str(here.parents[2])])
     outputs = {
         subprocess.run(
             [sys.executable, "-c", script],
