@@ -226,7 +226,10 @@ class Scarce(Region):
 def test_an_address_space_that_ends_ends_the_search_at_most(megabytes: int) -> None:
     # Found with `ulimit -v`: the states had all of it, and the table none.
     Scarce.space = megabytes << 20
-    with patch("modelcheck.explicit.store.state_store.Region", Scarce):
+    with (
+        patch("modelcheck.explicit.store.array_store.Region", Scarce),
+        patch("modelcheck.explicit.store.worker_buffers.Region", Scarce),
+    ):
         found = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
     enough = megabytes > 66
     assert found.stopped is (None if enough else Reason.MEMORY)
@@ -236,7 +239,8 @@ def test_an_address_space_that_ends_ends_the_search_at_most(megabytes: int) -> N
 def test_an_address_space_without_room_for_anything_begins_no_search() -> None:
     Scarce.space = 1 << 20
     with (
-        patch("modelcheck.explicit.store.state_store.Region", Scarce),
+        patch("modelcheck.explicit.store.array_store.Region", Scarce),
+        patch("modelcheck.explicit.store.worker_buffers.Region", Scarce),
         pytest.raises(MemoryError),
     ):
         search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
