@@ -14,7 +14,7 @@ from modelcheck.cli.param_types import DurationType, NonEmptyStringType, Paramet
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import MAX_WORKERS
 from modelcheck.commands.common.errors import NoSymmetry
-from modelcheck.report.formats import CI_FORMATS, TRACE_FORMATS
+from modelcheck.report.format_names import CI_FORMATS, TRACE_FORMATS
 from modelcheck.source.diagnostic import ConfigError
 
 _F = TypeVar("_F", bound=Callable[..., Any])  # Any: click passes what the options say

@@ -14,9 +14,9 @@ from modelcheck.cli.report_writer import (
     ReportJoiner,
     ReportWriter,
     format_spec_error,
+    join_spec_reports,
     make_report_writer,
 )
-from modelcheck.report.formats import join_reports
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ class ReportCommand(click.Command):
         self,
         name: str | None,
         tell: NoVerdictFormatter = format_spec_error,
-        join: ReportJoiner = join_reports,
+        join: ReportJoiner = join_spec_reports,
         beside: str = "summary",
         **attributes: Any,  # noqa: ANN401  # click's own
     ) -> None:

@@ -21,7 +21,7 @@ from modelcheck.cli.output import (
     write_report,
 )
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
-from modelcheck.report.formats import DIAGRAM_FORMATS, TOGETHER, join_reports, render_no_verdict
+from modelcheck.report.format_names import DIAGRAM_FORMATS, SINGLE_DOCUMENT_FORMATS
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -43,8 +43,16 @@ ReportJoiner: TypeAlias = Callable[[Sequence[str], str, str | None], str]
 def format_spec_error(found: NoVerdict, form: str) -> str:
     """Give the report of a spec that has no verdict."""
     from modelcheck.commands.common.loader import sources_of  # slow to load
+    from modelcheck.report.formats import render_no_verdict
 
     return render_no_verdict(found, {} if form == "json" else sources_of(found.findings), form)
+
+
+def join_spec_reports(parts: Sequence[str], form: str, subject: str | None) -> str:
+    """Call `join_reports`, importing the renderers only now: `--help` does not need them."""
+    from modelcheck.report.formats import join_reports
+
+    return join_reports(parts, form, subject)
 
 
 @dataclass
@@ -61,7 +69,7 @@ class ReportWriter:
     saved: str
     subject: str | None
     tell: NoVerdictFormatter
-    join: ReportJoiner = join_reports
+    join: ReportJoiner = join_spec_reports
     _parts: list[str] = field(default_factory=list[str])
     _shown: list[str] = field(default_factory=list[str])
     """What waits to be shown: one page has all of it."""
@@ -102,7 +110,7 @@ class ReportWriter:
 
     def show(self, text: str) -> None:
         """Write a text in the form that is shown to standard output; a page at the end."""
-        if self.shown in TOGETHER:
+        if self.shown in SINGLE_DOCUMENT_FORMATS:
             self._shown.append(text)
             if self._is_over:
                 self._show_page()
@@ -156,7 +164,7 @@ def make_report_writer(
     color: str,
     subject: str | None = None,
     tell: NoVerdictFormatter = format_spec_error,
-    join: ReportJoiner = join_reports,
+    join: ReportJoiner = join_spec_reports,
     beside: str = "summary",
     asked: Iterable[str] = (),
     is_full: bool = False,

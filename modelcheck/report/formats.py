@@ -1,9 +1,25 @@
-"""Dispatch on the report format, and join per-spec reports into one document."""
+"""Dispatch on the report format, and join per-spec reports into one document.
+
+`html.render` is imported on demand, because it loads Jinja.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
+from modelcheck.report.ci.github import annotation, join_annotations
+from modelcheck.report.ci.junit import junit_document, junit_error_suite, junit_suite
+from modelcheck.report.ci.markdown import markdown, markdown_error_section, markdown_section
+from modelcheck.report.ci.problems import collect_problems, problem_from_diagnostic
+from modelcheck.report.ci.sarif import sarif, sarif_fragment
+from modelcheck.report.format_names import TRACE_FORMATS
+from modelcheck.report.html.spec_view import build_spec_view
+from modelcheck.report.json_report import json_report
+from modelcheck.report.no_verdict import no_verdict_json, no_verdict_text
+from modelcheck.report.text.check import text_report
+from modelcheck.report.text.prove import proof_report
+from modelcheck.report.trace_formats.mermaid import join_diagrams
+from modelcheck.report.trace_formats.writers import render_no_verdict_trace, render_trace
 from modelcheck.semantics.results.verdict import Method
 from modelcheck.source.quoting import escape_controls
 
@@ -15,96 +31,55 @@ if TYPE_CHECKING:
     from modelcheck.report.terminal.layout import RenderOptions
     from modelcheck.source.span import SourceFile
 
-TRACE_FORMATS: Final = ("itf", "mermaid", "dot")
-"""The forms that have one run of a spec, and nothing else."""
 
-DIAGRAM_FORMATS: Final = frozenset({"html", *TRACE_FORMATS})
-"""The forms that show runs, those to covers where no claim is violated."""
-
-CI_FORMATS: Final = ("junit", "sarif", "github", "markdown")
-"""The forms that dashboards, code scanning and pull requests show."""
-
-TOGETHER: Final = frozenset({"html", "mermaid", *CI_FORMATS})
-"""The forms in which several specs are not simply written one after the other."""
-
-
-# What a form needs is loaded where it is asked for: most reports are text.
 def render_outcome(
-    outcome: Outcome, form: str, page: RenderOptions, *, titled: bool = False
+    outcome: Outcome, form: str, options: RenderOptions, *, titled: bool = False
 ) -> str:
-    """Give what a report in `form` says of a spec; a text is written on `page`.
+    """Return one spec's part of a report in the format `form`, for `join_reports`.
 
-    Where there are several, each text is `titled`.
+    With `titled`, a text report starts with the name of the spec.
     """
     match form:
         case "json":
-            from modelcheck.report.json_report import json_report
-
             return json_report(outcome)
         case "html":
             from modelcheck.report.html.render import section
-            from modelcheck.report.html.spec_view import build_spec_view
 
-            return section(build_spec_view(outcome, _text(outcome, page.in_file(), titled=titled)))
+            text = _render_text(outcome, options.in_file(), titled=titled)
+            return section(build_spec_view(outcome, text))
         case _ if form in TRACE_FORMATS:
-            from modelcheck.report.trace_formats.writers import render_trace
-
             return render_trace(outcome, form)
         case "junit":
-            from modelcheck.report.ci.junit import junit_suite
-
-            return junit_suite(outcome, lambda each: _text(each, page.in_file(), titled=False))
+            return junit_suite(outcome, lambda each: _render_text(each, options.in_file()))
         case "sarif":
-            from modelcheck.report.ci.problems import collect_problems
-            from modelcheck.report.ci.sarif import sarif_fragment
-
             return sarif_fragment(collect_problems(outcome))
         case "github":
-            from modelcheck.report.ci.github import annotation
-            from modelcheck.report.ci.problems import collect_problems
-
             return "\n".join(map(annotation, collect_problems(outcome)))
         case "markdown":
-            from modelcheck.report.ci.markdown import markdown_section
-
-            return markdown_section(outcome, _text(outcome, page.in_file(), titled=False))
+            return markdown_section(outcome, _render_text(outcome, options.in_file()))
         case _:
-            return _text(outcome, page, titled=titled)
+            return _render_text(outcome, options, titled=titled)
 
 
-def _text(outcome: Outcome, page: RenderOptions, *, titled: bool) -> str:
-    if outcome.result.method in {Method.INDUCTION, Method.FOR_ALL}:
-        from modelcheck.report.text.prove import proof_report
-
-        text = proof_report(outcome, page)
-    else:
-        from modelcheck.report.text.check import text_report
-
-        text = text_report(outcome, page)
+def _render_text(outcome: Outcome, options: RenderOptions, *, titled: bool = False) -> str:
+    is_proof = outcome.result.method in {Method.INDUCTION, Method.FOR_ALL}
+    text = (proof_report if is_proof else text_report)(outcome, options)
     return f"{escape_controls(outcome.spec)}\n{text}" if titled else text
 
 
-def render_no_verdict(found: NoVerdict, sources: Mapping[str, SourceFile], form: str) -> str:
-    """Give what a report in `form` says of what has no verdict."""
-    from modelcheck.report.no_verdict import no_verdict_json, no_verdict_text
-
+def render_no_verdict(failure: NoVerdict, sources: Mapping[str, SourceFile], form: str) -> str:
+    """Return the part of a report that replaces `render_outcome`'s when there is no verdict."""
     if form == "json":
-        return no_verdict_json(found)
+        return no_verdict_json(failure)
     if form in TRACE_FORMATS:
-        from modelcheck.report.trace_formats.writers import render_no_verdict_trace
-
-        return render_no_verdict_trace(found, sources, form)
+        return render_no_verdict_trace(failure, sources, form)
     if form in {"sarif", "github"}:
-        return _unjudged_problems(found, form)
-    text = no_verdict_text(found, sources)
+        return _render_diagnostics_for_ci(failure, form)
+    text = no_verdict_text(failure, sources)
     if form == "junit":
-        from modelcheck.report.ci.junit import junit_error_suite
-
-        return junit_error_suite(found.subject or "mc", text)
+        return junit_error_suite(failure.subject or "mc", text)
     if form == "markdown":
-        from modelcheck.report.ci.markdown import markdown_error_section
-
-        return markdown_error_section(found.subject or "mc", text)
+        return markdown_error_section(failure.subject or "mc", text)
     if form == "html":
         from modelcheck.report.html.render import text_section
 
@@ -112,49 +87,31 @@ def render_no_verdict(found: NoVerdict, sources: Mapping[str, SourceFile], form:
     return text
 
 
-def _unjudged_problems(found: NoVerdict, form: str) -> str:
-    from modelcheck.report.ci.github import annotation
-    from modelcheck.report.ci.problems import problem_from_diagnostic
-    from modelcheck.report.ci.sarif import sarif_fragment
-
-    told = [problem_from_diagnostic(found.subject or "mc", each) for each in found.findings]
+def _render_diagnostics_for_ci(failure: NoVerdict, form: str) -> str:
+    problems = [problem_from_diagnostic(failure.subject or "mc", each) for each in failure.findings]
     if form == "github":
-        return "\n".join(map(annotation, told))
-    placed = [each for each in told if each.span.line]
-    rest = "\n".join(each.message for each in told if each not in placed)
-    return sarif_fragment(placed, rest or f"no verdict: {found.why.value}")
+        return "\n".join(map(annotation, problems))
+    located = [each for each in problems if each.span.line]
+    rest = "\n".join(each.message for each in problems if each not in located)
+    return sarif_fragment(located, rest or f"no verdict: {failure.why.value}")
 
 
 def join_reports(parts: Sequence[str], form: str, subject: str | None) -> str:
-    """Join what is said of each spec to what a file of this form has."""
-    if form == "html":
-        from modelcheck.report.html.render import document
-
-        return document(subject or "modelcheck", parts)
-    if form == "mermaid":
-        from modelcheck.report.trace_formats.mermaid import join_diagrams
-
-        return join_diagrams(parts)
-    if form in CI_FORMATS:
-        return _for_teams(parts, form)
-    return ("\n\n" if form == "text" else "\n").join(parts)
-
-
-def _for_teams(parts: Sequence[str], form: str) -> str:
+    """Join the parts of several specs into one document; `subject` is the HTML page's title."""
     match form:
+        case "html":
+            from modelcheck.report.html.render import document
+
+            return document(subject or "modelcheck", parts)
+        case "mermaid":
+            return join_diagrams(parts)
         case "junit":
-            from modelcheck.report.ci.junit import junit
-
-            return junit(parts)
+            return junit_document("modelcheck", parts)
         case "sarif":
-            from modelcheck.report.ci.sarif import sarif
-
             return sarif(parts)
         case "github":
-            from modelcheck.report.ci.github import join_annotations
-
             return join_annotations(line for each in parts for line in each.splitlines())
-        case _:
-            from modelcheck.report.ci.markdown import markdown
-
+        case "markdown":
             return markdown(parts)
+        case _:
+            return ("\n\n" if form == "text" else "\n").join(parts)

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 from modelcheck.report.ci.gate import (
     gate_github,
     gate_json,
-    gate_junit,
     no_verdict_gate_report,
 )
+from modelcheck.report.ci.junit import gate_junit
 from modelcheck.report.no_verdict import (
     NoVerdict,
     NoVerdictReason,

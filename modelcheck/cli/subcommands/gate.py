@@ -20,7 +20,7 @@ from modelcheck.cli.param_types import NonEmptyStringType
 from modelcheck.cli.report_command import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
 from modelcheck.host.interrupts import sigterm_as_interrupt
-from modelcheck.report.formats import CI_FORMATS
+from modelcheck.report.format_names import CI_FORMATS
 from modelcheck.report.terminal.layout import RenderOptions
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.semantics.results.verdict import Limits
@@ -165,7 +165,8 @@ def command(
 
 
 def _text(gated: GateResult, form: str, on: RenderOptions) -> str:
-    from modelcheck.report.ci.gate import gate_github, gate_json, gate_junit, gate_sarif
+    from modelcheck.report.ci.gate import gate_github, gate_json, gate_sarif
+    from modelcheck.report.ci.junit import gate_junit
     from modelcheck.report.text.gate import gate_summary, gate_text
 
     match form:

@@ -1,20 +1,18 @@
-"""Gate results as JSON, JUnit XML, SARIF and GitHub annotations."""
+"""Gate results as JSON, SARIF and GitHub annotations."""
 
 from __future__ import annotations
 
-from itertools import groupby
 from typing import TYPE_CHECKING
-from xml.etree import ElementTree as ET
 
 from modelcheck.report.ci.github import annotation, join_annotations, notice
+from modelcheck.report.ci.junit import gate_junit
 from modelcheck.report.ci.problems import problem_from_diagnostic
 from modelcheck.report.ci.sarif import sarif, sarif_fragment
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.no_verdict import NoVerdictReason, no_verdict_object
-from modelcheck.report.results.gate import GateResult, GateRow, SkippedModel
+from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.text.gate import gate_markdown, skipped_line
-from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from modelcheck.report.ci.problems import Problem
@@ -22,62 +20,7 @@ if TYPE_CHECKING:
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.source.diagnostic import Diagnostic
 
-_MISMATCH = 14
 _UNKNOWN = -1
-
-
-def gate_junit(gated: GateResult) -> str:
-    """Give the XML that most dashboards read: a suite per spec, a case per run.
-
-    What is not as declared is a failure; what did not come to an end, or could not be run, is an
-    error: it is never skipped, which dashboards show as green.  Slow models that were left to
-    `mc gate --all` are skipped.
-    """
-    root = ET.Element("testsuites", name=f"mc gate {escape_controls(gated.path)}")
-    for file, rows in groupby(gated.rows, lambda row: row.spec.partition("::")[0]):
-        _suite(root, file, list(rows), [each for each in gated.not_run if each.file == file])
-    ET.indent(root)
-    document: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
-    return document.decode()
-
-
-def _suite(root: ET.Element, file: str, rows: list[GateRow], not_run: list[SkippedModel]) -> None:
-    failures = sum(_is_failure(row) for row in rows)
-    suite = ET.SubElement(
-        root,
-        "testsuite",
-        name=escape_controls(file),
-        tests=str(len(rows) + len(not_run)),
-        failures=str(failures),
-        errors=str(sum(bool(row.findings) for row in rows) - failures),
-        skipped=str(len(not_run)),
-        time=f"{sum(row.seconds for row in rows):.3f}",
-    )
-    for row in rows:
-        name = escape_controls(row.title.partition("::")[2] or row.title)
-        case = ET.SubElement(
-            suite, "testcase", classname=escape_controls(file), name=name, time=f"{row.seconds:.3f}"
-        )
-        if row.findings:
-            first = row.findings[0]
-            kind = "failure" if _is_failure(row) else "error"
-            problem = ET.SubElement(case, kind, message=first.message, type=first.code)
-            problem.text = "\n".join(map(_line, row.findings))
-    for each in not_run:
-        name = escape_controls(each.title.partition("::")[2])
-        case = ET.SubElement(
-            suite, "testcase", classname=escape_controls(file), name=name, time="0.000"
-        )
-        ET.SubElement(case, "skipped", message="slow model: use `mc gate --all` to run it")
-
-
-def _is_failure(row: GateRow) -> bool:
-    return bool(row.findings) and row.exit_code == _MISMATCH
-
-
-def _line(found: Diagnostic) -> str:
-    place = f"{escape_controls(found.span.path)}:{found.span.line}: " if found.span.path else ""
-    return f"{place}[{found.code}] {found.message}; {found.help}"
 
 
 def gate_github(gated: GateResult) -> str:

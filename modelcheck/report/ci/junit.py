@@ -1,69 +1,107 @@
-"""JUnit XML report: a suite per spec, a test case per claim and cover."""
+"""JUnit XML writer, and the test suites of `mc check` and `mc gate`.
+
+A missing verdict is an error, never a skipped test, which dashboards show as green.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from collections import Counter
+from dataclasses import dataclass
+from itertools import groupby
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from xml.etree import ElementTree as ET
 
 from modelcheck.report.results.outcome import filter_outcome
 from modelcheck.semantics.results.verdict import Inconclusive, Violated
+from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from modelcheck.report.results.gate import GateResult, GateRow, SkippedModel
     from modelcheck.report.results.outcome import Outcome
+    from modelcheck.source.diagnostic import Diagnostic
 
-_HEAD: Final = "<?xml version='1.0' encoding='utf-8'?>"
+_XML_DECLARATION: Final = "<?xml version='1.0' encoding='utf-8'?>"
+_CHECK_ATTRIBUTES: Final = ("time", "failures", "errors", "tests")
+_GATE_ATTRIBUTES: Final = ("tests", "failures", "errors", "skipped", "time")
+
+_Status: TypeAlias = Literal["passed", "failure", "error", "skipped"]
 
 
-def junit_suite(outcome: Outcome, text_of: Callable[[Outcome], str]) -> str:
-    """Give the suite of a spec, with the texts of reports on parts of it.
+@dataclass(frozen=True)
+class _TestCase:
+    name: str
+    status: _Status = "passed"
+    message: str = ""
+    error_type: str | None = None
+    details: str | None = None
+    seconds: float | None = None
 
-    What is violated or not reached is a failure; what is not known is an error, and never skipped,
-    which dashboards show as green.
+
+def junit_document(name: str, suites: Sequence[str]) -> str:
+    """Return the XML document that contains the serialized `suites`."""
+    root = ET.tostring(ET.Element("testsuites", name=escape_controls(name)), encoding="unicode")
+    return "\n".join([_XML_DECLARATION, f"{root.removesuffix(' />')}>", *suites, "</testsuites>"])
+
+
+def _serialize_suite(
+    name: str,
+    seconds: float,
+    cases: Sequence[_TestCase],
+    attributes: Sequence[str] = _CHECK_ATTRIBUTES,
+    level: int = 0,
+) -> str:
+    """Return a `<testsuite>` with the totals named in `attributes`, indented `level` times."""
+    counts = Counter(case.status for case in cases)
+    totals = {
+        "tests": len(cases),
+        "failures": counts["failure"],
+        "errors": counts["error"],
+        "skipped": counts["skipped"],
+        "time": f"{seconds:.3f}",
+    }
+    name = escape_controls(name)
+    suite = ET.Element("testsuite", {"name": name} | {key: str(totals[key]) for key in attributes})
+    for case in cases:
+        element = ET.SubElement(suite, "testcase", classname=name, name=escape_controls(case.name))
+        if case.seconds is not None:
+            element.set("time", f"{case.seconds:.3f}")
+        if case.status != "passed":
+            child = ET.SubElement(element, case.status, message=escape_controls(case.message))
+            child.text = case.details and escape_controls_multiline(case.details)
+            if case.status != "skipped":
+                child.set("type", case.error_type or case.status)
+    ET.indent(suite, level=level)
+    return "  " * level + ET.tostring(suite, encoding="unicode")
+
+
+def junit_suite(outcome: Outcome, render_text: Callable[[Outcome], str]) -> str:
+    """Return the suite of a checked spec: a test case per claim and cover, or one for a variant.
+
+    A violation or an unreached cover is a failure, with its text report as the details.
     """
-    suite = _suite(outcome.spec, outcome.seconds.total)
-    for name, kind, message in _cases(outcome):
-        case = ET.SubElement(suite, "testcase", classname=escape_controls(outcome.spec), name=name)
-        if kind is not None:
-            problem = ET.SubElement(case, kind, message=escape_controls(message), type=kind)
-            names = {name} if outcome.declared is None else {*_names(outcome)}
-            problem.text = escape_controls_multiline(text_of(filter_outcome(outcome, names)))
-    return _serialize(suite)
+    claims = {each.name for each in outcome.result.properties}
+    cases: list[_TestCase] = []
+    for name, status, message in _case_statuses(outcome):
+        names = {name} if outcome.declared is None else claims
+        details = None if status == "passed" else render_text(filter_outcome(outcome, names))
+        cases.append(_TestCase(name, status, message, details=details))
+    return _serialize_suite(outcome.spec, outcome.seconds.total, cases)
 
 
 def junit_error_suite(spec: str, text: str) -> str:
-    """Give the suite of what has no verdict."""
-    suite = _suite(spec, 0)
-    case = ET.SubElement(suite, "testcase", classname=escape_controls(spec), name="check")
-    first, _, rest = escape_controls_multiline(text).partition("\n")
-    ET.SubElement(case, "error", message=first, type="error").text = rest.strip()
-    return _serialize(suite)
+    """Return the suite of a spec without a verdict; the first line of `text` is the message."""
+    message, _, rest = escape_controls_multiline(text).partition("\n")
+    return _serialize_suite(spec, 0, [_TestCase("check", "error", message, details=rest.strip())])
 
 
-def junit(parts: Sequence[str]) -> str:
-    """Give the whole file for suites."""
-    return "\n".join([_HEAD, '<testsuites name="modelcheck">', *parts, "</testsuites>"])
-
-
-def _suite(spec: str, seconds: float) -> ET.Element:
-    return ET.Element("testsuite", name=escape_controls(spec), time=f"{seconds:.3f}")
-
-
-def _serialize(suite: ET.Element) -> str:
-    for kind in ("failure", "error"):
-        suite.set(f"{kind}s", str(len(suite.findall(f"testcase/{kind}"))))
-    suite.set("tests", str(len(suite)))
-    ET.indent(suite)
-    return ET.tostring(suite, encoding="unicode")
-
-
-def _cases(outcome: Outcome) -> Iterator[tuple[str, str | None, str]]:
-    """Yield the name of each case, what is wrong with it, and in which words."""
-    failed = "failure" if outcome.exit_code else None
+def _case_statuses(outcome: Outcome) -> Iterator[tuple[str, _Status, str]]:
+    """Yield the name, status and message of each test case."""
+    overall: _Status = "failure" if outcome.exit_code else "passed"
     if outcome.declared is not None:
-        yield "as declared", failed, outcome.reason or ""
+        yield "as declared", overall, outcome.reason or ""
         return
     for each in outcome.result.properties:
         match each.verdict:
@@ -72,13 +110,44 @@ def _cases(outcome: Outcome) -> Iterator[tuple[str, str | None, str]]:
             case Inconclusive(reason):
                 yield each.name, "error", f"inconclusive: {reason.value}"
             case _:
-                yield each.name, None, ""
+                yield each.name, "passed", ""
     for cover in outcome.result.covers:
-        is_missed = cover.witness is None and outcome.result.is_answered
-        yield cover.name, "failure" if is_missed else None, "not reached"
+        is_unreached = cover.witness is None and outcome.result.is_answered
+        yield cover.name, "failure" if is_unreached else "passed", "not reached"
     if outcome.reason is not None and outcome.result.stopped is None:
-        yield "whole", failed, outcome.reason
+        yield "whole", overall, outcome.reason
 
 
-def _names(outcome: Outcome) -> Iterator[str]:
-    yield from (each.name for each in outcome.result.properties)
+def gate_junit(gate: GateResult) -> str:
+    """Return the document of a gate: a suite per spec file, a test case per job.
+
+    A mismatch with the manifest is a failure.  Only slow models that were left out are skipped.
+    """
+    suites: list[str] = []
+    for file, group in groupby(gate.rows, lambda row: row.spec.partition("::")[0]):
+        rows = list(group)
+        cases = [_gate_row_case(row) for row in rows]
+        cases += [_skipped_model_case(each) for each in gate.not_run if each.file == file]
+        seconds = sum(row.seconds for row in rows)
+        suites.append(_serialize_suite(file, seconds, cases, _GATE_ATTRIBUTES, level=1))
+    return junit_document(f"mc gate {gate.path}", suites)
+
+
+def _gate_row_case(row: GateRow) -> _TestCase:
+    name = row.title.partition("::")[2] or row.title
+    if not row.findings:
+        return _TestCase(name, seconds=row.seconds)
+    status: _Status = "failure" if row.exit_code == ExitCode.UNREACHED else "error"
+    first, details = row.findings[0], "\n".join(map(_format_diagnostic, row.findings))
+    return _TestCase(name, status, first.message, first.code, details, row.seconds)
+
+
+def _skipped_model_case(model: SkippedModel) -> _TestCase:
+    message = "slow model: use `mc gate --all` to run it"
+    return _TestCase(model.title.partition("::")[2], "skipped", message, seconds=0)
+
+
+def _format_diagnostic(diagnostic: Diagnostic) -> str:
+    span = diagnostic.span
+    location = f"{escape_controls(span.path)}:{span.line}: " if span.path else ""
+    return f"{location}[{diagnostic.code}] {diagnostic.message}; {diagnostic.help}"
