@@ -1,7 +1,7 @@
 """Reduce a trace to a 1-minimal subtrace by delta debugging.
 
-A step that is left out takes those with it that are not possible without it.  In the end each step
-is needed: without any one of them the run does not show the same.
+Removing a step also removes the later steps that it enabled. In the result every step is necessary:
+without any one of them, the oracle rejects the trace.
 """
 
 from __future__ import annotations
@@ -22,118 +22,126 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Subtrace:
-    """Steps of a run, by their numbers in it, taken one after the other.
+    """A replayed subsequence of a trace's steps.
 
-    `taken` begins with the initial state.  Of a run that goes on for ever, all repeats after the
-    first `stem` steps; of one that has ended, these are all.
+    `step_numbers` are their numbers in the original trace. `transitions` starts with the initial
+    state. In a lasso, the steps after the first `stem` form the cycle; otherwise `stem` counts all
+    steps.
     """
 
     numbers: tuple[int, ...]
     taken: tuple[Transition, ...]
     stem: int
 
-    def until(self, place: int) -> Subtrace:
-        """Give the part up to the step at this place, 0 being the initial state."""
-        return Subtrace(self.numbers[:place], self.taken[: place + 1], place)
+    def until(self, position: int) -> Subtrace:
+        """Return the prefix of `position` steps."""
+        return Subtrace(self.numbers[:position], self.taken[: position + 1], position)
 
 
 ReductionTest: TypeAlias = "Callable[[Subtrace], Subtrace | None]"
-"""Gives a part up to where it shows what is looked for, or `None` if it does not."""
+"""The oracle: returns the prefix of a subtrace that shows the result, or `None`."""
 
 
 class TraceReducer:
-    """Takes a run again without some of its steps.
+    """Replays subsequences of a trace.
 
-    Requires: the class takes the steps of the trace; the machine's run is the current one, here and
-    below.
+    Requires: the trace replays in CPython, and the machine's execution context is active for every
+    call.
     """
 
     def __init__(self, machine: TransitionSystem, trace: Trace, loop: int | None = None) -> None:
-        """Take the run; what comes after step `loop` repeats for ever."""
+        """Take a trace; for a lasso, the cycle starts after step `loop`."""
         self._machine = machine
         self._steps = trace.steps
         self.length = trace.depth
         self._loop = trace.depth if loop is None else loop
-        self._places = {each.name: at for at, each in enumerate(machine.program.module.actions)}
+        self._places = {
+            each.name: action_id for action_id, each in enumerate(machine.program.module.actions)
+        }
         first = trace.steps[0].state
         self._start = next(each for each in machine.initial() if machine.step(each).state == first)
         self._known: dict[tuple[InternedState, int], Transition | None] = {}
 
     def whole(self) -> Subtrace:
-        """Take all steps that change something."""
+        """Replay all steps that change the state."""
         return self.part(range(1, len(self._steps)))
 
-    def smaller(self, part: Subtrace, shown: ReductionTest) -> Iterator[Subtrace]:
-        """Give smaller and smaller parts that show the same; each step of the last one is needed.
+    def smaller(self, subtrace: Subtrace, oracle: ReductionTest) -> Iterator[Subtrace]:
+        """Yield ever smaller subtraces that the oracle accepts; the last is 1-minimal.
 
-        There is none if that is so of `part`, which shows it.
-        Cost: with the square of its length.
+        Yield nothing if `subtrace` is 1-minimal already. Requires: the oracle accepts it.
+
+        Cost: quadratic in its length.
         """
-        size = max(1, len(part.numbers) // 2)
+        size = max(1, len(subtrace.numbers) // 2)
         while True:
-            found = self._straight(part, shown) or self._without(part, size, shown)
-            if found is not None:
-                part = found
-                yield part
+            reduced = self._straight(subtrace, oracle) or self._without(subtrace, size, oracle)
+            if reduced is not None:
+                subtrace = reduced
+                yield subtrace
             elif size == 1:
                 return
             else:
                 size //= 2
 
-    def _straight(self, part: Subtrace, shown: ReductionTest) -> Subtrace | None:
-        """Leave out what leads back to a state where the part has been; `None` if nothing does."""
-        ends = [each[3] for each in part.taken[: part.stem + 1]]
-        last = {state: place for place, state in enumerate(ends)}
+    def _straight(self, subtrace: Subtrace, oracle: ReductionTest) -> Subtrace | None:
+        """Remove the cycles from the stem; return `None` if there are none or they matter."""
+        ends = [each[3] for each in subtrace.taken[: subtrace.stem + 1]]
+        last = {state: position for position, state in enumerate(ends)}
         kept: list[int] = []
-        place = last[ends[0]]
-        while place < part.stem:
-            kept.append(part.numbers[place])
-            place = last[ends[place + 1]]
-        if len(kept) == part.stem:
+        position = last[ends[0]]
+        while position < subtrace.stem:
+            kept.append(subtrace.numbers[position])
+            position = last[ends[position + 1]]
+        if len(kept) == subtrace.stem:
             return None
-        return shown(self.part((*kept, *part.numbers[part.stem :])))
+        return oracle(self.part((*kept, *subtrace.numbers[subtrace.stem :])))
 
-    def _without(self, part: Subtrace, size: int, shown: ReductionTest) -> Subtrace | None:
-        """Leave out so many steps that stand together, rather late ones; `None` if none can be."""
-        numbers = part.numbers
-        for end in range(len(numbers), 0, -size):
-            found = shown(self.part((*numbers[: max(0, end - size)], *numbers[end:])))
-            if found is not None:
-                return found
+    def _without(self, subtrace: Subtrace, size: int, oracle: ReductionTest) -> Subtrace | None:
+        """Remove one chunk of `size` steps, trying late ones first; `None` if none can go."""
+        step_numbers = subtrace.numbers
+        for end in range(len(step_numbers), 0, -size):
+            reduced = oracle(self.part((*step_numbers[: max(0, end - size)], *step_numbers[end:])))
+            if reduced is not None:
+                return reduced
         return None
 
-    def part(self, numbers: Iterable[int]) -> Subtrace:
-        """Take the steps of these numbers that are possible, and change something."""
+    def part(self, step_numbers: Iterable[int]) -> Subtrace:
+        """Replay these steps, skipping those that are disabled or do not change the state."""
         kept: list[int] = []
         taken = [self._start]
-        for number in numbers:
+        for step_number in step_numbers:
             before = taken[-1][3]
             if isinstance(before, StepError):
                 break
-            way = self._way(before, number)
-            if way is not None:
-                kept.append(number)
-                taken.append(way)
+            transition = self._way(before, step_number)
+            if transition is not None:
+                kept.append(step_number)
+                taken.append(transition)
         return Subtrace(tuple(kept), tuple(taken), sum(each <= self._loop for each in kept))
 
-    def missed(self, part: Subtrace, number: int) -> int | None:
-        """Give the first step of a part that does not happen without the one of this number."""
-        left = [each for each in part.numbers if each != number]
-        kept = set(self.part(left).numbers)
-        return next((each for each in left if each not in kept), None)
+    def missed(self, subtrace: Subtrace, step_number: int) -> int | None:
+        """Return the first step of a subtrace that drops out if this step is removed."""
+        others = [each for each in subtrace.numbers if each != step_number]
+        kept = set(self.part(others).numbers)
+        return next((each for each in others if each not in kept), None)
 
-    def _way(self, packed: InternedState, number: int) -> Transition | None:
-        key = packed, number
+    def _way(self, state: InternedState, step_number: int) -> Transition | None:
+        key = state, step_number
         if key not in self._known:
-            self._known[key] = self._taken(packed, number)
+            self._known[key] = self._taken(state, step_number)
         return self._known[key]
 
-    def _taken(self, packed: InternedState, number: int) -> Transition | None:
-        """Give the step with the same arguments and choices, if there is one here."""
-        step = self._steps[number]
-        at = self._places.get(step.action or "", INIT_ACTION)
+    def _taken(self, state: InternedState, step_number: int) -> Transition | None:
+        """Return the transition with this step's arguments and choices, if it is enabled."""
+        step = self._steps[step_number]
+        action_id = self._places.get(step.action or "", INIT_ACTION)
         wanted = tuple(value for _, value in step.arguments)
-        way = self._machine.following(at, wanted, step.choices, packed)
-        if way is None or way[3] == packed or tuple(map(to_value, way[2])) != step.choices:
+        transition = self._machine.following(action_id, wanted, step.choices, state)
+        if (
+            transition is None
+            or transition[3] == state
+            or tuple(map(to_value, transition[2])) != step.choices
+        ):
             return None
-        return way
+        return transition

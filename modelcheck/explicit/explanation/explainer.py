@@ -34,111 +34,119 @@ if TYPE_CHECKING:
 
 
 DEFAULT_STATE_LIMIT: Final = 5000
-"""How many states are looked at, if no limit says otherwise."""
+"""The number of states that an explanation may visit, unless a limit is given."""
 
 
 def explain(
     program: Program, trace: Trace, name: str, binding: Binding, loop: int | None, limits: Limits
 ) -> TraceAnalysis | None:
-    """Explain what a run shows of the claim or cover `name`; `None` if it does not show it.
+    """Explain how a trace violates the claim, or reaches the cover, `name`; else `None`.
 
-    `binding` and `loop` are those of a claim about whole runs.  The depth is not limited.
-    Requires: the class takes the steps of the trace.
+    `binding` and `loop` apply to temporal claims. The depth limit is ignored.
+
+    Requires: the trace replays in CPython.
     """
-    machine, watch = TransitionSystem(program), LimitMonitor(limits, None)
-    most = DEFAULT_STATE_LIMIT if limits.states is None else limits.states
+    machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
+    max_states = DEFAULT_STATE_LIMIT if limits.states is None else limits.states
     with use_context(machine.run):
-        asked = _make_oracle(machine, name, binding, most, is_endless=loop is not None)
-        leaving = TraceReducer(machine, trace, loop)
-        whole = asked.shown(leaving.whole())
-        if whole is None:
+        oracle = _make_oracle(machine, name, binding, max_states, is_endless=loop is not None)
+        reducer = TraceReducer(machine, trace, loop)
+        subtrace = oracle.shown(reducer.whole())
+        if subtrace is None:
             return None
-        work = _PartialExplanation(whole)
+        work = _PartialExplanation(subtrace)
         stopped: Reason | None = None
         try:
-            watch.bounded(lambda: work.do(machine, leaving, asked))
+            monitor.bounded(lambda: work.do(machine, reducer, oracle))
         except STOP_EXCEPTIONS as end:
             stopped = reason_of(end)
-        return _explained(machine, leaving, asked, work, stopped)
+        return _explained(machine, reducer, oracle, work, stopped)
 
 
-def first_doomed_step(program: Program, found: PropertyResult, violated: Violated) -> int | None:
-    """Give the first step of a run after which every way on breaks the claim.
+def first_doomed_step(program: Program, result: PropertyResult, violated: Violated) -> int | None:
+    """Return the first step after which every extension of the trace violates the claim.
 
-    `None` where the claim can be kept until the end, or it takes more than `DEFAULT_STATE_LIMIT`
-    states to tell.
-    Requires: the class takes the steps of the trace.
+    Return `None` if the violation is avoidable until the end, or if deciding that takes more than
+    `DEFAULT_STATE_LIMIT` states.
+
+    Requires: the trace replays in CPython.
     """
     machine, loop = TransitionSystem(program), violated.loop
     with use_context(machine.run):
-        asked = _make_oracle(
-            machine, found.name, violated.binding, DEFAULT_STATE_LIMIT, is_endless=loop is not None
+        oracle = _make_oracle(
+            machine, result.name, violated.binding, DEFAULT_STATE_LIMIT, is_endless=loop is not None
         )
-        leaving = TraceReducer(machine, violated.trace, None if loop is None else loop.start)
-        part = asked.shown(leaving.whole())
-        if part is None or asked.prospects is None:
+        reducer = TraceReducer(machine, violated.trace, None if loop is None else loop.start)
+        subtrace = oracle.shown(reducer.whole())
+        if subtrace is None or oracle.prospects is None:
             return None
         with suppress(ViabilityUnknown):
-            turn = find_point_of_no_return(part.taken, asked.prospects)
-            return (0, *part.numbers)[turn.place] if turn is not None and turn.is_first else None
+            point = find_point_of_no_return(subtrace.taken, oracle.prospects)
+            return (
+                (0, *subtrace.numbers)[point.place]
+                if point is not None and point.is_first
+                else None
+            )
     return None
 
 
 def _make_oracle(
-    machine: TransitionSystem, name: str, binding: Binding, most: int, *, is_endless: bool
+    machine: TransitionSystem, name: str, binding: Binding, max_states: int, *, is_endless: bool
 ) -> Oracle:
     module = machine.program.module
-    runs = (*module.temporal, *(module.refinements if is_endless else ()))
-    claim = next((each for each in runs if each.name == name), None)
+    candidates = (*module.temporal, *(module.refinements if is_endless else ()))
+    claim = next((each for each in candidates if each.name == name), None)
     if claim is None:
-        return SafetyOracle(machine, name, most)
+        return SafetyOracle(machine, name, max_states)
     if isinstance(claim, Temporal) and not is_endless:
         return OfPrefixes(machine, claim, binding)
-    return LivenessOracle(machine, claim, binding, most)
+    return LivenessOracle(machine, claim, binding, max_states)
 
 
 @dataclass(slots=True)
 class _PartialExplanation:
-    """What is known so far: the time may be over at any moment."""
+    """The results so far, kept usable because the time limit can strike at any point."""
 
     part: Subtrace
     is_smallest: bool = False
     turning: PointOfNoReturn | None = None
     is_told: bool = False
-    """Whether it is known where the run turns, if it does."""
+    """Whether the search for the point of no return has finished."""
 
-    def do(self, machine: TransitionSystem, leaving: TraceReducer, asked: Oracle) -> None:
-        for each in leaving.smaller(self.part, asked.shown):
+    def do(self, machine: TransitionSystem, reducer: TraceReducer, oracle: Oracle) -> None:
+        for each in reducer.smaller(self.part, oracle.shown):
             self.part = each
         self.is_smallest = True
-        if asked.prospects is None:
+        if oracle.prospects is None:
             self.is_told = True
         else:
             with suppress(ViabilityUnknown):
-                self.turning = find_with_alternatives(machine, self.part.taken, asked.prospects)
+                self.turning = find_with_alternatives(machine, self.part.taken, oracle.prospects)
                 self.is_told = True
 
 
 def _explained(
     machine: TransitionSystem,
-    leaving: TraceReducer,
-    asked: Oracle,
+    reducer: TraceReducer,
+    oracle: Oracle,
     work: _PartialExplanation,
     stopped: Reason | None,
 ) -> TraceAnalysis:
-    part, turns = work.part, work.turning
-    numbers = (0, *part.numbers)
+    subtrace, point = work.part, work.turning
+    numbers = (0, *subtrace.numbers)
     lost = None
-    if turns is not None:
-        instead = tuple(tuple(map(machine.step, way)) for way in turns.instead)
-        lost = Lost(numbers[turns.place], turns.is_first, instead)
+    if point is not None:
+        alternatives = tuple(tuple(map(machine.step, path)) for path in point.instead)
+        lost = Lost(numbers[point.place], point.is_first, alternatives)
     return TraceAnalysis(
-        found=asked.found(part, Trace(tuple(map(machine.step, part.taken)))),
-        whole=leaving.length,
-        kept=tuple(NecessaryStep(each, leaving.missed(part, each)) for each in part.numbers),
+        found=oracle.found(subtrace, Trace(tuple(map(machine.step, subtrace.taken)))),
+        whole=reducer.length,
+        kept=tuple(
+            NecessaryStep(each, reducer.missed(subtrace, each)) for each in subtrace.numbers
+        ),
         is_smallest=work.is_smallest,
         lost=lost,
         is_told=work.is_told,
-        idle=asked.idle(part),
+        idle=oracle.idle(subtrace),
         stopped=stopped,
     )

@@ -31,85 +31,85 @@ if TYPE_CHECKING:
 
 
 class LivenessViability:
-    """Looks for a fair run on which the claim is true, from where a run has come to.
+    """Searches for a fair extension of a prefix that satisfies a temporal claim.
 
-    Requires: the machine's run is the current one, here and below.
+    Requires: the machine's execution context is active for every call.
     """
 
     def __init__(
-        self, machine: TransitionSystem, claim: Temporal, binding: Binding, most: int
+        self, machine: TransitionSystem, claim: Temporal, binding: Binding, max_states: int
     ) -> None:
-        """Prepare to look at up to so many states; `binding` has a value for each parameter."""
+        """Allow up to `max_states` states in all; `binding` has a value for each parameter."""
         classes = machine.program.classes
         pairs = zip(binding, claim.parameters, strict=True)
         self._arguments = tuple(to_object(value, each.type, classes) for (_, value), each in pairs)
         self._machine = machine
         self._claim = claim
-        self._left = most
+        self._left = max_states
         self._fairness = FairnessEvaluator(machine, machine.ways)
 
     def is_open(self, states: Sequence[InternedState]) -> bool:
-        """Tell whether a fair run that begins with these states can keep the claim.
+        """Return whether some fair extension of these states satisfies the claim.
 
         Raises: `ViabilityUnknown`.
         """
         machine, fairness = self._machine, self._fairness
-        reached = _PrefixGraph(machine, states, self._left)
-        looking = LivenessContext(
-            machine, reached, fairness, _ExtensionFinder(machine, reached, fairness)
+        state_graph = _PrefixGraph(machine, states, self._left)
+        context = LivenessContext(
+            machine, state_graph, fairness, _ExtensionFinder(machine, state_graph, fairness)
         )
-        asked = TemporalInstance(machine, self._claim, self._arguments, states[0])
-        asked.formula = negate(asked.formula)
+        instance = TemporalInstance(machine, self._claim, self._arguments, states[0])
+        instance.formula = negate(instance.formula)
         try:
-            return _find_fair_lasso(looking, asked, [], set()) is not None
+            return _find_fair_lasso(context, instance, [], set()) is not None
         except PropositionError:
             raise ViabilityUnknown from None
         finally:
-            self._left -= len(reached) - len(states)
+            self._left -= len(state_graph) - len(states)
 
 
 class _ExtensionFinder(ReferenceLassoFinder):
-    """Looks for runs that go on at least as far as one has come."""
+    """A lasso finder whose lassos may not stop within the prefix."""
 
     def __init__(
-        self, machine: TransitionSystem, reached: _PrefixGraph, fairness: FairnessEvaluator
+        self, machine: TransitionSystem, state_graph: _PrefixGraph, fairness: FairnessEvaluator
     ) -> None:
-        super().__init__(machine, reached, fairness)
-        self._begun = reached
+        super().__init__(machine, state_graph, fairness)
+        self._begun = state_graph
 
     def find(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
     ) -> LassoResult:
-        begun = self._begun
-        moments = LabelledStateGraph(begun, asked, fairness, sets)
+        graph = self._begun
+        labelled = LabelledStateGraph(graph, instance, fairness, constraints)
 
-        def rests(number: int) -> bool:
-            return number >= begun.length and fairness.first(begun.state(number)) is None
+        def may_stutter(state_id: int) -> bool:
+            return state_id >= graph.length and fairness.first(graph.state(state_id)) is None
 
-        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
-        run = EmptinessCheck(asked.formula, moments).fair_run(
-            fairness_masks(kinds, moments), cache(rests)
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
+        lasso = EmptinessCheck(instance.formula, labelled).fair_run(
+            fairness_masks(kinds, labelled), cache(may_stutter)
         )
-        return LassoResult(run, frozenset())
+        return LassoResult(lasso, frozenset())
 
 
 class _PrefixGraph:
-    """The states of a run that has begun, and all that it can come to: see `looking.Reached`.
+    """The `StateGraph` of a prefix and of all states that are reachable from its end.
 
-    Of the beginning, each state has a number of its own: only one step leads on from there.
+    Each position of the prefix has its own id, and only one successor.
     """
 
     def __init__(
-        self, machine: TransitionSystem, states: Sequence[InternedState], most: int
+        self, machine: TransitionSystem, states: Sequence[InternedState], max_states: int
     ) -> None:
         self.starts = (0,)
         self._machine = machine
         self._states = list(states)
         self.length = len(states) - 1
-        self._most = most + len(states)
+        self._most = max_states + len(states)
         self._numbers = {states[-1]: self.length}
         self._judge = ClaimEvaluator(machine, frozenset())
         self._faults = {each.name for each in machine.program.module.actions if each.fault}
@@ -117,25 +117,25 @@ class _PrefixGraph:
     def __len__(self) -> int:
         return len(self._states)
 
-    def state(self, number: int, /) -> InternedState:
-        return self._states[number]
+    def state(self, state_id: int, /) -> InternedState:
+        return self._states[state_id]
 
-    def ways(self, number: int, /) -> Sequence[int]:
-        if number < self.length:
-            return [number + 1]
-        here = self._states[number]
+    def ways(self, state_id: int, /) -> Sequence[int]:
+        if state_id < self.length:
+            return [state_id + 1]
+        here = self._states[state_id]
         steps = self._machine.ways.of(here)
-        found = (end for name in steps if name not in self._faults for _, end in steps[name])
-        ends = [end for end in dict.fromkeys(found) if end != here]
+        targets = (end for name in steps if name not in self._faults for _, end in steps[name])
+        ends = [end for end in dict.fromkeys(targets) if end != here]
         return [self._number(end) for end in ends if not self._judge.leaves(here, end)]
 
-    def path(self, at: int, /) -> list[int]:
-        return [*range(min(at, self.length)), at]
+    def path(self, state_id: int, /) -> list[int]:
+        return [*range(min(state_id, self.length)), state_id]
 
     def _number(self, state: InternedState) -> int:
-        number = self._numbers.setdefault(state, len(self._states))
-        if number == len(self._states):
-            if number == self._most:
+        state_id = self._numbers.setdefault(state, len(self._states))
+        if state_id == len(self._states):
+            if state_id == self._most:
                 raise ViabilityUnknown
             self._states.append(state)
-        return number
+        return state_id

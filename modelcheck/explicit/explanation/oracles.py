@@ -27,97 +27,104 @@ if TYPE_CHECKING:
 
 
 class Oracle(Protocol):
-    """A claim or cover, asked of parts of a run."""
+    """Evaluates a claim or cover on subtraces."""
 
     @property
     def prospects(self) -> Viability | None:
-        """What tells since when all is lost; `None` where nothing can be."""
+        """The test for the point of no return, or `None` if there can be none."""
         ...
 
-    def shown(self, part: Subtrace, /) -> Subtrace | None:
-        """Give the part up to where it shows it, `None` if it does not."""
+    def shown(self, subtrace: Subtrace, /) -> Subtrace | None:
+        """Return the prefix that violates the claim or reaches the cover, or `None`."""
         ...
 
-    def found(self, part: Subtrace, trace: Trace, /) -> PropertyResult:
-        """Give what a part shows, whose steps are those of the trace."""
+    def found(self, subtrace: Subtrace, trace: Trace, /) -> PropertyResult:
+        """Return the result that a subtrace shows; `trace` has the same steps."""
         ...
 
-    def idle(self, part: Subtrace, /) -> tuple[StarvedAction, ...]:
-        """Give what is possible where a run repeats, or has ended, and is never done there."""
+    def idle(self, subtrace: Subtrace, /) -> tuple[StarvedAction, ...]:
+        """Return the actions that are enabled but never taken in a lasso's cycle."""
         ...
 
 
 class SafetyOracle:
-    """Asks what a state or step shows."""
+    """The `Oracle` of a claim or cover about single states or steps."""
 
-    def __init__(self, machine: TransitionSystem, name: str, most: int) -> None:
-        """Prepare to ask, and to look at up to so many states."""
+    def __init__(self, machine: TransitionSystem, name: str, max_states: int) -> None:
+        """Allow the viability search up to `max_states` states."""
         self._breaking = SafetyMonitor(machine, name)
         covers = machine.program.module.of_kind(ClaimKind.COVER)
         is_cover = any(each.name == name for each in covers)
-        self.prospects = None if is_cover else SafetyViability(machine, self._breaking, most)
+        self.prospects = None if is_cover else SafetyViability(machine, self._breaking, max_states)
 
-    def shown(self, part: Subtrace) -> Subtrace | None:
-        """Give the part up to where it shows it: see `Oracle`, here and below."""
-        hits = (place for place in range(len(part.taken)) if self._hit(part, place) is not None)
-        place = next(hits, None)
-        return None if place is None else part.until(place)
+    def shown(self, subtrace: Subtrace) -> Subtrace | None:
+        """Return the shortest prefix that violates the claim or reaches the cover."""
+        hits = (
+            position
+            for position in range(len(subtrace.taken))
+            if self._hit(subtrace, position) is not None
+        )
+        position = next(hits, None)
+        return None if position is None else subtrace.until(position)
 
-    def _hit(self, part: Subtrace, place: int) -> Hit | None:
-        before = part.taken[place - 1][3] if place else None
+    def _hit(self, subtrace: Subtrace, position: int) -> Hit | None:
+        before = subtrace.taken[position - 1][3] if position else None
         return (
             None
             if isinstance(before, StepError)
-            else self._breaking.after(before, part.taken[place][3])
+            else self._breaking.after(before, subtrace.taken[position][3])
         )
 
-    def found(self, part: Subtrace, trace: Trace) -> PropertyResult:
-        """Give what the part shows."""
-        hit = self._hit(part, len(part.numbers))
+    def found(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
+        """Return the result that the subtrace shows."""
+        hit = self._hit(subtrace, len(subtrace.numbers))
         if hit is None:
-            message = "a run does not show any more what it has shown"
+            message = "the subtrace no longer shows its result"
             raise InternalError(message)
         verdict = Violated(trace, hit.binding, hit.message, hit.raiser, hit.unmatched)
         return PropertyResult(hit.name, hit.kind, verdict)
 
-    def idle(self, part: Subtrace) -> tuple[StarvedAction, ...]:
-        """Give nothing: the run goes no further."""
+    def idle(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
+        """Return nothing: the trace has no cycle."""
         return ()
 
 
 class OfPrefixes:
-    """Checks whether a finite trace has a bad prefix of a temporal claim."""
+    """The `Oracle` of a temporal claim on finite traces: it looks for a bad prefix."""
 
     prospects: Viability | None = None
-    """There are none: a point of no return would depend on the behaviours beyond the cut."""
+    """None: a point of no return would depend on the behaviours beyond the cut."""
 
     def __init__(self, machine: TransitionSystem, claim: Temporal, binding: Binding) -> None:
-        """Prepare to check the claim for one binding."""
         self._repeating = LassoEvaluator(machine, claim, binding)
         self._name, self._binding = claim.name, binding
 
-    def shown(self, part: Subtrace) -> Subtrace | None:
-        """Return the shortest bad prefix of the part, if it has one."""
-        states = [each[3] for each in part.taken if not isinstance(each[3], StepError)]
+    def shown(self, subtrace: Subtrace) -> Subtrace | None:
+        """Return the shortest bad prefix of the subtrace, if it has one."""
+        states = [each[3] for each in subtrace.taken if not isinstance(each[3], StepError)]
         length = self._repeating.bad_prefix_length(states) if states else None
-        return None if length is None else part.until(length)
+        return None if length is None else subtrace.until(length)
 
-    def found(self, part: Subtrace, trace: Trace) -> PropertyResult:
-        """Return the violation that the part shows."""
+    def found(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
+        """Return the violation that the subtrace shows."""
         return PropertyResult(self._name, ClaimKind.TEMPORAL, Violated(trace, self._binding))
 
-    def idle(self, part: Subtrace) -> tuple[StarvedAction, ...]:
+    def idle(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
         """Return nothing: a prefix has no cycle."""
         return ()
 
 
 class LivenessOracle:
-    """Asks whether a run breaks a claim that goes on for ever, or has ended."""
+    """The `Oracle` of a temporal claim or fair refinement on lassos."""
 
     def __init__(
-        self, machine: TransitionSystem, claim: Temporal | Refinement, binding: Binding, most: int
+        self,
+        machine: TransitionSystem,
+        claim: Temporal | Refinement,
+        binding: Binding,
+        max_states: int,
     ) -> None:
-        """Prepare to ask for one binding, and to look at up to so many states."""
+        """Take one binding, and allow the viability search up to `max_states` states."""
         self._machine = machine
         self._repeating = LassoEvaluator(machine, claim, binding)
         self._name = claim.name
@@ -125,46 +132,49 @@ class LivenessOracle:
         self._kind = ClaimKind.REFINEMENT
         if not isinstance(claim, Refinement):
             self._kind = ClaimKind.TEMPORAL
-            self.prospects = LivenessViability(machine, claim, binding, most)
+            self.prospects = LivenessViability(machine, claim, binding, max_states)
 
-    def shown(self, part: Subtrace) -> Subtrace | None:
-        """Give the part up to where it shows it: see `Oracle`, here and below."""
-        return None if self._broken(part) is None else part
+    def shown(self, subtrace: Subtrace) -> Subtrace | None:
+        """Return the subtrace if it is a fair lasso that violates the claim."""
+        return None if self._broken(subtrace) is None else subtrace
 
-    def _broken(self, part: Subtrace) -> Violated | None:
-        states = [each[3] for each in part.taken if not isinstance(each[3], StepError)]
-        if len(states) < len(part.taken) or states[part.stem] != states[-1]:
+    def _broken(self, subtrace: Subtrace) -> Violated | None:
+        states = [each[3] for each in subtrace.taken if not isinstance(each[3], StepError)]
+        if len(states) < len(subtrace.taken) or states[subtrace.stem] != states[-1]:
             return None
-        has_ended = part.stem == len(part.numbers)
-        return self._repeating.broken(states if has_ended else states[:-1], part.stem)
+        is_stuttering = subtrace.stem == len(subtrace.numbers)
+        return self._repeating.broken(states if is_stuttering else states[:-1], subtrace.stem)
 
-    def found(self, part: Subtrace, trace: Trace) -> PropertyResult:
-        """Give what the part shows."""
-        broken = self._broken(part)
-        if broken is None:
-            message = "a run does not break any more what it has broken"
+    def found(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
+        """Return the violation that the subtrace shows."""
+        violation = self._broken(subtrace)
+        if violation is None:
+            message = "the subtrace no longer violates the claim"
             raise InternalError(message)
-        return PropertyResult(self._name, self._kind, replace(broken, trace=trace))
+        return PropertyResult(self._name, self._kind, replace(violation, trace=trace))
 
-    def idle(self, part: Subtrace) -> tuple[StarvedAction, ...]:
-        """Give what is possible there, and never done."""
-        numbers, machine = (0, *part.numbers), self._machine
-        done = {each[:2] for each in part.taken[part.stem + 1 :]}
-        places = range(part.stem, max(part.stem + 1, len(part.numbers)))
-        possible: dict[tuple[int, Arguments], set[int]] = {}
-        for place in places:
-            state = part.taken[place][3]
+    def idle(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
+        """Return the non-fault actions that are enabled but never taken in the cycle."""
+        numbers, machine = (0, *subtrace.numbers), self._machine
+        done = {each[:2] for each in subtrace.taken[subtrace.stem + 1 :]}
+        positions = range(subtrace.stem, max(subtrace.stem + 1, len(subtrace.numbers)))
+        enabled_at: dict[tuple[int, Arguments], set[int]] = {}
+        for position in positions:
+            state = subtrace.taken[position][3]
             for taken in [] if isinstance(state, StepError) else list(machine.steps(state)):
                 is_done = taken[:2] in done or taken[3] == state
                 if not is_done and not machine.is_fault(taken):
-                    possible.setdefault(taken[:2], set()).add(numbers[place])
+                    enabled_at.setdefault(taken[:2], set()).add(numbers[position])
         actions = machine.program.module.actions
         return tuple(
             StarvedAction(
-                actions[at].name,
-                machine.binding(actions[at].function.parameters, arguments),
-                min(where),
-                next((numbers[each] for each in places if numbers[each] not in where), None),
+                actions[action_id].name,
+                machine.binding(actions[action_id].function.parameters, arguments),
+                min(enabled_steps),
+                next(
+                    (numbers[each] for each in positions if numbers[each] not in enabled_steps),
+                    None,
+                ),
             )
-            for (at, arguments), where in possible.items()
+            for (action_id, arguments), enabled_steps in enabled_at.items()
         )

@@ -1,6 +1,6 @@
 """Find the step after which a violation is inevitable, and how it could be avoided.
 
-A way on has no faults: that a crash could still make the claim true helps nobody.
+Extensions contain no faults: it is no help that a crash could still make the claim true.
 """
 
 from __future__ import annotations
@@ -19,30 +19,30 @@ if TYPE_CHECKING:
 Way: TypeAlias = "tuple[Transition, ...]"
 
 _FEW = 3
-"""How many ways that are equally short are given."""
+"""The most alternatives of equal length that are reported."""
 
 
-class ViabilityUnknown(Exception):  # ends a search, and is not an error
-    """More states were met than may be looked at, or one outside of a constraint."""
+class ViabilityUnknown(Exception):  # control flow, not an error
+    """The search exceeded its state limit, or met a state outside the constraints."""
 
 
 class Viability(Protocol):
-    """Tells of the beginning of a run whether it is lost."""
+    """Decides whether a prefix can still be extended to satisfy the claim."""
 
     def is_open(self, states: Sequence[InternedState], /) -> bool:
-        """Tell whether a run that begins with these states can still keep the claim.
+        """Return whether some extension of these states satisfies the claim.
 
-        Raises: `ViabilityUnknown` where that takes too long to tell.
+        Raises: `ViabilityUnknown`.
         """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class PointOfNoReturn:
-    """After the step at `place`, 0 being the initial state, every way on breaks the claim.
+    """After step `position` (0: the initial state), every extension violates the claim.
 
-    `is_first` says that it could still be kept before that; otherwise it is not known since when it
-    cannot.  `instead` has the shortest ways from there after which the step does no harm any more.
+    `is_first` is true if the prefix before that step is known to be viable. `alternatives` has the
+    shortest paths from that prefix after which the step is harmless.
     """
 
     place: int
@@ -51,92 +51,96 @@ class PointOfNoReturn:
 
 
 def find_with_alternatives(
-    machine: TransitionSystem, taken: Sequence[Transition], prospects: Viability
+    machine: TransitionSystem, transitions: Sequence[Transition], viability: Viability
 ) -> PointOfNoReturn | None:
-    """Give where a run turns that breaks a claim, as `turn_of` does, with what is possible instead.
+    """Return the result of `find_point_of_no_return`, with its alternatives.
 
-    Requires: the machine's run is the current one.
-    Raises: `ViabilityUnknown` as `find_point_of_no_return`.
+    Requires: the machine's execution context is active.
+
+    Raises: `ViabilityUnknown` like `find_point_of_no_return`.
     """
-    found = find_point_of_no_return(taken, prospects)
-    if found is None or not found.is_first or found.place == 0:
-        return found
-    states = [each[3] for each in taken[: found.place] if not isinstance(each[3], StepError)]
-    ways = _AlternativeSearch(machine, prospects, taken[found.place]).ways(states)
-    return replace(found, instead=tuple(ways))
+    point = find_point_of_no_return(transitions, viability)
+    if point is None or not point.is_first or point.place == 0:
+        return point
+    states = [each[3] for each in transitions[: point.place] if not isinstance(each[3], StepError)]
+    alternatives = _AlternativeSearch(machine, viability, transitions[point.place]).ways(states)
+    return replace(point, instead=tuple(alternatives))
 
 
 def find_point_of_no_return(
-    taken: Sequence[Transition], prospects: Viability
+    transitions: Sequence[Transition], viability: Viability
 ) -> PointOfNoReturn | None:
-    """Give where a run turns that breaks a claim; `None` if the claim can be kept until its end.
+    """Return a counterexample's point of no return, or `None` if it is viable to its end.
 
-    Requires: the run of the machine whose prospects are asked is the current one.
-    Raises: `ViabilityUnknown` where not even that can be told.
+    Requires: the machine's execution context is active.
+
+    Raises: `ViabilityUnknown` if even the viability of the whole trace is unknown.
     """
-    states = [each[3] for each in taken if not isinstance(each[3], StepError)]
-    for place in range(len(taken), 0, -1):
-        if place > len(states):  # the last step raises
+    states = [each[3] for each in transitions if not isinstance(each[3], StepError)]
+    for position in range(len(transitions), 0, -1):
+        if position > len(states):  # the last step raises
             continue
         try:
-            if not prospects.is_open(states[:place]):
+            if not viability.is_open(states[:position]):
                 continue
         except ViabilityUnknown:
-            if place == len(taken):
+            if position == len(transitions):
                 raise
-            return PointOfNoReturn(place, is_first=False)
-        return None if place == len(taken) else PointOfNoReturn(place, is_first=True)
+            return PointOfNoReturn(position, is_first=False)
+        return None if position == len(transitions) else PointOfNoReturn(position, is_first=True)
     return PointOfNoReturn(0, is_first=True)
 
 
 class _AlternativeSearch:
-    """Looks for what makes a step harmless, or impossible."""
+    """A BFS for paths after which the fatal step is harmless or disabled."""
 
-    def __init__(self, machine: TransitionSystem, prospects: Viability, fatal: Transition) -> None:
+    def __init__(self, machine: TransitionSystem, viability: Viability, fatal: Transition) -> None:
         self._machine = machine
-        self._prospects = prospects
+        self._prospects = viability
         self._fatal = fatal
 
     def ways(self, states: Sequence[InternedState]) -> list[Way]:
-        """Give the shortest ways on after which the step does no harm, each with other actions.
+        """Return the shortest such paths, with distinct action sequences.
 
-        There are none if that takes too long to tell.
+        Return none if the state limit is reached.
         """
         seen = {states[-1]}
         level: list[tuple[Way, tuple[InternedState, ...]]] = [((), tuple(states))]
         try:
             while level:
                 level = [
-                    ((*way, taken), (*run, after))
-                    for way, run in level
-                    for taken, after in self._steps(run, seen)
+                    ((*path, transition), (*prefix, after))
+                    for path, prefix in level
+                    for transition, after in self._steps(prefix, seen)
                 ]
-                found = [way for way, run in level if self._is_harmless(run)]
-                if found:
-                    same = {tuple(each[:2] for each in way): way for way in reversed(found)}
-                    return list(reversed(same.values()))[:_FEW]
+                harmless = [path for path, prefix in level if self._is_harmless(prefix)]
+                if harmless:
+                    by_actions = {
+                        tuple(each[:2] for each in path): path for path in reversed(harmless)
+                    }
+                    return list(reversed(by_actions.values()))[:_FEW]
         except ViabilityUnknown:
             pass
         return []
 
     def _steps(
-        self, run: tuple[InternedState, ...], seen: set[InternedState]
+        self, prefix: tuple[InternedState, ...], seen: set[InternedState]
     ) -> Iterator[tuple[Transition, InternedState]]:
-        """Give the steps to new states in which all is open, but for the fatal one and faults."""
-        for taken in list(self._machine.steps(run[-1])):
-            after = taken[3]
-            if isinstance(after, StepError) or after in seen or taken[:3] == self._fatal[:3]:
+        """Yield the steps to new viable states, other than faults and the fatal step."""
+        for transition in list(self._machine.steps(prefix[-1])):
+            after = transition[3]
+            if isinstance(after, StepError) or after in seen or transition[:3] == self._fatal[:3]:
                 continue
-            if self._machine.is_fault(taken):
+            if self._machine.is_fault(transition):
                 continue
-            if self._prospects.is_open((*run, after)):
+            if self._prospects.is_open((*prefix, after)):
                 seen.add(after)
-                yield taken, after
+                yield transition, after
 
-    def _is_harmless(self, run: tuple[InternedState, ...]) -> bool:
-        steps = list(self._machine.steps_by(self._fatal[0], run[-1]))
+    def _is_harmless(self, prefix: tuple[InternedState, ...]) -> bool:
+        steps = list(self._machine.steps_by(self._fatal[0], prefix[-1]))
         ends = [each[3] for each in steps if each[:3] == self._fatal[:3]]
         return not ends or any(
-            not isinstance(each, StepError) and self._prospects.is_open((*run, each))
+            not isinstance(each, StepError) and self._prospects.is_open((*prefix, each))
             for each in ends
         )

@@ -1,7 +1,7 @@
 """Decide by DFS with SCCs whether a prefix has a fair extension that keeps a safety claim.
 
-Such a way goes on until nothing more happens, or for ever.  One that goes on for ever puts off no
-step for ever that stays possible all the time: otherwise a clock that ticks would be a way out.
+An extension either terminates or is infinite. An infinite one must be weakly fair to every action;
+otherwise a ticking clock would always avoid the violation.
 """
 
 from __future__ import annotations
@@ -21,62 +21,59 @@ if TYPE_CHECKING:
     from modelcheck.explicit.traces.monitor import SafetyMonitor
 
 _ActionInstance: TypeAlias = "tuple[int, Arguments]"
-"""An action, by its place, with its arguments."""
+"""An action id with its arguments."""
 
 
 _MAX_EAGER_CYCLE: Final = 200
-"""The longest loop that is looked at before all that leads around it is known."""
+"""The longest cycle that is tested before its SCC is complete."""
 
 
 @dataclass(slots=True)
 class _DfsNode:
-    """A state that a search has come to.
-
-    `lowest` is the place among the open states of the first that it leads back to.
-    """
+    """A visited state, with its `index` and `lowlink` on the Tarjan stack."""
 
     place: int
     lowest: int
     possible: frozenset[_ActionInstance]
     steps: tuple[tuple[_ActionInstance, InternedState], ...]
-    """Those that do not break the claim."""
+    """The steps that do not violate the claim."""
     left: list[tuple[_ActionInstance, InternedState]]
-    """Those that were not taken yet, the next one last."""
+    """The steps not yet explored, the next one last."""
 
 
 @dataclass(slots=True)
 class _Search:
-    """The states on the way from where a search began, and those that lead back to one of them."""
+    """The state of one run of Tarjan's algorithm."""
 
     met: dict[InternedState, _DfsNode] = field(default_factory=dict["InternedState", _DfsNode])
     open: list[InternedState] = field(default_factory=list["InternedState"])
     way: list[InternedState] = field(default_factory=list["InternedState"])
     moves: list[_ActionInstance] = field(default_factory=list["_ActionInstance"])
     closed: set[InternedState] = field(default_factory=set["InternedState"])
-    """From these no way was found."""
+    """The states of completed SCCs, which have no fair extension."""
 
 
 class SafetyViability:
-    """What is known of the ways on from states.
+    """A memoising viability test for a safety claim.
 
-    Requires: the machine's run is the current one, here and below.
+    Requires: the machine's execution context is active for every call.
     """
 
-    def __init__(self, machine: TransitionSystem, breaking: SafetyMonitor, most: int) -> None:
-        """Prepare to look at up to so many states."""
+    def __init__(self, machine: TransitionSystem, monitor: SafetyMonitor, max_states: int) -> None:
+        """Allow up to `max_states` states in all."""
         self._machine = machine
-        self._breaking = breaking
-        self._most = most
+        self._breaking = monitor
+        self._most = max_states
         self._is_cut = False
         self.seen = 0
-        """How many states were looked at."""
+        """The number of states expanded so far."""
         self._can: set[InternedState] = set()
         self._cannot: set[InternedState] = set()
         self._last: dict[_ActionInstance, int] = {}
-        """When each move was made last: those that wait longest are tried first."""
+        """When each action instance was last taken; the one that has waited longest goes first."""
 
     def is_open(self, states: Sequence[InternedState]) -> bool:
-        """Tell whether a run can still keep the claim of which only the last step may break it.
+        """Return whether a prefix is viable; only its last step may violate the claim.
 
         Raises: `ViabilityUnknown`.
         """
@@ -101,15 +98,15 @@ class SafetyViability:
         return start in self._can
 
     def _has_way(self, search: _Search, start: InternedState) -> bool:
-        """Look depth first at the states on the way, until a way on has ended or goes round."""
+        """Search depth first for a terminal state or a fair cycle."""
         self._enter(search, start)
         while search.way:
             state = search.way[-1]
-            here = search.met[state]
-            if not here.possible:
+            node = search.met[state]
+            if not node.possible:
                 return True
-            if here.left:
-                move, after = here.left.pop()
+            if node.left:
+                move, after = node.left.pop()
                 if after in self._can:
                     return True
                 if after in self._cannot or after in search.closed:
@@ -122,80 +119,79 @@ class SafetyViability:
                 if _is_fair_loop(search, after):
                     return True
                 search.moves.pop()
-                here.lowest = min(here.lowest, search.met[after].place)
-            elif _backtrack(search, here):
+                node.lowest = min(node.lowest, search.met[after].place)
+            elif _backtrack(search, node):
                 return True
         return False
 
     def _enter(self, search: _Search, state: InternedState) -> None:
-        place = len(search.open)
-        possible, steps = self._steps(state)
-        left = sorted(steps, key=lambda each: self._last.get(each[0], -1), reverse=True)
-        search.met[state] = _DfsNode(place, place, possible, steps, left)
+        index = len(search.open)
+        enabled, steps = self._steps(state)
+        unexplored = sorted(steps, key=lambda each: self._last.get(each[0], -1), reverse=True)
+        search.met[state] = _DfsNode(index, index, enabled, steps, unexplored)
         search.open.append(state)
         search.way.append(state)
 
     def _steps(
         self, state: InternedState
     ) -> tuple[frozenset[_ActionInstance], tuple[tuple[_ActionInstance, InternedState], ...]]:
-        """Give what is possible in a state, and the steps that do not break the claim."""
+        """Return the enabled action instances, and the steps that do not violate the claim."""
         self.seen += 1
         if self.seen > self._most:
             raise ViabilityUnknown
-        possible: set[_ActionInstance] = set()
-        ways: dict[InternedState, _ActionInstance] = {}
+        enabled: set[_ActionInstance] = set()
+        safe_steps: dict[InternedState, _ActionInstance] = {}
         for taken in list(self._machine.steps(state)):
-            at, arguments, _, after = taken
+            action_id, arguments, _, after = taken
             if after == state or self._machine.is_fault(taken):
                 continue
-            move = at, arguments
-            possible.add(move)
+            move = action_id, arguments
+            enabled.add(move)
             if isinstance(after, StepError) or self._breaking.after(state, after) is not None:
                 continue
             if self._breaking.leaves(state, after):
                 self._is_cut = True
             else:
-                ways.setdefault(after, move)
-        return frozenset(possible), tuple((move, after) for after, move in reversed(ways.items()))
+                safe_steps.setdefault(after, move)
+        return frozenset(enabled), tuple(
+            (move, after) for after, move in reversed(safe_steps.items())
+        )
 
 
-def _backtrack(search: _Search, here: _DfsNode) -> bool:
-    """Go back from a state all of whose steps were taken.
-
-    Tells whether a way on goes round for ever among the states that it closes.
-    """
+def _backtrack(search: _Search, node: _DfsNode) -> bool:
+    """Pop a fully explored state; return whether that completes an SCC with a fair cycle."""
     search.way.pop()
     if search.way:
         search.moves.pop()
-        above = search.met[search.way[-1]]
-        above.lowest = min(above.lowest, here.lowest)
-    if here.lowest < here.place:
+        parent = search.met[search.way[-1]]
+        parent.lowest = min(parent.lowest, node.lowest)
+    if node.lowest < node.place:
         return False
-    part = search.open[here.place :]
-    if len(part) > 1 and _is_fair_scc(search, part):
+    scc = search.open[node.place :]
+    if len(scc) > 1 and _is_fair_scc(search, scc):
         return True
-    del search.open[here.place :]
-    search.closed.update(part)
+    del search.open[node.place :]
+    search.closed.update(scc)
     return False
 
 
 def _is_fair_loop(search: _Search, first: InternedState) -> bool:
-    """Tell whether the way from a state back to it puts nothing off that stays possible."""
+    """Return whether the cycle from `first` along the DFS path is weakly fair."""
     taken: set[_ActionInstance] = set()
     always: frozenset[_ActionInstance] | None = None
     pairs = zip(reversed(search.way[-_MAX_EAGER_CYCLE:]), reversed(search.moves), strict=False)
     for state, move in pairs:
-        possible = search.met[state].possible
-        always = possible if always is None else always & possible
+        enabled = search.met[state].possible
+        always = enabled if always is None else always & enabled
         taken.add(move)
         if state == first:
             return always <= taken
-    return False  # it is beside the way, or too far back
+    return False  # not on the path, or too far back
 
 
-def _is_fair_scc(search: _Search, part: list[InternedState]) -> bool:
-    """Tell whether a way round these states puts nothing off that stays possible."""
-    inside = set(part)
-    always = frozenset[_ActionInstance].intersection(*(search.met[each].possible for each in part))
-    taken = {move for each in part for move, after in search.met[each].steps if after in inside}
+def _is_fair_scc(search: _Search, scc: list[InternedState]) -> bool:
+    """Return whether a cycle through the whole SCC is weakly fair."""
+    inside = set(scc)
+    always = frozenset[_ActionInstance].intersection(*(search.met[each].possible for each in scc))
+    taken = {move for each in scc for move, after in search.met[each].steps if after in inside}
     return always <= taken

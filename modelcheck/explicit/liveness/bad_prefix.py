@@ -18,35 +18,35 @@ if TYPE_CHECKING:
     from modelcheck.explicit.liveness.lasso_finder import LivenessContext
 
 
-def is_bad_prefix(asked: TemporalInstance, states: Sequence[InternedState]) -> bool:
+def is_bad_prefix(instance: TemporalInstance, states: Sequence[InternedState]) -> bool:
     """Return whether every behaviour that starts with these states violates the formula.
 
     A trace on which a condition raises is not a bad prefix.
     """
     with suppress(PropositionError):
-        labels = [asked.truths(*step) for step in pairwise((states[0], *states))]
-        return is_refuted(asked.formula, labels)
+        labels = [instance.truths(*step) for step in pairwise((states[0], *states))]
+        return is_refuted(instance.formula, labels)
     return False
 
 
 def shortest_bad_prefix(
-    looking: LivenessContext, asked: TemporalInstance
+    context: LivenessContext, instance: TemporalInstance
 ) -> list[InternedState] | None:
     """Return the states of a shortest explored bad prefix; the last may lie beyond a cut.
 
     Raises: `InternalError` if the spec's class does not confirm what the finder found.
     """
-    if not has_bad_prefix(asked.formula):
+    if not has_bad_prefix(instance.formula):
         return None
-    for start in looking.cut_starts():
-        if is_bad_prefix(asked, [start]):
+    for start in context.cut_starts():
+        if is_bad_prefix(instance, [start]):
             return [start]
-    stem = looking.finder.bad_prefix(asked)
+    stem = context.finder.bad_prefix(instance)
     if stem is None:
         return None
-    states = [looking.reached.state(each) for each in stem]
-    for candidate in (states, *([*states, end] for end in looking.fairness.ends(states[-1]))):
-        if is_bad_prefix(asked, candidate):
+    states = [context.reached.state(each) for each in stem]
+    for candidate in (states, *([*states, end] for end in context.fairness.ends(states[-1]))):
+        if is_bad_prefix(instance, candidate):
             return candidate
-    message = f"the spec's class does not confirm a bad prefix of {asked.name}"
+    message = f"the spec's class does not confirm a bad prefix of {instance.name}"
     raise InternalError(message)

@@ -1,7 +1,7 @@
 """Choose the most readable counterexample among the lassos with a shortest stem.
 
-The loop goes through the states that were found.  By which steps it does, and the way to it, are
-chosen as those of any other run: see `shortest`.
+The states of the cycle are fixed. Its transitions and the stem are chosen as for any other trace;
+see `traces.shortest`.
 """
 
 from __future__ import annotations
@@ -33,67 +33,71 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LivenessViolation:
-    """A fair run that breaks what is asked, for this binding."""
+    """A fair lasso that violates one binding of a claim."""
 
     asked: TemporalInstance
     run: StateLasso
     binding: Binding
 
-    def told(self, looking: LivenessContext) -> Violated:
-        """Give it as it was found."""
-        states = [looking.reached.state(each) for each in self.run.states]
+    def told(self, context: LivenessContext) -> Violated:
+        """Return the counterexample for the lasso as it was found."""
+        states = [context.reached.state(each) for each in self.run.states]
         return lasso_counterexample(
-            looking.machine, looking.fairness, states, self.run.loop, self.binding
+            context.machine, context.fairness, states, self.run.loop, self.binding
         )
 
-    def best(self, looking: LivenessContext) -> Violated:
-        """Give the best of the runs that go as short a way to the same loop, or to an end.
+    def best(self, context: LivenessContext) -> Violated:
+        """Return the best counterexample with an equally short stem and the same cycle.
 
-        Raises: `InternalError` if the definition says that it does not break the claim.
+        A lasso that stutters may end in another state of the same depth.
+
+        Raises: `InternalError` if the reference semantics rejects it.
         """
-        machine, fairness, loop = looking.machine, looking.fairness, self.run.loop
-        nearing = _LassoPathOracle(
-            machine, looking.reached, self.run, looking.finder.way_in(self.run)
+        machine, fairness, loop = context.machine, context.fairness, self.run.loop
+        oracle = _LassoPathOracle(
+            machine, context.reached, self.run, context.finder.way_in(self.run)
         )
-        steps = best_trace(SpecModel(machine), len(self.run.states) - self.run.has_ended, nearing)
-        if steps is None:  # such runs begin after many others only
-            return self.told(looking)
-        taken = steps[: len(self.run.states)]  # without the return
+        steps = best_trace(SpecModel(machine), len(self.run.states) - self.run.has_ended, oracle)
+        if steps is None:  # its initial state is beyond the beam
+            return self.told(context)
+        taken = steps[: len(self.run.states)]  # without the step that closes the cycle
         states = [each[3] for each in taken if not isinstance(each[3], StepError)]
-        is_shown = violates(self.asked, states, loop, fairness)
-        if not is_shown or fairness.objections(states, loop):
-            message = f"the best run for {self.asked.name} does not show it when it is judged"
+        is_violation = violates(self.asked, states, loop, fairness)
+        if not is_violation or fairness.objections(states, loop):
+            message = f"the best lasso is not a fair counterexample to {self.asked.name}"
             raise InternalError(message)
         return lasso_counterexample(machine, fairness, states, loop, self.binding, steps)
 
 
 class _LassoPathOracle:
-    """Knows the ways into a loop, and once around it: see `Nearing`.
+    """The path oracle of `best_trace` for a shortest stem and one pass of the cycle.
 
-    On the way, a run stands at a node; then at the number of its last step.
+    A position is a product node on the stem, and a step number in the cycle.
     """
 
     def __init__(
-        self, machine: TransitionSystem, reached: StateGraph, run: StateLasso, way_in: StemDag
+        self, machine: TransitionSystem, graph: StateGraph, lasso: StateLasso, stems: StemDag
     ) -> None:
-        self._machine, self._reached, self._way_in = machine, reached, way_in
-        self._loop = run.loop
-        self._states = [reached.state(each) for each in (*run.states, run.states[run.loop])]
+        self._machine, self._reached, self._way_in = machine, graph, stems
+        self._loop = lasso.loop
+        self._states = [graph.state(each) for each in (*lasso.states, lasso.states[lasso.loop])]
 
     def on(self, number: int, at: PyObject) -> Sequence[NextStep]:
         if number > self._loop:
             before, after = self._states[number - 1 : number + 1]
             steps = enumerate(list(self._machine.steps(before)))
             return [
-                NextStep(place, taken, number, 0) for place, taken in steps if taken[3] == after
+                NextStep(index, taken, number, 0) for index, taken in steps if taken[3] == after
             ]
         nodes: dict[InternedState, list[int]] = {}
         for node in self._way_in.on(number, at):
             nodes.setdefault(self._state(node), []).append(node)
-        ways = self._machine.initial() if at is None else self._machine.steps(self._state(at))
+        transitions = (
+            self._machine.initial() if at is None else self._machine.steps(self._state(at))
+        )
         return [
-            NextStep(place, taken, node, self._way_in.left(number, node) or 0)
-            for place, taken in enumerate(list(islice(ways, None if number else BEAM_WIDTH)))
+            NextStep(index, taken, node, self._way_in.left(number, node) or 0)
+            for index, taken in enumerate(list(islice(transitions, None if number else BEAM_WIDTH)))
             if not isinstance(taken[3], StepError)
             for node in nodes.get(taken[3], ())
         ]

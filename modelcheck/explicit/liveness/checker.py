@@ -1,8 +1,7 @@
 """LTL model checking of the explored graph, adding fairness constraints lazily.
 
-A claim is asked for each binding: is there a fair run that breaks it?  Fairness is asked for as it
-is needed.  A run that is found is fair to the sets of steps known so far; where others object to
-it, they are known from then on, and the search is done again.
+For each binding of a claim, we search for a violating lasso that is fair to the active constraints.
+If it violates other constraints, these become active and the search is repeated.
 """
 
 from __future__ import annotations
@@ -67,14 +66,14 @@ if TYPE_CHECKING:
 
 
 _MOST: Final = 40
-"""How many fair sets that object for one binding are heeded for the next from the start."""
+"""The most active constraints that carry over from one binding to the next."""
 
 _WEAK_SAMPLE: Final = 8
 _STRONG_SAMPLE: Final = 1000
-"""In how many states of an SCC `_has_fair_run` looks for enabled fairness sets."""
+"""The number of an SCC's states in which `_has_fair_run` looks for enabled constraints."""
 
 PARTIAL_GRAPH_REASONS: Final = frozenset({Reason.CONSTRAINT, Reason.STATES, Reason.DEPTH})
-"""Why a search may have missed states and still, runs are looked for in those that it has seen."""
+"""The cutoffs after which liveness is still checked, on the partial graph."""
 
 
 def check_liveness(
@@ -83,17 +82,16 @@ def check_liveness(
     cut_starts: Callable[[], Sequence[InternedState]],
     options: Options,
     stopped: Reason | None,
-    watch: LimitMonitor,
+    monitor: LimitMonitor,
     finder: LassoFinder | None = None,
 ) -> LivenessResult:
-    """Give the verdicts on the claims about whole runs that are asked for.
+    """Return the verdicts on the selected temporal claims and fair refinements.
 
-    Without a `finder`, runs are looked for by asking the class.  For `cut_starts`, see
-    `LivenessContext`.
+    Without a `finder`, the search runs in CPython. For `cut_starts`, see `LivenessContext`. If a
+    proposition raises, the result also has a verdict on `evaluation`. `stopped` is why the graph is
+    partial, if it is; a claim without a counterexample is then inconclusive.
 
-    Where a condition of theirs raises, there is one on `evaluation`, too.  `stopped` is why not
-    all was seen, if there is a reason: what no run breaks is then inconclusive.
-    Requires: the machine's run is the current one.
+    Requires: the machine's execution context is active.
     """
     module, names = machine.program.module, options.properties
     claims, refinements = liveness_claims(module, names), fair_refinements(module, names)
@@ -104,36 +102,43 @@ def check_liveness(
     ):
         return unchecked(module, names, stopped or Reason.EVALUATION)
     completeness = Completeness(Method.EXHAUSTIVE, stopped)
-    found: list[PropertyResult] = []
+    results: list[PropertyResult] = []
     untested: list[Untested] = []
     try:
         fairness = FairnessEvaluator(machine, machine.ways)
         finder = finder or ReferenceLassoFinder(machine, reached, fairness)
-        looking = LivenessContext(machine, reached, fairness, finder, cut_starts)
-        vacuity = _vacuity_check(looking, completeness)
+        context = LivenessContext(machine, reached, fairness, finder, cut_starts)
+        vacuity = _vacuity_check(context, completeness)
 
-        def judge() -> None:
-            for each in _judged(looking, claims, options, completeness, vacuity, untested):
-                is_better = bool(found) and found[-1].name == each.name
-                found[len(found) - is_better :] = [each]  # at once: anything may end this
+        def check_all() -> None:
+            for each in _judged(context, claims, options, completeness, vacuity, untested):
+                is_better = bool(results) and results[-1].name == each.name
+                # atomic: an interrupt may come at any point
+                results[len(results) - is_better :] = [each]
             for refinement in refinements:
-                found.extend(
-                    _check_fair_refinement(looking, refinement, completeness, vacuity, untested)
+                results.extend(
+                    _check_fair_refinement(context, refinement, completeness, vacuity, untested)
                 )
             if claims and stopped is None:
                 try:
-                    untested.extend(empty_fairness_sets(looking))
+                    untested.extend(empty_fairness_sets(context))
                 except PropositionError as raised:
-                    found.append(_raising(machine, reached, raised))
+                    results.append(_raising(machine, reached, raised))
 
-        watch.bounded(judge)
+        monitor.bounded(check_all)
     except STOP_EXCEPTIONS as end:
-        left = [each for each in claims if each.name not in {known.name for known in found}]
-        found += [_result(each, Inconclusive(reason_of(end))) for each in left]
-        open_ = (each for each in refinements if each.name not in {known.name for known in found})
-        found += [_compared(each, Inconclusive(reason_of(end))) for each in open_]
+        unfinished = [
+            each for each in claims if each.name not in {result.name for result in results}
+        ]
+        results += [_result(each, Inconclusive(reason_of(end))) for each in unfinished]
+        unfinished_refinements = (
+            each for each in refinements if each.name not in {result.name for result in results}
+        )
+        results += [
+            _compared(each, Inconclusive(reason_of(end))) for each in unfinished_refinements
+        ]
         stopped = reason_of(end)
-    return LivenessResult(tuple(found), tuple(untested), cutoff=_limit(stopped))
+    return LivenessResult(tuple(results), tuple(untested), cutoff=_limit(stopped))
 
 
 def unchecked(module: Module, names: frozenset[str] | None, reason: Reason) -> LivenessResult:
@@ -146,93 +151,94 @@ def _limit(reason: Reason | None) -> Reason | None:
 
 
 def liveness_claims(module: Module, names: frozenset[str] | None) -> list[Temporal]:
-    """Give the claims in `names` about whole runs; `None` asks for all."""
+    """Return the temporal claims in `names` (`None`: all)."""
     return [each for each in module.temporal if names is None or each.name in names]
 
 
 def inconclusive_liveness(
     module: Module, names: frozenset[str] | None, reason: Reason
 ) -> tuple[PropertyResult, ...]:
-    """Say of the claims in `names` about whole runs that nothing is known, for this reason."""
-    found = [_result(each, Inconclusive(reason)) for each in liveness_claims(module, names)]
-    compared = fair_refinements(module, names)
-    return (*found, *(_compared(each, Inconclusive(reason)) for each in compared))
+    """Return an inconclusive verdict for each selected temporal claim and fair refinement."""
+    results = [_result(each, Inconclusive(reason)) for each in liveness_claims(module, names)]
+    refinements = fair_refinements(module, names)
+    return (*results, *(_compared(each, Inconclusive(reason)) for each in refinements))
 
 
 def _judged(
-    looking: LivenessContext,
+    context: LivenessContext,
     claims: list[Temporal],
     options: Options,
     completeness: Completeness,
     vacuity: VacuityCheck | None,
     untested: list[Untested],
 ) -> Iterator[PropertyResult]:
-    """Give the verdicts one by one; add to `untested` what of them was not put to the test.
+    """Yield the verdicts, and append vacuity notes to `untested`.
 
-    After a run that breaks a claim comes the best one, in a verdict that counts instead.
+    A violation is yielded twice: as found, and then with the best counterexample, which supersedes
+    it.
     """
     for claim in claims:
         try:
-            found = _judgement(looking, claim, find_prefix=completeness.cutoff is not None)
-            if not isinstance(found, NoLasso | Violated):
-                yield _result(claim, found.told(looking))
-                found = found.best(looking)
+            outcome = _judgement(context, claim, find_prefix=completeness.cutoff is not None)
+            if not isinstance(outcome, NoLasso | Violated):
+                yield _result(claim, outcome.told(context))
+                outcome = outcome.best(context)
             if options.needs_fairness:
-                found = _explained(looking, claim, found, completeness)
+                outcome = _explained(context, claim, outcome, completeness)
         except PropositionError as raised:
             yield _result(claim, Inconclusive(Reason.EVALUATION))
-            yield _raising(looking.machine, looking.reached, raised)
+            yield _raising(context.machine, context.reached, raised)
         else:
-            if isinstance(found, NoLasso):
+            if isinstance(outcome, NoLasso):
                 is_complete = completeness.cutoff is None
-                notes = [*failed_antecedents(looking, claim)] if is_complete else []
+                notes = [*failed_antecedents(context, claim)] if is_complete else []
                 if vacuity is not None and not notes:
-                    why = vacuity.explain(claim, dict(found.fair), skip_reachability=is_complete)
+                    why = vacuity.explain(claim, dict(outcome.fair), skip_reachability=is_complete)
                     notes += [] if why is None else [Untested(claim.name, why)]
                 untested += notes
-                found = completeness.verdict(found.fair, found.needs)
-            yield _result(claim, found)
+                outcome = completeness.verdict(outcome.fair, outcome.needs)
+            yield _result(claim, outcome)
 
 
 def _check_fair_refinement(
-    looking: LivenessContext,
+    context: LivenessContext,
     refinement: Refinement,
     completeness: Completeness,
     vacuity: VacuityCheck | None,
     untested: list[Untested],
 ) -> Iterator[PropertyResult]:
-    """Tell whether fair runs are fair runs of the abstract spec; a run that is not comes last."""
-    looking, asking = _in_python(looking), set[str]()
+    """Check that fair executions map to fair executions of the abstract spec."""
+    context, used_fairness = _in_python(context), set[str]()
     verdict: Verdict = completeness.verdict()
     try:
-        unfair = _unfair_there(looking, refinement, asking)
+        unfair = _unfair_there(context, refinement, used_fairness)
         if unfair is not None:
-            asked, run = unfair
-            found = LivenessViolation(asked, run, asked.binding()).best(looking)
-            verdict = replace(found, message=asked.told(run.loop))
-        elif vacuity is not None and asking:
-            why = vacuity.explain(refinement, asking)
+            instance, lasso = unfair
+            outcome = LivenessViolation(instance, lasso, instance.binding()).best(context)
+            verdict = replace(outcome, message=instance.told(lasso.loop))
+        elif vacuity is not None and used_fairness:
+            why = vacuity.explain(refinement, used_fairness)
             untested += [] if why is None else [Untested(refinement.name, why)]
-    except PropositionError:  # which was found as an evaluation error
+    except PropositionError:  # already reported as an evaluation error
         verdict = Inconclusive(Reason.EVALUATION)
     yield _compared(refinement, verdict)
 
 
-def _in_python(looking: LivenessContext) -> LivenessContext:
+def _in_python(context: LivenessContext) -> LivenessContext:
     return replace(
-        looking, finder=ReferenceLassoFinder(looking.machine, looking.reached, looking.fairness)
+        context, finder=ReferenceLassoFinder(context.machine, context.reached, context.fairness)
     )
 
 
 def _unfair_there(
-    looking: LivenessContext, refinement: Refinement, asking: set[str]
+    context: LivenessContext, refinement: Refinement, used_fairness: set[str]
 ) -> tuple[AbstractFairnessClaim, StateLasso] | None:
-    """Return a fair lasso that violates the abstract fairness; `asking` as in `_fair_run`."""
-    sets: list[FairnessConstraint] = []
-    for asked in AbstractFairness(looking.machine, refinement).asked(looking.reached):
-        run = _find_fair_lasso(looking, asked, sets, asking)
-        if run is not None:
-            return asked, run
+    """Return a fair lasso that violates the abstract fairness; see `_find_fair_lasso`."""
+    constraints: list[FairnessConstraint] = []
+    for instance in AbstractFairness(context.machine, refinement).asked(context.reached):
+        lasso = _find_fair_lasso(context, instance, constraints, used_fairness)
+        if lasso is not None:
+            return instance, lasso
     return None
 
 
@@ -243,9 +249,9 @@ def _compared(refinement: Refinement, verdict: Verdict) -> PropertyResult:
 def _raising(
     machine: TransitionSystem, reached: StateGraph, raised: PropositionError
 ) -> PropertyResult:
-    """Say that there is a run to a moment at which a condition raises."""
-    at = next(n for n in range(len(reached)) if reached.state(n) == raised.before)
-    states = [reached.state(each) for each in reached.path(at)]
+    """Return the evaluation error, with a trace to where the proposition raises."""
+    state_id = next(n for n in range(len(reached)) if reached.state(n) == raised.before)
+    states = [reached.state(each) for each in reached.path(state_id)]
     if raised.after != raised.before:
         states.append(raised.after)
     verdict = Violated(trace_through(machine, states), (), raised.message, raised.name)
@@ -257,93 +263,102 @@ def _result(claim: Temporal, verdict: Verdict) -> PropertyResult:
 
 
 def _explained(
-    looking: LivenessContext, claim: Temporal, found: Violated | NoLasso, completeness: Completeness
+    context: LivenessContext,
+    claim: Temporal,
+    outcome: Violated | NoLasso,
+    completeness: Completeness,
 ) -> Violated | NoLasso:
-    """Give a verdict with the fairness that it rests on, or that it would need."""
+    """Add to a verdict the fairness that it relies on, or that would make it hold."""
 
-    def judge(kinds: Mapping[str, FairKind]) -> Violated | NoLasso:
-        other = replace(looking, fairness=looking.fairness.only(kinds))
+    def check_under(kinds: Mapping[str, FairKind]) -> Violated | NoLasso:
+        other = replace(context, fairness=context.fairness.only(kinds))
         # If a claim holds under some fairness, it has no bad prefix.
-        find_prefix = completeness.cutoff is not None and isinstance(found, Violated)
-        again = _judgement(other, claim, find_prefix=find_prefix)
-        return again if isinstance(again, NoLasso | Violated) else again.told(other)
+        find_prefix = completeness.cutoff is not None and isinstance(outcome, Violated)
+        rechecked = _judgement(other, claim, find_prefix=find_prefix)
+        return rechecked if isinstance(rechecked, NoLasso | Violated) else rechecked.told(other)
 
-    if isinstance(found, NoLasso):
-        return minimise_fairness(found, judge)
-    if found.loop is None:
-        return found
-    wanted = suggest_fairness(looking.machine.program.module, looking.fairness.kinds, judge)
-    loop = replace(found.loop, missing=wanted or (), is_lost=wanted is None)
-    if wanted and completeness.cutoff is Reason.CONSTRAINT:
-        fairness = looking.fairness.only({**looking.fairness.kinds, **dict(wanted)})
-        vacuity = _vacuity_check(replace(looking, fairness=fairness), completeness)
+    if isinstance(outcome, NoLasso):
+        return minimise_fairness(outcome, check_under)
+    if outcome.loop is None:
+        return outcome
+    suggested = suggest_fairness(
+        context.machine.program.module, context.fairness.kinds, check_under
+    )
+    loop = replace(outcome.loop, missing=suggested or (), is_lost=suggested is None)
+    if suggested and completeness.cutoff is Reason.CONSTRAINT:
+        fairness = context.fairness.only({**context.fairness.kinds, **dict(suggested)})
+        vacuity = _vacuity_check(replace(context, fairness=fairness), completeness)
         is_vacuous = vacuity is not None and vacuity.explain(claim, ()) is not None
         loop = replace(loop, is_missing_vacuous=is_vacuous)
-    return replace(found, loop=loop)
+    return replace(outcome, loop=loop)
 
 
 def _judgement(
-    looking: LivenessContext, claim: Temporal, *, find_prefix: bool = False
+    context: LivenessContext, claim: Temporal, *, find_prefix: bool = False
 ) -> LivenessViolation | Violated | NoLasso:
-    """Give a run that breaks the claim for some binding, or by whose fairness there is none.
+    """Return a violation for some binding, or else the fairness that rules out every lasso.
 
-    With `find_prefix`, return a shortest bad prefix if no binding has a lasso.  A complete graph
+    With `find_prefix`, return a shortest bad prefix if no binding has a lasso. A complete graph
     does not need that: there every bad prefix extends to a fair lasso.
     """
-    machine, start = looking.machine, looking.start
+    machine, start = context.machine, context.start
     shortest: Violated | None = None
-    every, asking = all_bindings(claim.head, machine.program.classes), set[str]()
-    sets: list[FairnessConstraint] = []
-    for arguments in filter(looking.finder.is_needed, every):
-        sets = sets if len(sets) <= _MOST else []
-        asked = TemporalInstance(machine, claim, arguments, start)
-        run = _find_fair_lasso(looking, asked, sets, asking)
-        if run is not None:
-            return LivenessViolation(asked, run, machine.binding(claim.parameters, arguments))
-        prefix = shortest_bad_prefix(looking, asked) if find_prefix else None
+    bindings, used_fairness = all_bindings(claim.head, machine.program.classes), set[str]()
+    constraints: list[FairnessConstraint] = []
+    for arguments in filter(context.finder.is_needed, bindings):
+        constraints = constraints if len(constraints) <= _MOST else []
+        instance = TemporalInstance(machine, claim, arguments, start)
+        lasso = _find_fair_lasso(context, instance, constraints, used_fairness)
+        if lasso is not None:
+            return LivenessViolation(instance, lasso, machine.binding(claim.parameters, arguments))
+        prefix = shortest_bad_prefix(context, instance) if find_prefix else None
         if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):
             binding = machine.binding(claim.parameters, arguments)
             shortest = Violated(trace_through(machine, prefix), binding)
-    return shortest or NoLasso(looking.fairness.named(asking))
+    return shortest or NoLasso(context.fairness.named(used_fairness))
 
 
 def _find_fair_lasso(
-    looking: LivenessContext,
-    asked: TemporalInstance,
-    sets: list[FairnessConstraint],
-    asking: set[str],
+    context: LivenessContext,
+    instance: TemporalInstance,
+    constraints: list[FairnessConstraint],
+    used_fairness: set[str],
 ) -> StateLasso | None:
-    """Give a run that breaks what is asked and is fair to all sets, if there is one.
+    """Return a lasso that violates `instance` and is fair to all constraints, if any.
 
-    `sets` are those known to object to other runs; more are added.
+    `constraints` has the active constraints, and is extended as needed. The names of those that
+    rule out a lasso are added to `used_fairness`.
 
-    The names of methods and actions whose sets object to other runs are added to `asking`.
-    Raises: `InternalError` if the definition says otherwise of the run.
+    Raises: `InternalError` if the reference semantics rejects the lasso.
     """
-    reached, fairness = looking.reached, looking.fairness
+    reached, fairness = context.reached, context.fairness
     while True:
-        answer = looking.finder.find(asked, sets, fairness)
-        run = answer.run
-        if run is None:
-            asking |= answer.blocking
+        answer = context.finder.find(instance, constraints, fairness)
+        lasso = answer.run
+        if lasso is None:
+            used_fairness |= answer.blocking
             return None
-        lasso = positions_of(run, LabelledStateGraph(reached, asked, fairness, sets))
-        if satisfies(asked.formula, lasso) or not is_fair(tuple(each.kind for each in sets), lasso):
-            message = f"a run for {asked.name} does not show it when it is judged"
+        positions = positions_of(
+            lasso, LabelledStateGraph(reached, instance, fairness, constraints)
+        )
+        if satisfies(instance.formula, positions) or not is_fair(
+            tuple(each.kind for each in constraints), positions
+        ):
+            message = f"the lasso is not a fair counterexample to {instance.name}"
             raise InternalError(message)
-        states = [reached.state(each) for each in run.states]
-        objecting = fairness.objections(states, run.loop)
-        if not objecting:
-            return run
-        if not set(objecting).isdisjoint(sets):
-            message = f"a run for {asked.name} is not fair to what it was to be fair to"
+        states = [reached.state(each) for each in lasso.states]
+        violated = fairness.objections(states, lasso.loop)
+        if not violated:
+            return lasso
+        if not set(violated).isdisjoint(constraints):
+            message = f"the lasso for {instance.name} violates an active fairness constraint"
             raise InternalError(message)
-        asking |= {each.name for each in objecting}
-        like = (other for each in objecting for other in fairness.like(each))
-        sets += [each for each in dict.fromkeys(like) if each not in sets]
+        used_fairness |= {each.name for each in violated}
+        similar = (other for each in violated for other in fairness.like(each))
+        constraints += [each for each in dict.fromkeys(similar) if each not in constraints]
 
 
-def _has_fair_run(looking: LivenessContext, asked: TemporalInstance) -> bool:
+def _has_fair_run(context: LivenessContext, instance: TemporalInstance) -> bool:
     """Return whether `_find_fair_lasso` would find a run, without the cost of building lassos.
 
     Fairness sets are added from a sample of the SCC that was found.  Any sample shows each weak
@@ -351,44 +366,46 @@ def _has_fair_run(looking: LivenessContext, asked: TemporalInstance) -> bool:
     `FairnessEvaluator.few` does not list can be missed in a large SCC: that loses a note, never a
     verdict.
     """
-    fairness = looking.fairness
+    fairness = context.fairness
     listed_sets = {name: fairness.few(name) for name in fairness.kinds}
-    sets = [each for some in listed_sets.values() for each in some]
-    if len(sets) > _MOST:
-        sets = [each for each in sets if each.kind == "strong"]
+    constraints = [each for listed in listed_sets.values() for each in listed]
+    if len(constraints) > _MOST:
+        constraints = [each for each in constraints if each.kind == "strong"]
     is_listed = (listed_sets[name] for name, kind in fairness.kinds.items() if kind == "strong")
     size = _WEAK_SAMPLE if all(is_listed) else _STRONG_SAMPLE
-    while len(sets) <= _MOST:
-        numbers = looking.finder.fair_states(asked, sets, fairness, size)
-        if numbers is None:
+    while len(constraints) <= _MOST:
+        state_ids = context.finder.fair_states(instance, constraints, fairness, size)
+        if state_ids is None:
             return False
-        states = [looking.reached.state(each) for each in numbers]
+        states = [context.reached.state(each) for each in state_ids]
         new = [
             each
             for each in fairness.beginning(states)
-            if each not in sets
-            and (each.kind == "strong" or all(fairness.is_possible(each, at) for at in states))
+            if each not in constraints
+            and (
+                each.kind == "strong" or all(fairness.is_possible(each, state) for state in states)
+            )
         ]
         if not new:
             return True
-        sets += new
-    return _find_fair_lasso(looking, asked, [], set()) is not None
+        constraints += new
+    return _find_fair_lasso(context, instance, [], set()) is not None
 
 
-def _vacuity_check(looking: LivenessContext, completeness: Completeness) -> VacuityCheck | None:
+def _vacuity_check(context: LivenessContext, completeness: Completeness) -> VacuityCheck | None:
     """Return `None` if a limit cut the search, since a witness may lie beyond it."""
     is_cut = completeness.cutoff is Reason.CONSTRAINT
     if completeness.cutoff is not None and not is_cut:
         return None
-    behaviours = _ExploredBehaviours(looking)
-    return VacuityCheck(looking.machine, looking.fairness, behaviours, is_cut=is_cut)
+    behaviours = _ExploredBehaviours(context)
+    return VacuityCheck(context.machine, context.fairness, behaviours, is_cut=is_cut)
 
 
 class _ExploredBehaviours:
     """Implements `Behaviours` by searching the explored graph."""
 
-    def __init__(self, looking: LivenessContext) -> None:
-        self._looking = looking
+    def __init__(self, context: LivenessContext) -> None:
+        self._looking = context
 
     def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
         queries = self._queries(claim, premise)
@@ -397,20 +414,22 @@ class _ExploredBehaviours:
     def witness_prefix(
         self, claim: Temporal, premise: int | None
     ) -> Sequence[InternedState] | None:
-        found = (shortest_bad_prefix(self._looking, each) for each in self._queries(claim, premise))
-        return next(filter(None, found), None)
+        prefixes = (
+            shortest_bad_prefix(self._looking, each) for each in self._queries(claim, premise)
+        )
+        return next(filter(None, prefixes), None)
 
     def violating_cycle(
         self, claim: Temporal | Refinement, fairness: FairnessEvaluator
     ) -> Sequence[InternedState] | None:
-        looking = replace(self._looking, fairness=fairness)
+        context = replace(self._looking, fairness=fairness)
         if isinstance(claim, Temporal):
-            found = _judgement(looking, claim)
-            run = None if isinstance(found, NoLasso | Violated) else found.run
+            outcome = _judgement(context, claim)
+            lasso = None if isinstance(outcome, NoLasso | Violated) else outcome.run
         else:
-            unfair = _unfair_there(_in_python(looking), claim, set())
-            run = None if unfair is None else unfair[1]
-        return None if run is None else [*map(looking.reached.state, run.states[run.loop :])]
+            unfair = _unfair_there(_in_python(context), claim, set())
+            lasso = None if unfair is None else unfair[1]
+        return None if lasso is None else [*map(context.reached.state, lasso.states[lasso.loop :])]
 
     def _queries(self, claim: Temporal, premise: int | None) -> Iterator[WitnessQuery]:
         machine, finder = self._looking.machine, self._looking.finder

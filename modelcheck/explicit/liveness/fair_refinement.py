@@ -1,8 +1,8 @@
 """Check the abstract spec's fairness, under a refinement mapping, as LTL claims.
 
-Every set of steps to which runs of the abstract spec are fair is a claim about runs of this one:
-that the steps of the set are taken again and again, or are not possible, as seen through the
-mapping.  What leaves the abstract state as it is, is not a step there.
+Each fairness constraint of the abstract spec becomes a claim about the concrete one: under the
+mapping, its steps are taken infinitely often or are disabled. A step that leaves the abstract state
+unchanged does not count as taken.
 """
 
 from __future__ import annotations
@@ -29,18 +29,17 @@ _DISABLED: Final = Proposition(1)
 
 
 class AbstractFairness:
-    """What an abstract spec is fair to, asked of the states that a refinement maps to it."""
+    """The fairness constraints of an abstract spec, evaluated on mapped states."""
 
     def __init__(self, machine: TransitionSystem, refinement: Refinement) -> None:
-        """Prepare to map the states of `machine`."""
         self.refined = RefinementChecker(refinement, machine.program, machine.instances)
         self.abstract = self.refined.abstract
         self.fairness = FairnessEvaluator(self.abstract, self.abstract.ways)
 
     def image(self, before: InternedState, after: InternedState) -> InternedState:
-        """Give the abstract state of `after`, to which a step leads from `before`.
+        """Return the abstract state of `after`, a successor of `before`.
 
-        Raises: `PropositionError` where there is none.
+        Raises: `PropositionError` if the mapping fails.
         """
         image = self.refined.image(after)
         if isinstance(image, MappingError):
@@ -48,58 +47,60 @@ class AbstractFairness:
         return image
 
     def asked(self, reached: StateGraph) -> list[AbstractFairnessClaim]:
-        """Give what is to be so of runs through these states: a claim for each set of steps."""
-        states = (reached.state(number) for number in range(len(reached)))
+        """Return a claim for each abstract constraint that some mapped state enables."""
+        states = (reached.state(state_id) for state_id in range(len(reached)))
         images = dict.fromkeys(self.image(each, each) for each in states)
         with use_context(self.abstract.run):
             return [AbstractFairnessClaim(self, each) for each in self.fairness.beginning(images)]
 
 
 class AbstractFairnessClaim(TemporalInstance):
-    """That runs are fair to a set of steps of the abstract spec: see `formulas.Asked`."""
+    """The claim that executions satisfy one fairness constraint of the abstract spec."""
 
-    def __init__(self, there: AbstractFairness, steps: FairnessConstraint) -> None:
-        """Prepare to ask it of moments."""
-        self.name, self.arguments = there.refined.name, steps.arguments
+    def __init__(self, abstract_fairness: AbstractFairness, constraint: FairnessConstraint) -> None:
+        self.name, self.arguments = abstract_fairness.refined.name, constraint.arguments
         self.formula: Formula = Always(Eventually(Disjunction((_TAKEN, _DISABLED))))
-        if steps.kind == "strong":
-            now_and_then, in_the_end = Always(Eventually(_TAKEN)), Eventually(Always(_DISABLED))
-            self.formula = Disjunction((now_and_then, in_the_end))
-        self._there, self._steps = there, steps
+        if constraint.kind == "strong":
+            infinitely_often_taken, eventually_disabled = (
+                Always(Eventually(_TAKEN)),
+                Eventually(Always(_DISABLED)),
+            )
+            self.formula = Disjunction((infinitely_often_taken, eventually_disabled))
+        self._there, self._steps = abstract_fairness, constraint
         self._known: dict[tuple[InternedState, InternedState], int] = {}
 
     def truths(self, before: InternedState, after: InternedState) -> int:
-        """Give a bit for each condition that is true at a moment."""
+        """Return the mask of the propositions that hold after a step."""
         images = self._there.image(before, before), self._there.image(before, after)
-        known = self._known.get(images)
-        if known is None:
-            fairness, steps = self._there.fairness, self._steps
+        label = self._known.get(images)
+        if label is None:
+            fairness, constraint = self._there.fairness, self._steps
             with use_context(self._there.abstract.run):
-                is_taken = images[0] != images[1] and fairness.has(steps, *images)
-                is_possible = fairness.is_possible(steps, images[1])
-            known = self._known[images] = is_taken << _TAKEN.number | (
-                (not is_possible) << _DISABLED.number
+                is_taken = images[0] != images[1] and fairness.has(constraint, *images)
+                is_enabled = fairness.is_possible(constraint, images[1])
+            label = self._known[images] = is_taken << _TAKEN.number | (
+                (not is_enabled) << _DISABLED.number
             )
-        return known
+        return label
 
     def binding(self) -> Binding:
-        """Name the arguments of the set, as the abstract spec does."""
+        """Return the constraint's arguments, named as in the abstract spec."""
         module = self._there.abstract.program.module
         methods = {each.name: each.function for each in module.fair}
         function = methods.get(self._steps.name) or module.action(self._steps.name).function
         return self._there.abstract.binding(function.parameters, self._steps.arguments)
 
     def told(self, loop: int) -> str:
-        """Say how a run is not fair that repeats what comes after step `loop`."""
-        given = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding())
-        steps = f"{self._steps.name}{f' with {given}' if given else ''}"
-        when = "always" if self._steps.kind == "weak" else "again and again"
+        """Describe how a lasso whose cycle starts after step `loop` violates the constraint."""
+        arguments = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding())
+        steps = f"{self._steps.name}{f' with {arguments}' if arguments else ''}"
+        when = "continuously" if self._steps.kind == "weak" else "infinitely often"
         since = f"from step {loop} on" if loop else "from the start"
         name = self._there.abstract.program.module.name
-        return f"seen as {name}, {steps} is {when} possible {since}, and never taken"
+        return f"seen as {name}, {steps} is enabled {when} {since}, and never taken"
 
 
 def fair_refinements(module: Module, names: frozenset[str] | None) -> list[Refinement]:
-    """Give the refinements in `names` that compare fairness; `None` asks for all."""
-    found = (each for each in module.refinements if each.compares_fairness)
-    return [each for each in found if names is None or each.name in names]
+    """Return the refinements in `names` (`None`: all) that also check fairness."""
+    refinements = (each for each in module.refinements if each.compares_fairness)
+    return [each for each in refinements if names is None or each.name in names]

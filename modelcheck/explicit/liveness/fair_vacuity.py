@@ -56,9 +56,9 @@ class Behaviours(Protocol):
 
 
 class VacuityCheck:
-    """Explains why claims without a counterexample say less than they seem to.
+    """Explains why a claim without a counterexample holds vacuously.
 
-    Requires: the machine's run is the current one; no limit cut the search.
+    Requires: the machine's execution context is active, and no limit cut the search.
     """
 
     def __init__(
@@ -95,7 +95,7 @@ class VacuityCheck:
     def _unexercised(
         self, claim: Temporal | Refinement, *, skip_reachability: bool
     ) -> NoFairBehaviour | UnsatisfiedPremise | None:
-        """Return why no behaviour exercises the claim, if none does.  Raises: `ConditionRaises`."""
+        """Return why no behaviour exercises the claim, if so. Raises `PropositionError`."""
         if not isinstance(claim, Temporal):
             return self._no_fair_behaviour
         # Prefixes decide a safety claim, whether or not a fair continuation was explored.
@@ -131,9 +131,9 @@ class VacuityCheck:
         if prefix is None:
             return None
         states, fairness = [*prefix], self._fairness
-        judge = ClaimEvaluator(self._machine, frozenset())
+        evaluator = ClaimEvaluator(self._machine, frozenset())
         last_taken: dict[FairnessConstraint, int] = {}
-        while not judge.leaves(states[-2] if len(states) > 1 else None, here := states[-1]):
+        while not evaluator.leaves(states[-2] if len(states) > 1 else None, here := states[-1]):
             enabled = fairness.beginning([here])
             chosen = min(enabled, key=lambda each: last_taken.get(each, 0), default=None)
             if chosen is None or len(states) > _MAX_STEPS_TO_CUT:

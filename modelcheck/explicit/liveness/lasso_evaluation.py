@@ -27,17 +27,17 @@ if TYPE_CHECKING:
 
 
 class LassoEvaluator:
-    """Asks a claim for one binding of its parameters about runs whose end repeats.
+    """Evaluates one binding of a claim on given lassos.
 
-    Requires: the machine's run is the current one, here and below.
+    Requires: the machine's execution context is active for every call.
     """
 
     def __init__(
         self, machine: TransitionSystem, claim: Temporal | Refinement, binding: Binding
     ) -> None:
-        """Prepare to ask; `binding` has a value for each parameter.
+        """Take a claim and a value for each of its parameters.
 
-        Of a refinement it is asked whether the run is fair there, to all that there is.
+        For a refinement, the claim is all of the abstract spec's fairness.
         """
         self._machine = machine
         self._claim = claim
@@ -45,30 +45,29 @@ class LassoEvaluator:
         self.fairness = FairnessEvaluator(machine, machine.ways)
 
     def broken(self, states: Sequence[InternedState], loop: int) -> Violated | None:
-        """Give what a run shows that repeats its states from number `loop` on.
+        """Return the violation if the lasso is fair and falsifies the claim, else `None`.
 
-        Of one that has ended, that is the last state.  `None` where the claim is true of it, or it
-        is not fair.
+        The cycle starts at index `loop`; if that is the last index, the lasso stutters there.
         """
-        has_ended = loop == len(states) - 1
+        is_stuttering = loop == len(states) - 1
         try:
-            if has_ended and self.fairness.first(states[-1]) is not None:
+            if is_stuttering and self.fairness.first(states[-1]) is not None:
                 return None
-            if not has_ended and self.fairness.objections(states, loop):
+            if not is_stuttering and self.fairness.objections(states, loop):
                 return None
             steps = [(states[0], states[0]), *pairwise((*states, states[loop]))]
-            for asked in self._all_asked(states):
-                moments = tuple(Position(asked.truths(*each)) for each in steps)
-                if not satisfies(asked.formula, Lasso(moments, loop + 1)):
-                    return self._told(asked, states, loop)
+            for instance in self._all_asked(states):
+                positions = tuple(Position(instance.truths(*each)) for each in steps)
+                if not satisfies(instance.formula, Lasso(positions, loop + 1)):
+                    return self._told(instance, states, loop)
         except PropositionError:
             pass
         return None
 
     def bad_prefix_length(self, states: Sequence[InternedState]) -> int | None:
         """Return the number of steps of the shortest bad prefix of a trace, if it has one."""
-        (asked,) = self._all_asked(states)
-        lengths = (n for n in range(len(states)) if is_bad_prefix(asked, states[: n + 1]))
+        (instance,) = self._all_asked(states)
+        lengths = (n for n in range(len(states)) if is_bad_prefix(instance, states[: n + 1]))
         return next(lengths, None)
 
     def _all_asked(self, states: Sequence[InternedState]) -> Sequence[TemporalInstance]:
@@ -81,9 +80,9 @@ class LassoEvaluator:
         return [TemporalInstance(machine, claim, arguments, states[0])]
 
     def _told(
-        self, asked: TemporalInstance, states: Sequence[InternedState], loop: int
+        self, instance: TemporalInstance, states: Sequence[InternedState], loop: int
     ) -> Violated:
-        is_there = isinstance(asked, AbstractFairnessClaim)
-        binding = asked.binding() if is_there else self._binding
-        found = lasso_counterexample(self._machine, self.fairness, states, loop, binding)
-        return replace(found, message=asked.told(loop) if is_there else None)
+        is_abstract = isinstance(instance, AbstractFairnessClaim)
+        binding = instance.binding() if is_abstract else self._binding
+        violation = lasso_counterexample(self._machine, self.fairness, states, loop, binding)
+        return replace(violation, message=instance.told(loop) if is_abstract else None)

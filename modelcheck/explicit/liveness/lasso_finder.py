@@ -27,36 +27,35 @@ if TYPE_CHECKING:
 
 
 class StateGraph(Protocol):
-    """The states that a search has reached, by number, in the order in which they were found."""
+    """The explored states, with ids in order of discovery."""
 
     @property
     def starts(self) -> Sequence[int]:
-        """The initial states."""
+        """The ids of the initial states."""
         ...
 
     def __len__(self) -> int:
-        """Give how many there are."""
+        """Return the number of states."""
         ...
 
-    def state(self, number: int, /) -> InternedState:
-        """Give a state."""
+    def state(self, state_id: int, /) -> InternedState:
+        """Return the state that has this id."""
         ...
 
-    def ways(self, number: int, /) -> Sequence[int]:
-        """Give the other states within the constraints that a step leads to, each once."""
+    def ways(self, state_id: int, /) -> Sequence[int]:
+        """Return the distinct successors within the constraints, without self-loops."""
         ...
 
-    def path(self, at: int, /) -> list[int]:
-        """Give the states by which a state was reached first, the initial one first."""
+    def path(self, state_id: int, /) -> list[int]:
+        """Return the path by which a state was first reached, from an initial state."""
         ...
 
 
 @dataclass(frozen=True)
 class LassoResult:
-    """A run, if there is one.
+    """A lasso, if one was found.
 
-    `blocking` names methods and actions to whose steps a run would have to be unfair that ends, and
-    breaks what is asked.
+    `blocking` names the fair actions and methods that rule out a violating lasso that stutters.
     """
 
     run: StateLasso | None
@@ -64,193 +63,197 @@ class LassoResult:
 
 
 class LassoFinder(Protocol):
-    """Looks for runs in the states that were reached."""
+    """Searches the explored graph for lassos."""
 
     def find(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
         /,
     ) -> LassoResult:
-        """Give a run that breaks what is asked, if there is one.
+        """Return a lasso that violates the claim instance, if there is one.
 
-        One that goes on for ever is fair to these sets, one that ends to all.
+        A cycle is fair to `constraints`; a lasso that stutters is fair to all constraints.
         """
         ...
 
     def fair_states(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
         size: int,
         /,
     ) -> list[int] | None:
-        """Return up to `size` states of the SCC, or the last state, of a run as `find` has it.
+        """Return up to `size` states of the SCC, or the last state, of a lasso as in `find`.
 
         That is much cheaper than building a lasso in a large SCC.
         """
         ...
 
-    def bad_prefix(self, asked: TemporalInstance, /) -> list[int] | None:
+    def bad_prefix(self, instance: TemporalInstance, /) -> list[int] | None:
         """Return a shortest bad prefix without its last step, which may lead beyond a cut.
 
         A bad prefix of no steps is returned whole.
         """
         ...
 
-    def way_in(self, run: StateLasso, /) -> StemDag:
-        """Give the shortest ways into the loop of the run that was found last, or to its end."""
+    def way_in(self, lasso: StateLasso, /) -> StemDag:
+        """Return the DAG of the shortest stems of the most recently found lasso."""
         ...
 
-    def seen(self, asked: TemporalInstance, ground: GroundFormula, /) -> int:
-        """Give a bit for each condition of `ground` that is true at some moment.
+    def seen(self, instance: TemporalInstance, ground: GroundFormula, /) -> int:
+        """Return the mask of the propositions of `ground` that hold at some position.
 
-        That is what is `asked`, as the IR says it.
+        `ground` is the IR form of `instance`.
         """
         ...
 
-    def stepping(self, sets: Sequence[FairnessConstraint], /) -> list[FairnessConstraint]:
-        """Give those of the fair sets that some step is in."""
+    def stepping(self, constraints: Sequence[FairnessConstraint], /) -> list[FairnessConstraint]:
+        """Return those of the constraints that some step takes."""
         ...
 
     def is_needed(self, arguments: Arguments, /) -> bool:
-        """Tell whether a claim is to be asked for this binding: others may say the same."""
+        """Return whether this binding must be checked; a symmetric one may stand for it."""
         ...
 
 
 class ReferenceLassoFinder:
-    """Looks for runs by asking the class of each moment."""
+    """A `LassoFinder` that evaluates propositions and fairness in CPython."""
 
     def __init__(
-        self, machine: TransitionSystem, reached: StateGraph, fairness: FairnessEvaluator
+        self, machine: TransitionSystem, graph: StateGraph, fairness: FairnessEvaluator
     ) -> None:
-        """Prepare to look in these states."""
         self._machine = machine
-        self._reached = reached
+        self._reached = graph
         self._fairness = fairness
         self._now: tuple[TemporalInstance, EmptinessCheck] | None = None
 
     def find(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
     ) -> LassoResult:
-        """Give a run: see `LassoFinder`."""
-        moments = LabelledStateGraph(self._reached, asked, fairness, sets)
-        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
+        """Return a violating lasso: see `LassoFinder`."""
+        labelled = LabelledStateGraph(self._reached, instance, fairness, constraints)
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
         state, blocking = self._reached.state, set[str]()
 
-        def rests(number: int) -> bool:
-            first = fairness.first(state(number))
+        def may_stutter(state_id: int) -> bool:
+            first = fairness.first(state(state_id))
             if first is not None:
                 blocking.add(first)
             return first is None
 
-        run = self._search(asked).fair_run(fairness_masks(kinds, moments), cache(rests))
-        return LassoResult(run, frozenset(blocking))
+        lasso = self._search(instance).fair_run(fairness_masks(kinds, labelled), cache(may_stutter))
+        return LassoResult(lasso, frozenset(blocking))
 
     def fair_states(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
         size: int,
     ) -> list[int] | None:
         """Return a sample of a fair accepting SCC: see `LassoFinder`."""
-        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
-        fair = fairness_masks(kinds, LabelledStateGraph(self._reached, asked, fairness, sets))
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
+        fair = fairness_masks(
+            kinds, LabelledStateGraph(self._reached, instance, fairness, constraints)
+        )
 
         @cache
-        def rests(number: int) -> bool:
-            return fairness.first(self._reached.state(number)) is None
+        def may_stutter(state_id: int) -> bool:
+            return fairness.first(self._reached.state(state_id)) is None
 
-        return self._search(asked).fair_states(fair, rests, size)
+        return self._search(instance).fair_states(fair, may_stutter, size)
 
-    def _search(self, asked: TemporalInstance) -> EmptinessCheck:
-        if self._now is None or self._now[0] is not asked:
-            moments = LabelledStateGraph(self._reached, asked, self._fairness, ())
-            self._now = asked, EmptinessCheck(asked.formula, moments)
+    def _search(self, instance: TemporalInstance) -> EmptinessCheck:
+        if self._now is None or self._now[0] is not instance:
+            labelled = LabelledStateGraph(self._reached, instance, self._fairness, ())
+            self._now = instance, EmptinessCheck(instance.formula, labelled)
         return self._now[1]
 
-    def bad_prefix(self, asked: TemporalInstance) -> list[int] | None:
+    def bad_prefix(self, instance: TemporalInstance) -> list[int] | None:
         """Return a shortest bad prefix without its last step: see `LassoFinder`."""
-        reached = self._reached
+        graph = self._reached
 
         @cache
-        def cut_labels(number: int) -> list[int]:
-            here, explored = reached.state(number), set(map(reached.state, reached.ways(number)))
+        def cut_labels(state_id: int) -> list[int]:
+            here, explored = graph.state(state_id), set(map(graph.state, graph.ways(state_id)))
             labels: list[int] = []
             for end in self._fairness.ends(here):
                 if end not in explored:
-                    with suppress(PropositionError):  # a cut may be there to keep it from raising
-                        labels.append(asked.truths(here, end))
+                    with suppress(PropositionError):  # a constraint may exist to prevent this
+                        labels.append(instance.truths(here, end))
             return labels
 
-        return self._search(asked).bad_prefix(cut_labels)
+        return self._search(instance).bad_prefix(cut_labels)
 
-    def way_in(self, run: StateLasso) -> StemDag:
-        """Give the ways into a loop, or to an end: see `LassoFinder`."""
+    def way_in(self, lasso: StateLasso) -> StemDag:
+        """Return the DAG of the shortest stems: see `LassoFinder`."""
         if self._now is None:
-            message = "a way into a loop is asked for, and no run was"
+            message = "stems were requested before any lasso search"
             raise InternalError(message)
         machine, state = self._machine, self._reached.state
 
         @cache
-        def wanted(before: int) -> frozenset[Outcome]:
+        def non_fault_successors(before: int) -> frozenset[Outcome]:
             return frozenset(
                 each[3] for each in machine.steps(state(before)) if not machine.is_fault(each)
             )
 
-        return self._now[1].way_in(run, lambda one, other: state(other) not in wanted(one))
+        return self._now[1].way_in(
+            lasso, lambda one, other: state(other) not in non_fault_successors(one)
+        )
 
     def seen(self, _: TemporalInstance, ground: GroundFormula) -> int:
-        """Look at moment after moment, until all conditions were true."""
-        every, found = (1 << len(ground.conditions)) - 1, 0
+        """Scan the positions until every proposition has held."""
+        all_propositions, satisfied = (1 << len(ground.conditions)) - 1, 0
         state, module = self._machine.instances.state, self._machine.program.module
-        for number in range(len(self._reached)):
-            here = state(self._reached.state(number))
-            after = (state(self._reached.state(each)) for each in self._reached.ways(number))
-            for before, now in ((None, here), *((here, each) for each in after)):
+        for state_id in range(len(self._reached)):
+            here = state(self._reached.state(state_id))
+            after = (state(self._reached.state(each)) for each in self._reached.ways(state_id))
+            for before, current in ((None, here), *((here, each) for each in after)):
                 for bit, each in enumerate(ground.conditions):
-                    if not found >> bit & 1 and holds_at(module, each, before, now):
-                        found |= 1 << bit
-                if found == every:
-                    return found
-        return found
+                    if not satisfied >> bit & 1 and holds_at(module, each, before, current):
+                        satisfied |= 1 << bit
+                if satisfied == all_propositions:
+                    return satisfied
+        return satisfied
 
-    def stepping(self, sets: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
-        """Look at state after state, until each set had a step."""
+    def stepping(self, constraints: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
+        """Scan the states until every constraint has been enabled."""
         states = map(self._reached.state, range(len(self._reached)))
-        left = [*sets]
+        never_enabled = [*constraints]
         for state in states:
-            left = [each for each in left if not self._fairness.is_possible(each, state)]
-            if not left:
+            never_enabled = [
+                each for each in never_enabled if not self._fairness.is_possible(each, state)
+            ]
+            if not never_enabled:
                 break
-        return [each for each in sets if each not in left]
+        return [each for each in constraints if each not in never_enabled]
 
     def is_needed(self, _: Arguments) -> bool:
-        """Ask for every binding."""
+        """Check every binding."""
         return True
 
 
 class LabelledStateGraph:
-    """The graph of a claim and some fair sets: see `Graph`."""
+    """The `FairGraph` of a state graph, a claim instance and some fairness constraints."""
 
     def __init__(
         self,
-        reached: StateGraph,
-        asked: TemporalInstance,
+        graph: StateGraph,
+        instance: TemporalInstance,
         fairness: FairnessEvaluator,
-        sets: Sequence[FairnessConstraint],
+        constraints: Sequence[FairnessConstraint],
     ) -> None:
-        """Ask the class of these states."""
-        self._reached = reached
-        self._asked = asked
+        self._reached = graph
+        self._asked = instance
         self._fairness = fairness
-        self._sets = sets
+        self._sets = constraints
 
     @property
     def starts(self) -> Sequence[int]:
@@ -258,29 +261,29 @@ class LabelledStateGraph:
         return self._reached.starts
 
     def ways(self, state: int) -> Sequence[int]:
-        """Give the states that one step leads to."""
+        """Return the successors of a state."""
         return self._reached.ways(state)
 
     def truths(self, before: int, after: int) -> int:
-        """Give a bit for each condition that is true at a moment."""
+        """Return the mask of the propositions that hold after a step."""
         state = self._reached.state
         return self._asked.truths(state(before), state(after))
 
     def taken(self, before: int, after: int) -> int:
-        """Give a bit for each set that this step is in."""
+        """Return the mask of the constraints that this step takes."""
         first, then = self._reached.state(before), self._reached.state(after)
         has = self._fairness.has
         return sum(1 << n for n, each in enumerate(self._sets) if has(each, first, then))
 
     def possible(self, state: int) -> int:
-        """Give a bit for each set of which a step begins here."""
+        """Return the mask of the constraints that are enabled in this state."""
         here, is_possible = self._reached.state(state), self._fairness.is_possible
         return sum(1 << n for n, each in enumerate(self._sets) if is_possible(each, here))
 
 
 @dataclass(frozen=True)
 class LivenessContext:
-    """Where runs are looked for, and by whom."""
+    """The graph, fairness and lasso finder of one liveness check."""
 
     machine: TransitionSystem
     reached: StateGraph

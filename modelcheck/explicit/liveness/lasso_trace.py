@@ -21,46 +21,48 @@ if TYPE_CHECKING:
 def lasso_counterexample(
     machine: TransitionSystem,
     fairness: FairnessEvaluator,
-    run: Sequence[InternedState],
+    lasso_states: Sequence[InternedState],
     loop: int,
     binding: Binding,
     steps: Sequence[Transition] | None = None,
 ) -> Violated:
-    """Give what a fair run says that repeats its states from number `loop` on.
+    """Return the counterexample for a fair lasso whose cycle starts at index `loop`.
 
-    Of one that has ended, that is the last state.  Without `steps`, it takes the first from each
-    state to the next.
+    If that is the last index, the lasso stutters there. Without `steps`, the first transition
+    between each pair of states is used.
     """
-    states = run[loop:]
-    has_ended = len(states) == 1
-    taken = [] if has_ended else [*pairwise((*states, states[0]))]
-    could = fairness.beginning(states)
-    notes = tuple(_fairness_note(machine, each, loop, states, taken, fairness) for each in could)
+    cycle = lasso_states[loop:]
+    is_stuttering = len(cycle) == 1
+    taken = [] if is_stuttering else [*pairwise((*cycle, cycle[0]))]
+    enabled = fairness.beginning(cycle)
+    notes = tuple(_fairness_note(machine, each, loop, cycle, taken, fairness) for each in enabled)
     if steps is None:
-        trace = trace_through(machine, run if has_ended else [*run, run[loop]])
+        trace = trace_through(
+            machine, lasso_states if is_stuttering else [*lasso_states, lasso_states[loop]]
+        )
     else:
         trace = Trace(tuple(map(machine.step, steps)))
     return Violated(trace, binding, loop=LassoLoop(loop, notes))
 
 
 def trace_through(machine: TransitionSystem, states: Sequence[InternedState]) -> Trace:
-    """Give the run through these states as steps of the class."""
+    """Return a trace through these states, by replaying them in CPython."""
     steps = [next(each for each in machine.initial() if each[3] == states[0])]
     steps += [_step(machine, *pair) for pair in pairwise(states)]
     return Trace(tuple(map(machine.step, steps)))
 
 
 def _step(machine: TransitionSystem, before: InternedState, after: InternedState) -> Transition:
-    found = next((each for each in machine.steps(before) if each[3] == after), None)
-    if found is None:
-        message = "a state was not reached again from the one before it"
+    transition = next((each for each in machine.steps(before) if each[3] == after), None)
+    if transition is None:
+        message = "replay did not reach a state from its predecessor"
         raise InternalError(message)
-    return found
+    return transition
 
 
 def _fairness_note(
     machine: TransitionSystem,
-    steps: FairnessConstraint,
+    constraint: FairnessConstraint,
     loop: int,
     states: Sequence[InternedState],
     taken: Sequence[tuple[InternedState, InternedState]],
@@ -68,10 +70,10 @@ def _fairness_note(
 ) -> FairnessWitness:
     module = machine.program.module
     methods = {each.name: each.function for each in module.fair}
-    function = methods.get(steps.name) or module.action(steps.name).function
-    binding = machine.binding(function.parameters, steps.arguments)
-    at = next((n for n, each in enumerate(taken, 1) if fairness.has(steps, *each)), None)
-    if at is not None:
-        return FairnessWitness(steps.name, binding, loop + at)
-    stops = (n for n, each in enumerate(states) if not fairness.is_possible(steps, each))
-    return FairnessWitness(steps.name, binding, None, loop + next(stops))
+    function = methods.get(constraint.name) or module.action(constraint.name).function
+    binding = machine.binding(function.parameters, constraint.arguments)
+    taken_at = next((n for n, each in enumerate(taken, 1) if fairness.has(constraint, *each)), None)
+    if taken_at is not None:
+        return FairnessWitness(constraint.name, binding, loop + taken_at)
+    disabled_at = (n for n, each in enumerate(states) if not fairness.is_possible(constraint, each))
+    return FairnessWitness(constraint.name, binding, None, loop + next(disabled_at))

@@ -27,48 +27,51 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, Trace
 
     SetOfSteps = tuple[str, tuple[Value, ...]]
-    """A set of steps that runs are fair to, by the values of its parameters."""
+    """A fairness constraint: its name and its arguments."""
 
 
 class LassoGraph:
-    """The states of one run: see `Reached`."""
+    """The `StateGraph` of a single path."""
 
     def __init__(self, states: Sequence[InternedState]) -> None:
-        """Take them in the order of the run."""
         self.starts = (0,)
         self.state = states.__getitem__
         self._many = len(states)
 
     def __len__(self) -> int:
-        """Give how many there are."""
+        """Return the number of states."""
         return self._many
 
-    def ways(self, number: int, /) -> Sequence[int]:
-        """Give the next one, if there is one."""
-        return range(number + 1, min(number + 2, self._many))
+    def ways(self, state_id: int, /) -> Sequence[int]:
+        """Return the next state, if there is one."""
+        return range(state_id + 1, min(state_id + 2, self._many))
 
-    def path(self, at: int, /) -> list[int]:
-        """Give the states up to one."""
-        return [*range(at + 1)]
+    def path(self, state_id: int, /) -> list[int]:
+        """Return the states up to this one."""
+        return [*range(state_id + 1)]
 
 
 def violates(
-    asked: TemporalInstance, states: Sequence[InternedState], loop: int, fairness: FairnessEvaluator
+    instance: TemporalInstance,
+    states: Sequence[InternedState],
+    loop: int,
+    fairness: FairnessEvaluator,
 ) -> bool:
-    """Tell whether it is false of a run what is asked; it repeats its states from `loop` on."""
-    run, reached = StateLasso(tuple(range(len(states))), loop), LassoGraph(states)
+    """Return whether the lasso whose cycle starts at index `loop` violates the claim."""
+    lasso, graph = StateLasso(tuple(range(len(states))), loop), LassoGraph(states)
     return not satisfies(
-        asked.formula, positions_of(run, LabelledStateGraph(reached, asked, fairness, ()))
+        instance.formula, positions_of(lasso, LabelledStateGraph(graph, instance, fairness, ()))
     )
 
 
 def validate_lasso(
     program: Program, name: str, binding: Binding, trace: Trace, loop: int
 ) -> Violated | tuple[SetOfSteps, ...]:
-    """Give what a run says that breaks a claim, or the fair sets that object to it.
+    """Return the counterexample for a fair lasso, or the constraints that it violates.
 
-    It repeats what comes after step `loop`; where that is the last, it has ended.
-    Raises: `InternalError` if it does not break the claim; `ConditionRaises`.
+    The cycle starts after step `loop`; if that is the last step, the lasso stutters.
+
+    Raises: `InternalError` if the lasso does not violate the claim; `PropositionError`.
     """
     machine = TransitionSystem(program)
     with use_context(machine.run):
@@ -77,16 +80,16 @@ def validate_lasso(
             states.pop()
         fairness = FairnessEvaluator(machine, machine.ways)
         if not violates(_asked(machine, name, binding, states[0]), states, loop, fairness):
-            message = f"a run for {name} does not show it when it is judged"
+            message = f"the lasso is not a counterexample to {name}"
             raise InternalError(message)
         violated = violated_sets(fairness, states, loop)
         return violated or lasso_counterexample(machine, fairness, states, loop, binding)
 
 
 def confirmed_prefix(program: Program, name: str, binding: Binding, trace: Trace) -> Violated:
-    """Return the violation that a bad prefix shows, with its steps taken by the spec's class.
+    """Return the violation that a bad prefix shows, replayed in CPython.
 
-    Raises: `InternalError` if the class does not take these steps, or they refute nothing.
+    Raises: `InternalError` if the trace does not replay, or is not a bad prefix.
     """
     machine = TransitionSystem(program)
     with use_context(machine.run):
@@ -105,9 +108,9 @@ def states_of(machine: TransitionSystem, trace: Trace) -> list[InternedState]:
 def violated_sets(
     fairness: FairnessEvaluator, states: Sequence[InternedState], loop: int
 ) -> tuple[SetOfSteps, ...]:
-    """Return the fairness sets that a lasso violates, with those that `Fairness.like` adds."""
-    like = (other for each in fairness.objections(states, loop) for other in fairness.like(each))
-    return tuple((each.name, tuple(map(to_value, each.arguments))) for each in like)
+    """Return the constraints that a lasso violates, and those similar to them."""
+    similar = (other for each in fairness.objections(states, loop) for other in fairness.like(each))
+    return tuple((each.name, tuple(map(to_value, each.arguments))) for each in similar)
 
 
 def _asked(

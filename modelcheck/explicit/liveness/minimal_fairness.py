@@ -26,19 +26,19 @@ Judge: TypeAlias = "Callable[[Mapping[str, FairKind]], Violated | NoLasso]"
 """Checks a claim under the given fairness of methods and actions."""
 
 
-def minimise_fairness(found: NoLasso, judge: Judge) -> NoLasso:
-    """Say which fairness a claim needs that holds: each is left out, or made weak, in turn."""
-    kept: dict[str, FairKind] = dict(found.fair)
+def minimise_fairness(outcome: NoLasso, check: Judge) -> NoLasso:
+    """Minimise the fairness that a claim needs, by dropping or weakening each in turn."""
+    kept: dict[str, FairKind] = dict(outcome.fair)
     needs: dict[str, RequiredFairness] = {}
-    for name, kind in found.fair:
+    for name, kind in outcome.fair:
         without = _without(name, kept)
-        broken = judge(without)
-        if isinstance(broken, NoLasso):
+        result = check(without)
+        if isinstance(result, NoLasso):
             kept = without
             continue
-        if kind == "strong" and isinstance(judge({**kept, name: "weak"}), NoLasso):
+        if kind == "strong" and isinstance(check({**kept, name: "weak"}), NoLasso):
             kept[name] = "weak"
-        needs[name] = RequiredFairness(name, kept[name], broken)
+        needs[name] = RequiredFairness(name, kept[name], result)
     return NoLasso(tuple(kept.items()), tuple(needs.values()))
 
 
@@ -47,22 +47,23 @@ def _without(name: str, kinds: Mapping[str, FairKind]) -> dict[str, FairKind]:
 
 
 def suggest_fairness(
-    module: Module, declared: Mapping[str, FairKind], judge: Judge
+    module: Module, declared: Mapping[str, FairKind], check: Judge
 ) -> tuple[tuple[str, FairKind], ...] | None:
-    """Give the least fairness beside what is declared by which a broken claim would hold.
+    """Return minimal additional fairness under which a violated claim would hold.
 
-    `None` where no fairness of actions is enough.  Of several ways it is that of the first actions.
+    Return `None` if no fairness of actions suffices. Among minimal choices, earlier actions are
+    preferred.
     """
     names = [each.name for each in module.actions if declared.get(each.name) != "strong"]
-    wanted: dict[str, FairKind] = dict.fromkeys(names, "strong")
-    if isinstance(judge({**declared, **wanted}), Violated):
+    extra: dict[str, FairKind] = dict.fromkeys(names, "strong")
+    if isinstance(check({**declared, **extra}), Violated):
         return None
     for name in reversed(names):
-        without = _without(name, wanted)
-        if isinstance(judge({**declared, **without}), NoLasso):
-            wanted = without
+        without = _without(name, extra)
+        if isinstance(check({**declared, **without}), NoLasso):
+            extra = without
         elif name not in declared and isinstance(
-            judge({**declared, **wanted, name: "weak"}), NoLasso
+            check({**declared, **extra, name: "weak"}), NoLasso
         ):
-            wanted[name] = "weak"
-    return tuple(wanted.items())
+            extra[name] = "weak"
+    return tuple(extra.items())

@@ -1,4 +1,4 @@
-"""The reference engine's state graph, with memoised successor lists."""
+"""The Python engine's state graph, with memoised successor lists."""
 
 from __future__ import annotations
 
@@ -12,46 +12,48 @@ if TYPE_CHECKING:
 
 
 class ReferenceStateGraph:
-    """States by number: see `liveness.Reached`.  The steps from each are taken once."""
+    """A `StateGraph` whose successors are computed once, in CPython."""
 
     def __init__(
         self,
         states: Sequence[InternedState],
-        numbers: Mapping[InternedState, int],
+        ids: Mapping[InternedState, int],
         starts: Sequence[int],
         path: Callable[[int], list[int]],
-        ways: ActionPredicates,
-        cuts: Callable[[InternedState, InternedState], bool],
+        predicates: ActionPredicates,
+        is_excluded_step: Callable[[InternedState, InternedState], bool],
     ) -> None:
-        """Take the states with their numbers; `starts` are those that are initial.
+        """Take the states and their ids; `starts` are the initial ones.
 
-        `cuts` tells which steps between them a constraint leaves out.
+        `is_excluded_step` returns whether a constraint rejects a step.
         """
-        self._cuts = cuts
+        self._cuts = is_excluded_step
         self.path = path
         self._states = states
-        self._numbers = numbers
+        self._numbers = ids
         self.starts = starts
-        self._steps = ways
+        self._steps = predicates
         self._ways: dict[int, tuple[int, ...]] = {}
 
     def __len__(self) -> int:
-        """Give how many there are."""
+        """Return the number of states."""
         return len(self._states)
 
-    def state(self, number: int) -> InternedState:
-        """Give a state."""
-        return self._states[number]
+    def state(self, state_id: int) -> InternedState:
+        """Return the state that has this id."""
+        return self._states[state_id]
 
-    def ways(self, number: int) -> tuple[int, ...]:
-        """Give the other states among these that a step leads to, each once."""
-        known = self._ways.get(number)
-        if known is None:
-            here = self._states[number]
-            found = (end for steps in self._steps.of(here).values() for _, end in steps)
-            ends = (
-                self._numbers.get(end) for end in dict.fromkeys(found) if not self._cuts(here, end)
+    def ways(self, state_id: int) -> tuple[int, ...]:
+        """Return the distinct successors among these states, without self-loops."""
+        successors = self._ways.get(state_id)
+        if successors is None:
+            here = self._states[state_id]
+            targets = (end for steps in self._steps.of(here).values() for _, end in steps)
+            target_ids = (
+                self._numbers.get(end)
+                for end in dict.fromkeys(targets)
+                if not self._cuts(here, end)
             )
-            known = tuple(each for each in ends if each is not None and each != number)
-            self._ways[number] = known
-        return known
+            successors = tuple(each for each in target_ids if each is not None and each != state_id)
+            self._ways[state_id] = successors
+        return successors

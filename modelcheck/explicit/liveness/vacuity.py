@@ -19,26 +19,26 @@ if TYPE_CHECKING:
     from modelcheck.ir.temporal import Temporal
 
 
-def failed_antecedents(looking: LivenessContext, claim: Temporal) -> Iterator[Untested]:
-    """Give the premises of a claim that are never true, for whatever binding."""
-    machine, reached = looking.machine, looking.reached
-    start, finder = reached.state(reached.starts[0]), looking.finder
+def failed_antecedents(context: LivenessContext, claim: Temporal) -> Iterator[Untested]:
+    """Yield a note for each antecedent of the claim that holds for no binding."""
+    machine, graph = context.machine, context.reached
+    start, finder = graph.state(graph.starts[0]), context.finder
     is_met: dict[Expr, bool] = {}
     for arguments in filter(finder.is_needed, all_bindings(claim.head, machine.program.classes)):
         ground = grounded(claim, machine.binding(claim.parameters, arguments))
         named = ((n, ground.conditions[n].condition) for n in antecedents(ground.formula))
-        wanted = [(n, each) for n, each in named if reads_state(each) and not is_met.get(each)]
-        if wanted:
-            seen = finder.seen(TemporalInstance(machine, claim, arguments, start), ground)
-            is_met |= {each: bool(seen >> n & 1) for n, each in wanted}
+        pending = [(n, each) for n, each in named if reads_state(each) and not is_met.get(each)]
+        if pending:
+            satisfied = finder.seen(TemporalInstance(machine, claim, arguments, start), ground)
+            is_met |= {each: bool(satisfied >> n & 1) for n, each in pending}
     for premise, met in is_met.items():
         if not met:
             yield Untested(claim.name, UnreachedClause(premise, ConstantGuard(premise, held=False)))
 
 
-def empty_fairness_sets(looking: LivenessContext) -> Iterator[Untested]:
-    """Give the methods of which no step is in a fair set, for whatever binding."""
-    for each in looking.machine.program.module.fair:
-        sets = looking.fairness.of(each.name)
-        if sets and not looking.finder.stepping(sets):
+def empty_fairness_sets(context: LivenessContext) -> Iterator[Untested]:
+    """Yield a note for each `@fair` method that no step satisfies, for any binding."""
+    for each in context.machine.program.module.fair:
+        constraints = context.fairness.of(each.name)
+        if constraints and not context.finder.stepping(constraints):
             yield Untested(each.name, NoStep())

@@ -23,39 +23,42 @@ if TYPE_CHECKING:
 
 def vacuity_diagnostics(
     module: Module,
-    marks: InstrumentedClaims,
-    unasked: AbstractSet[int],
+    instrumented: InstrumentedClaims,
+    uncovered: AbstractSet[int],
     never_final: Iterable[str],
     properties: tuple[PropertyResult, ...],
 ) -> tuple[Untested, ...]:
-    """Give what is to be said of the claims that hold, in the order of the source, and of finals.
+    """Return the vacuity notes on the claims that hold, in source order, and then on finals.
 
-    `unasked` are the marks that no state or step came by, `never_final` the `@final` methods that
-    are true of none: where a run ends for another reason, that is why.
-    Requires: every reachable state was seen.
+    `uncovered` has the coverage probes that were never hit. `never_final` names the `@final`
+    methods that hold in no state; they are not reported if a deadlock or an error explains that.
+
+    Requires: the search was exhaustive.
     """
     holding = {each.name for each in properties if isinstance(each.verdict, Holds)}
-    clauses = [Untested(name, why) for name, why in marks.told(unasked)]
-    found: list[Untested] = []
+    clauses = [Untested(name, why) for name, why in instrumented.told(uncovered)]
+    notes: list[Untested] = []
     for claim in module.claims:
         if claim.name in holding:
-            found += [each for each in clauses if each.name == claim.name]
-            found += [Untested(claim.name, Unread(each)) for each in _unused_parameters(claim)]
+            notes += [each for each in clauses if each.name == claim.name]
+            notes += [Untested(claim.name, Unread(each)) for each in _unused_parameters(claim)]
     never = set(never_final) if is_deadlock_and_error_free(properties) else set[str]()
     finals = (each.name for each in module.of_kind(ClaimKind.FINAL))
-    return *found, *(Untested(name, NeverFinal()) for name in finals if name in never)
+    return *notes, *(Untested(name, NeverFinal()) for name in finals if name in never)
 
 
 def hidden_deadlock_diagnostic(
-    machine: TransitionSystem, run: Iterable[Transition], left: Iterable[int]
+    machine: TransitionSystem, trace: Iterable[Transition], masking: Iterable[int]
 ) -> Untested:
-    """Give a deadlock that is hidden by the actions of which there are steps `left` after a run."""
-    names = tuple(machine.program.module.actions[at].name for at in dict.fromkeys(left))
-    return Untested("deadlock", MaskedDeadlock(Trace(tuple(map(machine.step, run))), names))
+    """Return the note for a deadlock, at the end of `trace`, that `masking` actions hide."""
+    names = tuple(
+        machine.program.module.actions[action_id].name for action_id in dict.fromkeys(masking)
+    )
+    return Untested("deadlock", MaskedDeadlock(Trace(tuple(map(machine.step, trace))), names))
 
 
 def _unused_parameters(claim: Claim) -> Iterator[str]:
-    """Give the parameters that the claim never reads, but for those that say so by a `_`."""
+    """Yield the parameters that the claim never reads, unless they start with `_`."""
     read = {node.name for each in claim.function.body for node in free_variables(each)}
     for parameter in claim.function.parameters:
         if parameter.name not in read and not parameter.name.startswith("_"):

@@ -1,16 +1,16 @@
 """Detect deadlocks hidden by self-loops or always-enabled actions: a greatest fixpoint.
 
-Two clerks have one key each, and a clock ticks.  No state is without a step, so none is a
-deadlock, and yet nothing will happen any more.  A state is *at rest* if it is not final, and each
-step from it leads to a state at rest, and changes nothing or is of an action that is possible in
-every state but final ones.  Where a timer gives up waiting there is no rest: something else is
-possible after it.
+Suppose two clerks each hold the key that the other needs, and a clock ticks. Every state has a
+successor, yet no progress is possible. A state is a *hidden deadlock* if it is not final and each
+of its steps leads to a hidden deadlock, and either stutters or belongs to an action that is enabled
+in every non-final state. A timeout that enables something else is therefore not one.
 
-Where no state is final, and every action that is ever taken is always possible, there is nothing
-that could come to rest.
-A spec without final states may be meant to go on for ever.  There, only those actions count that
-nothing else takes notice of, steps that change nothing do not, and the others must have some way to
-go on for ever, so that the author does not take this for the end.
+If no state is final and every action that is ever taken is always enabled, there is no progress
+that could stop, and nothing is reported.
+
+A spec without final states may be meant to run forever. There, only actions that nothing else
+observes can mask a deadlock, self-loops do not, and the other actions must have a cycle, so that
+intended termination is not reported.
 """
 
 from __future__ import annotations
@@ -29,100 +29,103 @@ from modelcheck.semantics.results.verdict import PropertyResult
 _S = TypeVar("_S", bound=Hashable)
 
 CYCLE_SEARCH_LIMIT: Final = 4096
-"""How many states, the first ones, are looked at for a way to go on for ever."""
+"""The number of leading states that are searched for a cycle."""
 
 
 def may_be_hidden(properties: tuple[PropertyResult, ...], names: frozenset[str] | None) -> bool:
-    """Tell whether to look for hidden deadlocks: they are asked for, and there is no other one."""
+    """Return whether deadlock checking is selected and found no deadlock or error."""
     return is_deadlock_and_error_free(properties) and (
         names is None or ClaimKind.DEADLOCK.value in names
     )
 
 
 def is_deadlock_and_error_free(properties: tuple[PropertyResult, ...]) -> bool:
-    """Tell whether no run ends in a deadlock or an evaluation error."""
+    """Return whether no deadlock or evaluation error was found."""
     ends = {ClaimKind.DEADLOCK, ClaimKind.EVALUATION}
     return not any(each.kind in ends for each in properties)
 
 
 class HiddenDeadlockDetector(Generic[_S]):
-    """What a search has seen of states that may be at rest."""
+    """Collects hidden-deadlock candidates during a search."""
 
-    def __init__(self, hiding: AbstractSet[int], *, has_finals: bool) -> None:
-        """Begin with every action that may hide a deadlock, by its place in the module."""
-        self._always = set(hiding)
+    def __init__(self, masking: AbstractSet[int], *, has_finals: bool) -> None:
+        """Start with the ids of all actions that may mask a deadlock."""
+        self._always = set(masking)
         self._taken = set[int]()
         self._has_finals = has_finals
         self._noted: dict[_S, tuple[tuple[int, _S], ...]] = {}
 
-    def look(self, state: _S, ways: Sequence[tuple[int, _S]], is_final: Callable[[], bool]) -> None:
-        """See where a state leads, by which actions; there is some step from it."""
-        possible = {action for action, _ in ways}
-        self._taken |= possible
-        if not self._always <= possible and not is_final():
-            self._always &= possible
-        if self._is_idle(state, ways):
-            self._noted[state] = tuple(ways)
+    def look(
+        self, state: _S, edges: Sequence[tuple[int, _S]], is_final: Callable[[], bool]
+    ) -> None:
+        """Record the (action, successor) edges of a state, which must have at least one."""
+        enabled = {action for action, _ in edges}
+        self._taken |= enabled
+        if not self._always <= enabled and not is_final():
+            self._always &= enabled
+        if self._is_idle(state, edges):
+            self._noted[state] = tuple(edges)
 
-    def _is_idle(self, state: _S, ways: Iterable[tuple[int, _S]]) -> bool:
+    def _is_idle(self, state: _S, edges: Iterable[tuple[int, _S]]) -> bool:
         return all(
             action in self._always or (self._has_finals and after == state)
-            for action, after in ways
+            for action, after in edges
         )
 
     @property
     def is_all_always(self) -> bool:
-        """Whether every action that was ever taken is always possible."""
+        """Whether every action that was ever taken is always enabled."""
         return self._taken <= self._always
 
     def is_other(self, action: int, before: _S, after: _S) -> bool:
-        """Tell whether a step changes something, by an action that is not always possible."""
+        """Return whether a step changes the state, by an action that is not always enabled."""
         return action not in self._always and after != before
 
     def found(self, is_final: Callable[[_S], bool]) -> set[_S]:
-        """Give the states at rest, once every state was looked at."""
-        leads = {
-            state: {after for _, after in ways}
-            for state, ways in self._noted.items()
-            if self._is_idle(state, ways) and not is_final(state)
+        """Return the hidden deadlocks, once every state has been recorded."""
+        successors = {
+            state: {after for _, after in edges}
+            for state, edges in self._noted.items()
+            if self._is_idle(state, edges) and not is_final(state)
         }
-        return closed_subset(leads)
+        return closed_subset(successors)
 
 
-def has_cycle(leads: Mapping[_S, AbstractSet[_S]]) -> bool:
-    """Tell whether there is a way through these states that never ends."""
-    ended = {state for state in leads if not leads[state] & leads.keys()}
-    left = {state: ways & leads.keys() for state, ways in leads.items()}
-    while ended:
-        left = {state: ways - ended for state, ways in left.items() if state not in ended}
-        ended = {state for state, ways in left.items() if not ways}
-    return bool(left)
+def has_cycle(successors: Mapping[_S, AbstractSet[_S]]) -> bool:
+    """Return whether the subgraph induced by the keys of `successors` has a cycle."""
+    sinks = {state for state in successors if not successors[state] & successors.keys()}
+    remaining = {state: targets & successors.keys() for state, targets in successors.items()}
+    while sinks:
+        remaining = {
+            state: targets - sinks for state, targets in remaining.items() if state not in sinks
+        }
+        sinks = {state for state, targets in remaining.items() if not targets}
+    return bool(remaining)
 
 
-def closed_subset(leads: Mapping[_S, AbstractSet[_S]]) -> set[_S]:
-    """Give the states, of these, that lead to no other than those given.
+def closed_subset(successors: Mapping[_S, AbstractSet[_S]]) -> set[_S]:
+    """Return the largest subset of the keys that is closed under `successors`.
 
-    `leads` has where the steps from a state lead that may be at rest.
-    Cost: linear in the number of steps.
+    Cost: linear in the number of edges.
     """
-    found = set(leads)
-    before: defaultdict[_S, list[_S]] = defaultdict(list)
-    for state, ways in leads.items():
-        for after in ways:
-            before[after].append(state)
-    leaving = [after for after in before if after not in found]
-    while leaving:
-        for state in before[leaving.pop()]:
-            if state in found:
-                found.remove(state)
-                leaving.append(state)
-    return found
+    closed = set(successors)
+    predecessors: defaultdict[_S, list[_S]] = defaultdict(list)
+    for state, targets in successors.items():
+        for after in targets:
+            predecessors[after].append(state)
+    worklist = [after for after in predecessors if after not in closed]
+    while worklist:
+        for state in predecessors[worklist.pop()]:
+            if state in closed:
+                closed.remove(state)
+                worklist.append(state)
+    return closed
 
 
 def masking_actions(module: Module) -> frozenset[int]:
-    """Give the places of the actions that hide a deadlock if they are always possible.
+    """Return the ids of the actions that mask a deadlock if they are always enabled.
 
-    Without final states, they are those that nothing else takes notice of.
+    Without final states, only actions that nothing else observes count.
     """
-    told = frozenset(range(min(len(module.actions), MAX_TRACKED_ACTIONS)))
-    return told if module.of_kind(ClaimKind.FINAL) else told & unobserved_actions(module)
+    tracked = frozenset(range(min(len(module.actions), MAX_TRACKED_ACTIONS)))
+    return tracked if module.of_kind(ClaimKind.FINAL) else tracked & unobserved_actions(module)

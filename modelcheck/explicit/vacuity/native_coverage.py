@@ -22,9 +22,10 @@ _WORD: Final = 64
 
 @dataclass(frozen=True)
 class CoverageGaps:
-    """The marks that compiled code did not come by, and the `@final` methods true of no state.
+    """The probes that compiled code never hit, and the `@final` methods that never held.
 
-    `rest` is the run to the first state at rest, as stored states, if one was looked for and found.
+    `hidden_deadlock_path` has the stored states that lead to the first hidden deadlock, if one was
+    found.
     """
 
     unasked: frozenset[int]
@@ -33,40 +34,42 @@ class CoverageGaps:
 
 
 def coverage_gaps(
-    found: SearchResult,
+    result: SearchResult,
     code: CompiledSpec,
-    marks: int,
+    probe_count: int,
     properties: tuple[PropertyResult, ...],
     names: frozenset[str] | None,
 ) -> CoverageGaps:
-    """Give what a complete search of a spec with so many marks left open.
+    """Return the coverage gaps of an exhaustive search.
 
-    `properties` are its verdicts, `names` what was asked for.
+    `properties` are its verdicts, and `names` the selected claims.
     """
-    unasked = uncovered_probes(found, marks)
+    uncovered = uncovered_probes(result, probe_count)
     finals = tuple(
         claim.name
-        for number, claim in enumerate(code.bits.states)
-        if claim.kind is ClaimKind.FINAL and number not in found.first
+        for bit, claim in enumerate(code.bits.states)
+        if claim.kind is ClaimKind.FINAL and bit not in result.first
     )
-    rest = None
+    deadlock = None
     if may_be_hidden(properties, names):
-        rest = first_hidden_deadlock(found, code, code.bits.meaning(None).final)
-    return CoverageGaps(unasked, finals, None if rest is None else tuple(found.path(rest)))
+        deadlock = first_hidden_deadlock(result, code, code.bits.meaning(None).final)
+    return CoverageGaps(
+        uncovered, finals, None if deadlock is None else tuple(result.path(deadlock))
+    )
 
 
-def uncovered_probes(found: SearchResult, marks: int) -> frozenset[int]:
-    """Give the marks, of so many, that compiled code did not come by."""
-    unasked = frozenset(range(marks))
-    for kernel in found.kernels:
-        unasked &= _read_uncovered_probes(kernel, marks)
-    return unasked
+def uncovered_probes(result: SearchResult, probe_count: int) -> frozenset[int]:
+    """Return the probes that no kernel of the search hit."""
+    uncovered = frozenset(range(probe_count))
+    for kernel in result.kernels:
+        uncovered &= _read_uncovered_probes(kernel, probe_count)
+    return uncovered
 
 
-def _read_uncovered_probes(kernel: Kernel, marks: int) -> frozenset[int]:
-    """Give the marks, of so many, that the code of a kernel has not come by so far."""
-    if not marks:
+def _read_uncovered_probes(kernel: Kernel, probe_count: int) -> frozenset[int]:
+    """Return the probes that this kernel has not hit so far."""
+    if not probe_count:
         return frozenset()
     address = kernel.engine.get_global_value_address(COVERAGE_SYMBOL)
-    words = (ctypes.c_uint64 * bitmap_words(marks)).from_address(address)
-    return frozenset(n for n in range(marks) if words[n // _WORD] >> n % _WORD & 1)
+    words = (ctypes.c_uint64 * bitmap_words(probe_count)).from_address(address)
+    return frozenset(n for n in range(probe_count) if words[n // _WORD] >> n % _WORD & 1)

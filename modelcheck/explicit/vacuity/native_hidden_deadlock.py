@@ -23,65 +23,67 @@ if TYPE_CHECKING:
 _MAX_SUCCESSORS = 1 << 12
 
 NATIVE_THRESHOLD = 1 << 12
-"""So many states are looked at by compiled code."""
+"""From this many candidates on, the fixpoint is computed in native code."""
 
 
-def first_hidden_deadlock(found: SearchResult, code: CompiledSpec, final: int) -> int | None:
-    """Give the number of the first state at rest; `final` are the bits of `judge` that say so.
+def first_hidden_deadlock(result: SearchResult, code: CompiledSpec, final: int) -> int | None:
+    """Return the id of the first hidden deadlock; `final` masks the `@final` bits.
 
-    A state with more steps than there is room for, or that compiled code leaves alone, is none.
+    A state whose successors overflow the buffer, or whose expansion bails out, is never reported.
     """
-    steps = _SingleStepper(code)
+    stepper = _SingleStepper(code)
 
-    def is_always(action: int) -> bool:
-        return action < MAX_TRACKED_ACTIONS and bool(found.always >> action & 1)
+    def is_always_enabled(action: int) -> bool:
+        return action < MAX_TRACKED_ACTIONS and bool(result.always >> action & 1)
 
-    is_reached = any(final >> bit & 1 for bit in found.first)
-    if not is_reached and all(is_always(at) for at, taken in enumerate(found.taken) if taken):
+    is_reached = any(final >> bit & 1 for bit in result.first)
+    if not is_reached and all(
+        is_always_enabled(action_id) for action_id, taken in enumerate(result.taken) if taken
+    ):
         return None
-    if sum(1 for _ in islice(found.store.resting(), NATIVE_THRESHOLD)) == NATIVE_THRESHOLD:
+    if sum(1 for _ in islice(result.store.resting(), NATIVE_THRESHOLD)) == NATIVE_THRESHOLD:
         from modelcheck.explicit.vacuity.native_fixpoint import (
-            prune_to_fixpoint,  # is seldom needed
+            prune_to_fixpoint,  # rarely needed
         )
 
-        prune_to_fixpoint(found, code, final)
-        first = next(found.store.resting(), None)
+        prune_to_fixpoint(result, code, final)
+        first = next(result.store.resting(), None)
     else:
-        first = _first_in_python(found, code, steps, final, is_always)
+        first = _first_in_python(result, code, stepper, final, is_always_enabled)
     if first is None or final:
         return first
-    others = {
+    progress_graph = {
         state: {
             code.canonical(after)
-            for action, after in steps.of(state)
-            if after != state and not is_always(action)
+            for action, after in stepper.of(state)
+            if after != state and not is_always_enabled(action)
         }
-        for state in islice(found.states(), CYCLE_SEARCH_LIMIT)
+        for state in islice(result.states(), CYCLE_SEARCH_LIMIT)
     }
-    return first if has_cycle(others) else None
+    return first if has_cycle(progress_graph) else None
 
 
 def _first_in_python(
-    found: SearchResult,
+    result: SearchResult,
     code: CompiledSpec,
-    steps: _SingleStepper,
+    stepper: _SingleStepper,
     final: int,
-    is_always: Callable[[int], bool],
+    is_always_enabled: Callable[[int], bool],
 ) -> int | None:
-    """Give the first state at rest by looking at each that was noted."""
-    numbers: dict[int, int] = {}
-    leads: dict[int, set[int]] = {}
-    for index in found.store.resting():
-        state = found.state(index)
-        ways = steps.of(state)
-        idle = (is_always(action) or (final and after == state) for action, after in ways)
-        if ways and all(idle) and not steps.judge(state) & final:
-            numbers[state], leads[state] = index, {code.canonical(after) for _, after in ways}
-    return min((numbers[state] for state in closed_subset(leads)), default=None)
+    """Compute the fixpoint in Python, and return its first state."""
+    ids: dict[int, int] = {}
+    successors: dict[int, set[int]] = {}
+    for index in result.store.resting():
+        state = result.state(index)
+        edges = stepper.of(state)
+        idle = (is_always_enabled(action) or (final and after == state) for action, after in edges)
+        if edges and all(idle) and not stepper.judge(state) & final:
+            ids[state], successors[state] = index, {code.canonical(after) for _, after in edges}
+    return min((ids[state] for state in closed_subset(successors)), default=None)
 
 
 class _SingleStepper:
-    """The functions of a compiled spec, called for one state at a time."""
+    """Calls the compiled functions of a spec on one state at a time."""
 
     def __init__(self, code: CompiledSpec) -> None:
         self._words = code.layout.words
@@ -95,19 +97,22 @@ class _SingleStepper:
         self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
 
     def judge(self, state: int) -> int:
-        """Give what is said of a packed state."""
-        said: int = self._judge(self._put(state))
-        return said
+        """Return the claim bits of a packed state."""
+        bits: int = self._judge(self._put(state))
+        return bits
 
     def of(self, state: int) -> list[tuple[int, int]]:
-        """Give the action of each step from a packed state, and where it leads."""
+        """Return the (action id, successor) edges of a packed state."""
         out, size = ctypes.addressof(self._out), self._words * WORD_BITS // 8
         count = self._expand(
             self._put(state), out, ctypes.addressof(self._actions), _MAX_SUCCESSORS
         )
         return [
-            (self._actions[at], int.from_bytes(ctypes.string_at(out + at * size, size), "little"))
-            for at in range(count)
+            (
+                self._actions[index],
+                int.from_bytes(ctypes.string_at(out + index * size, size), "little"),
+            )
+            for index in range(count)
         ]
 
     def _put(self, state: int) -> int:

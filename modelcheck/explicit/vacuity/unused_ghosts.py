@@ -13,27 +13,27 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
 _SAMPLE_SIZE: Final = 10_000
-"""Among so many states two are looked for that differ in a ghost alone."""
+"""The number of states searched for a pair that differs only in ghosts."""
 
 
 def wasteful_ghosts(
     module: Module, states: Callable[[], Iterable[Sequence[int]]]
 ) -> tuple[str, ...]:
-    """Name the ghosts that nothing reads and in which states differ that are alike otherwise.
+    """Return the unread ghosts that distinguish otherwise equal states.
 
-    Of each of the `states` it looks at a number per field, equal where the values are.
+    Each state is given as one integer per field, equal exactly if the values are.
     """
     unread = frozenset(unused_ghosts(module))
     if not unread:
         return ()
     names = [each.name for each in module.fields]
-    places = [at for at, name in enumerate(names) if name in unread]
-    kept = [at for at, name in enumerate(names) if name not in unread]
-    known: dict[tuple[int, ...], Sequence[int]] = {}
-    found = set[int]()
+    ghost_indexes = [index for index, name in enumerate(names) if name in unread]
+    other_indexes = [index for index, name in enumerate(names) if name not in unread]
+    first_with_key: dict[tuple[int, ...], Sequence[int]] = {}
+    wasteful = set[int]()
     for state in islice(states(), _SAMPLE_SIZE):
-        other = known.setdefault(tuple(state[at] for at in kept), state)
-        found.update(at for at in places if state[at] != other[at])
-        if len(found) == len(places):
+        other = first_with_key.setdefault(tuple(state[index] for index in other_indexes), state)
+        wasteful.update(index for index in ghost_indexes if state[index] != other[index])
+        if len(wasteful) == len(ghost_indexes):
             break
-    return tuple(names[at] for at in places if at in found)
+    return tuple(names[index] for index in ghost_indexes if index in wasteful)

@@ -167,7 +167,7 @@ def test_that_the_class_looks_for_runs_is_said(tmp_path: Path) -> None:
     with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
         found = explore(program, options, means())
     assert found.note == (
-        "Lamp: the class looks for the runs that break a claim, which takes long: a `set[0..9900]` "
+        "Lamp: liveness is checked by the Python engine, which is slow: a `set[0..9900]` "
         "takes 9,901 bits, and the limit is 8,192, in line 22; use tighter integer bounds"
     )
     assert replace(found, engine="python", note=None) == explore_in_python(program, options)

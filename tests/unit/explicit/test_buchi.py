@@ -62,5 +62,5 @@ def test_few_states_are_made(formula: Formula, states: int) -> None:
 
 
 def test_only_the_form_of_opposites_is_read() -> None:
-    with pytest.raises(ValueError, match="what `opposite` gives"):
+    with pytest.raises(ValueError, match="not in negation normal form"):
         BuchiAutomaton(Implies(p, q)).transitions(0, 1)

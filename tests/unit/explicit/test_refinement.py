@@ -733,7 +733,7 @@ def test_a_run_that_is_not_fair_there_is_told_and_taken_again(tmp_path: Path) ->
     path.write_text(text, encoding="utf-8")
     text, code = called("check", f"{path}::Idle")
     assert code == 13
-    told = "seen as Tally, vote is always possible from step 2 on, and never taken"
+    told = "seen as Tally, vote is enabled continuously from step 2 on, and never taken"
     assert told in " ".join(text.split())
     saved.write_text(called("check", f"{path}::Idle", "--json")[0], encoding="utf-8")
     assert "tally is not broken by it" in called("replay", f"{path}::Ballots", str(saved))[0]

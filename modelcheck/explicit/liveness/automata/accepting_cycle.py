@@ -12,100 +12,102 @@ from modelcheck.source.diagnostic import InternalError
 
 
 class CycleGraph(Protocol):
-    """The nodes that a loop may go through: see `Product`."""
+    """The graph in which a cycle is sought; see `Product`."""
 
     marks: int
-    """The marks that the loop must bear, a bit each."""
+    """The mask of all acceptance sets."""
 
     def state(self, node: int) -> int:
-        """Give the state of the graph."""
+        """Return the node's state id."""
         ...
 
     def ways(self, node: int) -> Sequence[int]:
-        """Give the nodes that a step leads to."""
+        """Return the node's successors."""
         ...
 
     def borne(self, node: int) -> Sequence[int]:
-        """Give the marks on each way, in the order of `ways`."""
+        """Return the acceptance mask of each edge, in the order of `successors`."""
         ...
 
 
 def short_accepting_cycle(
-    product: CycleGraph, fair: FairnessMasks, start: int, part: frozenset[int]
+    product: CycleGraph, fair: FairnessMasks, start: int, scc: frozenset[int]
 ) -> list[int]:
-    """Give the nodes of a loop, from `start` to the last before it returns there.
+    """Return the nodes of a fair accepting cycle, from `start` to its predecessor.
 
-    It goes to what is farthest first, and takes what lies on the way: it is short, but there may be
-    a shorter one.
-    Requires: `start` is in the part, and a loop through all of it is accepted and fair.
-    Cost: linear in the part, for each mark and each fair set.
+    The cycle heads for the farthest goal first and collects the others on the way. It is short, but
+    not necessarily shortest.
+
+    Requires: `start` is in the SCC, and a cycle through all of the SCC is accepting and fair.
+
+    Cost: linear in the SCC, for each acceptance set and each fairness constraint.
     """
-    wanted = fair.weak
+    required = fair.weak
     while True:
-        loop = _covering_cycle(product, fair, wanted, start, part)
-        unfair = _violated_strong_fairness(product, fair, loop)
+        cycle = _covering_cycle(product, fair, required, start, scc)
+        unfair = _violated_strong_fairness(product, fair, cycle)
         if not unfair:
-            return loop
-        wanted |= unfair  # steps of a strong set are not wanted where none is possible
+            return cycle
+        required |= unfair  # a strong constraint matters only if the cycle enables it
 
 
-def _violated_strong_fairness(product: CycleGraph, fair: FairnessMasks, loop: list[int]) -> int:
-    """Give the strong sets that are possible in a loop and never taken."""
-    states = [product.state(node) for node in loop]
-    possible, taken = 0, 0
+def _violated_strong_fairness(product: CycleGraph, fair: FairnessMasks, cycle: list[int]) -> int:
+    """Return the strong constraints that the cycle enables but never takes."""
+    states = [product.state(node) for node in cycle]
+    enabled, taken = 0, 0
     for before, after in pairwise([*states, states[0]]):
-        possible |= fair.possible(before)
+        enabled |= fair.possible(before)
         taken |= fair.taken(before, after)
-    return fair.strong & possible & ~taken
+    return fair.strong & enabled & ~taken
 
 
 def _covering_cycle(
-    product: CycleGraph, fair: FairnessMasks, wanted: int, start: int, part: frozenset[int]
+    product: CycleGraph, fair: FairnessMasks, required: int, start: int, scc: frozenset[int]
 ) -> list[int]:
-    """Give a loop that bears all marks, and has what these fair sets ask for."""
+    """Return a cycle that visits all acceptance sets and satisfies these constraints."""
     shift = product.marks.bit_length()
-    home = 1 << shift + fair.sets.bit_length()
+    start_bit = 1 << shift + fair.sets.bit_length()
 
-    def steps(node: int) -> Iterator[tuple[int, int]]:
-        """Give the ways within the part, each with a bit for all that it gives."""
+    def edges(node: int) -> Iterator[tuple[int, int]]:
+        """Yield the edges within the SCC, each with the mask of the goals that it meets."""
         before = product.state(node)
-        for target, borne in zip(product.ways(node), product.borne(node), strict=True):
-            if target in part:
+        for target, acceptance in zip(product.ways(node), product.borne(node), strict=True):
+            if target in scc:
                 after = product.state(target)
-                idle = fair.weak & ~fair.possible(after)
-                given = borne | (fair.taken(before, after) | idle) << shift
-                yield target, given & (home - 1) | (home if target == start else 0)
+                disabled = fair.weak & ~fair.possible(after)
+                goals = acceptance | (fair.taken(before, after) | disabled) << shift
+                yield target, goals & (start_bit - 1) | (start_bit if target == start else 0)
 
-    missing = product.marks | wanted << shift
-    loop = [start]
+    missing = product.marks | required << shift
+    cycle = [start]
     while missing:
-        leg, given = _bfs_to_farthest_goal(loop[-1], steps, missing)
-        loop += leg
-        missing &= ~given
-    if len(loop) == 1 or loop[-1] != start:
-        loop += _bfs_to_farthest_goal(loop[-1], steps, home)[0]
-    return loop[:-1]
+        leg, goals = _bfs_to_farthest_goal(cycle[-1], edges, missing)
+        cycle += leg
+        missing &= ~goals
+    if len(cycle) == 1 or cycle[-1] != start:
+        cycle += _bfs_to_farthest_goal(cycle[-1], edges, start_bit)[0]
+    return cycle[:-1]
 
 
 def _bfs_to_farthest_goal(
-    start: int, steps: Callable[[int], Iterator[tuple[int, int]]], missing: int
+    start: int, edges: Callable[[int], Iterator[tuple[int, int]]], missing: int
 ) -> tuple[list[int], int]:
-    """Give the nodes after `start` on the way to what is missing and farthest, and all it gives."""
-    came: dict[int, tuple[int, int]] = {start: (start, 0)}
+    """Return the path to the farthest missing goal, without `start`, and the goals it meets."""
+    parents: dict[int, tuple[int, int]] = {start: (start, 0)}
     queue = deque((start,))
     while queue:
         node = queue.popleft()
-        for target, given in steps(node):
-            missing &= ~given
+        for target, goals in edges(node):
+            missing &= ~goals
             if not missing:
-                leg, gained = [target], given
+                leg, gained = [target], goals
                 while node != start:
                     leg.append(node)
-                    node, more = came[node]
-                    gained |= more
+                    node, edge_goals = parents[node]
+                    gained |= edge_goals
                 return leg[::-1], gained
-            if target not in came:
-                came[target] = node, given
+            if target not in parents:
+                parents[target] = node, goals
                 queue.append(target)
-    message = "a loop was to go through steps that its part does not have"
+    message = "the SCC has no cycle that meets all goals"
     raise InternalError(message)

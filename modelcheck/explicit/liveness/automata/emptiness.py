@@ -17,25 +17,24 @@ from modelcheck.semantics.ltl.lasso import Fairness
 
 
 class EmptinessCheck:
-    """The search for runs that break one formula.
+    """Searches for lassos that violate one formula.
 
-    The steps are explored once, as far as they must be, however often runs are asked for.  Where
-    `steps` raises, it may be asked again; a search that is interrupted elsewhere may not.
+    The product is explored lazily and only once, however many queries are made. A query may be
+    retried after `graph` raises, but not after an interrupt elsewhere.
     """
 
-    def __init__(self, formula: Formula, steps: LabelledGraph) -> None:
-        """Begin where runs do."""
-        self._product = Product(BuchiAutomaton(negate(formula)), steps)
+    def __init__(self, formula: Formula, graph: LabelledGraph) -> None:
+        self._product = Product(BuchiAutomaton(negate(formula)), graph)
 
     def fair_run(
-        self, fair: FairnessMasks, rests: Callable[[int], bool] | None = None
+        self, fair: FairnessMasks, may_stutter: Callable[[int], bool] | None = None
     ) -> StateLasso | None:
-        """Give a run that breaks the formula and is fair to these sets, or `None` if none does.
+        """Return a lasso that violates the formula and is fair to `fair`, or `None`.
 
-        `rests` says of a state whether a run may end there; by itself, that is where no step of the
-        sets begins.
+        `may_stutter` says whether an execution may end in a state. By default it may where none of
+        the constraints is enabled.
         """
-        product, may_end = self._product, rests or fair.rests
+        product, may_end = self._product, may_stutter or fair.rests
         ends, after = list[int](), 0
         for node in product.ends():
             if ends and node >= after:
@@ -46,35 +45,38 @@ class EmptinessCheck:
         if ends:
             stem = product.stem(ends[0])
             return StateLasso(tuple(map(product.state, stem)), len(stem) - 1, tuple(ends))
-        found = nearest_fair_scc(product, fair)
-        return None if found is None else lasso_in_scc(product, fair, *found)
+        fair_scc = nearest_fair_scc(product, fair)
+        return None if fair_scc is None else lasso_in_scc(product, fair, *fair_scc)
 
     def fair_states(
-        self, fair: FairnessMasks, rests: Callable[[int], bool], size: int
+        self, fair: FairnessMasks, may_stutter: Callable[[int], bool], size: int
     ) -> list[int] | None:
-        """Return up to `size` states in which a run of `fair_run` may stay, without building it."""
+        """Return up to `size` states of the cycle's SCC, without building a lasso."""
         product = self._product
-        end = next(filter(rests, map(product.state, product.ends())), None)
+        end = next(filter(may_stutter, map(product.state, product.ends())), None)
         if end is not None:
             return [end]
-        found = nearest_fair_scc(product, fair)
-        return None if found is None else [*map(product.state, sample(found[1], size))]
+        fair_scc = nearest_fair_scc(product, fair)
+        return None if fair_scc is None else [*map(product.state, sample(fair_scc[1], size))]
 
     def bad_prefix(self, cut_labels: Callable[[int], Iterable[int]]) -> list[int] | None:
         """Return a shortest bad prefix but for its last step: see `Product.universal_stem`."""
         return self._product.universal_stem(cut_labels)
 
-    def way_in(self, run: StateLasso, is_fault: Callable[[int, int], bool]) -> StemDag:
-        """Give the ways into the loop of a run, or to its end; `is_fault` as for `way_in`."""
-        return shortest_stems(self._product, self._product.levels(run.ends[0]), run.ends, is_fault)
+    def way_in(self, lasso: StateLasso, is_fault: Callable[[int, int], bool]) -> StemDag:
+        """Return the DAG of the shortest stems of a lasso; see `shortest_stems`."""
+        return shortest_stems(
+            self._product, self._product.levels(lasso.ends[0]), lasso.ends, is_fault
+        )
 
 
 def find_lasso(formula: Formula, kinds: Fairness, graph: FairGraph) -> StateLasso | None:
-    """Give a fair run for which the formula is false, or `None` if there is none.
+    """Return a fair lasso that violates the formula, or `None` if there is none.
 
-    A run that ends is preferred, and has no more steps than any other that ends.  One that does not
-    has a short way to a short loop, though there may be a shorter one.
-    Cost: linear in the steps of the graph times the states of the formula's automaton; for each
-    strong set that is in the way, as much again.
+    A lasso that ends in stuttering is preferred, and is a shortest such one. Any other has a short
+    stem and a short cycle, but is not necessarily shortest.
+
+    Cost: linear in the size of the product, plus as much again for each strong fairness constraint
+    that forces a decomposition.
     """
     return EmptinessCheck(formula, graph).fair_run(fairness_masks(kinds, graph))

@@ -8,50 +8,53 @@ from modelcheck.explicit.liveness.automata.scc import nontrivial_sccs
 
 
 def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozenset[int]] | None:
-    """Give the nearest node on an accepted fair loop, and a part that a loop may go all around.
+    """Return the nearest node on a fair accepting cycle, and an SCC that contains it.
 
-    A loop through all ways of the part is accepted and fair.  Parts are looked at one by one, as
-    long as they may have a nearer node.
-    Cost: linear in the product; for each strong set that is in the way, once more.
+    A cycle through all edges of the SCC is accepting and fair. SCCs that cannot have a nearer node
+    are skipped.
+
+    Cost: linear in the product, plus as much again for each strong fairness constraint that forces
+    a decomposition.
     """
     best: tuple[int, frozenset[int]] | None = None
-    for whole in product.parts:
-        left = [whole]
-        while left:
-            nodes = left.pop()
+    for maximal_scc in product.parts:
+        worklist = [maximal_scc]
+        while worklist:
+            nodes = worklist.pop()
             nearest = min(nodes)
             if best is not None and best[0] <= nearest:
                 continue
-            part = frozenset(nodes)
-            if not product.bears_all(part):
+            scc = frozenset(nodes)
+            if not product.bears_all(scc):
                 continue
-            missing = _unsatisfied_fairness(product, fair, part)
-            # A loop in this part takes no step of the missing sets.  It is fair to strong ones only
-            # where they are impossible; weak ones are possible everywhere, which leaves nothing.
-            kept = frozenset(n for n in part if not fair.possible(product.state(n)) & missing)
-            if kept == part:
-                best = nearest, part
+            missing = _unsatisfied_fairness(product, fair, scc)
+            # No cycle in this SCC takes the missing constraints. It is fair to a strong one only if
+            # it avoids the states that enable it; a weak one is enabled everywhere, which leaves
+            # nothing.
+            remaining = frozenset(n for n in scc if not fair.possible(product.state(n)) & missing)
+            if remaining == scc:
+                best = nearest, scc
             else:
-                left += nontrivial_sccs(kept, product.ways)
+                worklist += nontrivial_sccs(remaining, product.ways)
     return best
 
 
-def sample(part: frozenset[int], size: int) -> list[int]:
+def sample(scc: frozenset[int], size: int) -> list[int]:
     """Return at most `size` evenly spaced nodes of an SCC."""
-    return sorted(part)[:: -(-len(part) // size)]
+    return sorted(scc)[:: -(-len(scc) // size)]
 
 
-def _unsatisfied_fairness(product: Product, fair: FairnessMasks, part: frozenset[int]) -> int:
-    """Give the sets that no step in a part is in, without the weak ones that it need not take."""
+def _unsatisfied_fairness(product: Product, fair: FairnessMasks, scc: frozenset[int]) -> int:
+    """Return the constraints that the SCC never takes, less the weak ones it ever disables."""
     missing = fair.sets
-    for node in part:
+    for node in scc:
         if not missing & fair.weak:
             break
         missing &= ~(fair.weak & ~fair.possible(product.state(node)))
-    for node in part:
+    for node in scc:
         if not missing:
             break
         for target in product.ways(node):
-            if target in part:
+            if target in scc:
                 missing &= ~fair.taken(product.state(node), product.state(target))
     return missing

@@ -12,7 +12,7 @@ from modelcheck.semantics.ltl.lasso import Fairness
 
 @dataclass(frozen=True, slots=True)
 class FairnessMasks:
-    """The sets of each kind, a bit each, and `FairnessLabels` that are asked nothing twice."""
+    """The masks of the weak and strong constraints, and memoised `FairnessLabels`."""
 
     weak: int
     strong: int
@@ -21,22 +21,22 @@ class FairnessMasks:
 
     @property
     def sets(self) -> int:
-        """All of them."""
+        """The mask of all constraints."""
         return self.weak | self.strong
 
     def rests(self, state: int) -> bool:
-        """Tell whether a run that ends in a state is fair to them."""
+        """Return whether stuttering forever in `state` is fair."""
         return not self.sets or not self.possible(state) & self.sets
 
-    def only(self, sets: int) -> FairnessMasks:
-        """Leave out the sets that are not among these."""
-        return FairnessMasks(self.weak & sets, self.strong & sets, self.taken, self.possible)
+    def only(self, mask: int) -> FairnessMasks:
+        """Keep only the constraints in `mask`."""
+        return FairnessMasks(self.weak & mask, self.strong & mask, self.taken, self.possible)
 
 
-def fairness_masks(kinds: Fairness, steps: FairnessLabels) -> FairnessMasks:
-    """Give all sets, by their kinds."""
+def fairness_masks(kinds: Fairness, labels: FairnessLabels) -> FairnessMasks:
+    """Return the masks of all constraints, given the kind of each."""
     weak, strong = (
-        sum(1 << number for number, each in enumerate(kinds) if each == kind)
+        sum(1 << index for index, each in enumerate(kinds) if each == kind)
         for kind in ("weak", "strong")
     )
-    return FairnessMasks(weak, strong, cache(steps.taken), cache(steps.possible))
+    return FairnessMasks(weak, strong, cache(labels.taken), cache(labels.possible))

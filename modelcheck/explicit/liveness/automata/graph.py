@@ -11,9 +11,9 @@ from modelcheck.semantics.ltl.lasso import Lasso, Position
 
 
 class LabelledGraph(Protocol):
-    """States by number, the steps between them, and what is true of them.
+    """A graph over state ids whose steps are labelled with atomic propositions.
 
-    The answers must not change.
+    Its answers must not change.
     """
 
     @property
@@ -22,41 +22,41 @@ class LabelledGraph(Protocol):
         ...
 
     def ways(self, state: int) -> Sequence[int]:
-        """Give the states that one step leads to: never the state itself, and none twice."""
+        """Return the distinct successors of a state, without self-loops."""
         ...
 
     def truths(self, before: int, after: int) -> int:
-        """Give a bit for each condition that is true at a moment.
+        """Return the mask of the propositions that hold after a step.
 
-        Where `before` is `after`, no step led there: the run begins there, or has ended.
+        `before == after` denotes an initial or stuttering position.
         """
         ...
 
 
 class FairnessLabels(Protocol):
-    """Which steps are in which fair set; a search asks this only where a run may go for ever."""
+    """Relates steps to fairness constraints. It is queried only where a cycle is possible."""
 
     def taken(self, before: int, after: int) -> int:
-        """Give a bit for each fair set that this step is in."""
+        """Return the mask of the constraints that this step takes."""
         ...
 
     def possible(self, state: int) -> int:
-        """Give a bit for each fair set of which a step begins here, also if it leads to no way."""
+        """Return the mask of the enabled constraints, even if their steps leave the graph."""
         ...
 
 
 class FairGraph(LabelledGraph, FairnessLabels, Protocol):
-    """States, steps, and the fair sets that they are in."""
+    """A labelled graph with fairness labels."""
 
 
 @dataclass(frozen=True, slots=True)
 class StateLasso:
-    """A run without end: after its last state comes state number `loop` again, and so on.
+    """An infinite execution: after the last of `states`, it continues at index `loop`.
 
-    Where `loop` is the number of the last state, the run has ended there: no step leads from a
-    state to itself.  `ends` are the nodes of a product to which there are ways as short, and after
-    which the run may go on like this.
-    Requires: each state is a way from the one before it.
+    If `loop` is the last index, the execution stutters there; the graph has no self-loops. `ends`
+    are the product nodes, at the same depth, from which it can continue in this way.
+
+    Requires: each state is a successor of the one before it.
     """
 
     states: tuple[int, ...]
@@ -65,20 +65,21 @@ class StateLasso:
 
     @property
     def has_ended(self) -> bool:
-        """Whether no step follows the last state."""
+        """Whether the lasso stutters in its last state."""
         return self.loop == len(self.states) - 1
 
 
-def positions_of(run: StateLasso, graph: FairGraph) -> Lasso:
-    """Give the moments of a run, of which the definition says what is true and what is fair.
+def positions_of(lasso: StateLasso, graph: FairGraph) -> Lasso:
+    """Return the labelled positions of a lasso, on which LTL and fairness are defined.
 
-    There is one more than the run has states: the last is the return to state number `loop`, or,
-    of a run that has ended, what repeats after its end.
+    There is one more position than states: the return to index `loop`, or the stuttering step.
     """
-    back = run.states[run.loop]
-    first = Position(graph.truths(run.states[0], run.states[0]), 0, graph.possible(run.states[0]))
-    later = (_position(graph, *step) for step in pairwise((*run.states, back)))
-    return Lasso((first, *later), run.loop + 1)
+    back = lasso.states[lasso.loop]
+    first = Position(
+        graph.truths(lasso.states[0], lasso.states[0]), 0, graph.possible(lasso.states[0])
+    )
+    later = (_position(graph, *step) for step in pairwise((*lasso.states, back)))
+    return Lasso((first, *later), lasso.loop + 1)
 
 
 def _position(graph: FairGraph, before: int, after: int) -> Position:

@@ -11,43 +11,44 @@ from modelcheck.explicit.liveness.automata.graph import StateLasso
 
 
 class StemGraph(CycleGraph, Protocol):
-    """The nodes of a part, and how they are reached."""
+    """A `CycleGraph` that also knows how each node is reached."""
 
     def stem(self, node: int) -> Sequence[int]:
-        """Give the nodes on a shortest way from a start to this one."""
+        """Return a shortest path from an initial node to this one."""
         ...
 
 
 def lasso_in_scc(
-    nodes: StemGraph, fair: FairnessMasks, nearest: int, part: frozenset[int]
+    nodes: StemGraph, fair: FairnessMasks, nearest: int, scc: frozenset[int]
 ) -> StateLasso:
-    """Give a run with a short way to a short loop in a part, in which one is accepted and fair.
+    """Return a lasso with a short stem and a short fair accepting cycle in an SCC.
 
-    Requires: a loop through all ways of the part is; `nearest` is its node nearest to a start.
+    Requires: a cycle through all edges of the SCC is fair and accepting; `nearest` is the SCC's
+    node of least depth.
     """
-    loop = short_accepting_cycle(nodes, fair, nearest, part)
-    # The nearest node may lie off the shortest loop; what the loop is for is far from there.
-    farthest = loop[len(loop) // 2]
-    runs = [
-        _make_lasso(nodes, loop),
-        _make_lasso(nodes, short_accepting_cycle(nodes, fair, farthest, part)),
+    cycle = short_accepting_cycle(nodes, fair, nearest, scc)
+    # The nearest node may be off the shortest cycle, so also try one far from it.
+    farthest = cycle[len(cycle) // 2]
+    lassos = [
+        _make_lasso(nodes, cycle),
+        _make_lasso(nodes, short_accepting_cycle(nodes, fair, farthest, scc)),
     ]
-    return min(runs, key=lambda run: len(run.states))
+    return min(lassos, key=lambda lasso: len(lasso.states))
 
 
-def _make_lasso(nodes: StemGraph, loop: list[int]) -> StateLasso:
-    """Give the run that goes to a loop and round in it."""
-    stem = nodes.stem(loop[0])
-    states = [nodes.state(node) for node in [*stem, *loop[1:]]]
+def _make_lasso(nodes: StemGraph, cycle: list[int]) -> StateLasso:
+    """Return the lasso that reaches a cycle and repeats it."""
+    stem = nodes.stem(cycle[0])
+    states = [nodes.state(node) for node in [*stem, *cycle[1:]]]
     states, start = _normalise_lasso(states, len(stem) - 1)
     return StateLasso(tuple(states), start, (stem[start],))
 
 
 def _normalise_lasso(states: list[int], loop: int) -> tuple[list[int], int]:
-    """Give the same run with its loop as early and as short as it can be written."""
-    around = states[loop:]
-    sizes = (size for size in range(1, len(around) + 1) if len(around) % size == 0)
-    size = next(size for size in sizes if around == around[:size] * (len(around) // size))
+    """Return the same execution with the shortest cycle and the shortest stem."""
+    cycle = states[loop:]
+    sizes = (size for size in range(1, len(cycle) + 1) if len(cycle) % size == 0)
+    size = next(size for size in sizes if cycle == cycle[:size] * (len(cycle) // size))
     del states[loop + size :]
     while loop > 0 and states[loop - 1] == states[-1]:
         states.pop()

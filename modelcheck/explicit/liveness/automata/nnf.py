@@ -1,9 +1,8 @@
 """Negate an LTL formula and simplify it in negation normal form.
 
-`Always(Implies(p, Eventually(q)))` becomes `Eventually(AllOf((p, Always(Implies(q, FALSE)))))`.  Of
-`Implies`, only `Implies(Condition(n), FALSE)` is left, which says that condition n is false.  Where
-several words say the same as one, that one is left: `Eventually(p)` or `Eventually(q)` becomes
-`Eventually(AnyOf((p, q)))`, and all that is true from some moment on stands in one formula.
+For example, G(p -> F q) becomes F(p and G not q). The only `Implies` left is
+`Implies(Proposition(n), FALSE)`, a negated proposition. Operators are merged where possible: F p or
+F q becomes F(p or q), GF p or GF q becomes GF(p or q), and FG p and FG q becomes FG(p and q).
 """
 
 from __future__ import annotations
@@ -26,12 +25,12 @@ FALSE: Final = Disjunction(())
 
 
 def negate(formula: Formula) -> Formula:
-    """Give a formula that is true of a run where this one is false."""
+    """Return the negation of a formula, in negation normal form."""
     return _to_nnf(formula, wanted=False)
 
 
 def _to_nnf(formula: Formula, *, wanted: bool) -> Formula:
-    """Give a formula that is true where this one is, or where it is not."""
+    """Return the normal form of the formula if `is_positive`, else of its negation."""
     both, either = (_all, _any) if wanted else (_any, _all)
     match formula:
         case Proposition():
@@ -44,10 +43,10 @@ def _to_nnf(formula: Formula, *, wanted: bool) -> Formula:
             return _eventually(inner) if wanted else _always(inner)
         case Implies(first=first, then=then):
             return either([_to_nnf(first, wanted=not wanted), _to_nnf(then, wanted=wanted)])
-        case Conjunction(of=parts):
-            return both([_to_nnf(part, wanted=wanted) for part in parts])
-        case Disjunction(of=parts):
-            return either([_to_nnf(part, wanted=wanted) for part in parts])
+        case Conjunction(of=operands):
+            return both([_to_nnf(operand, wanted=wanted) for operand in operands])
+        case Disjunction(of=operands):
+            return either([_to_nnf(operand, wanted=wanted) for operand in operands])
         case _:
             assert_never(formula)
 
@@ -68,42 +67,40 @@ def _eventually(inner: Formula) -> Formula:
             return Eventually(inner)
 
 
-def _all(parts: Sequence[Formula]) -> Formula:
-    """Give a formula that is true where all parts are."""
+def _all(operands: Sequence[Formula]) -> Formula:
     others: list[Formula] = []
-    settled: list[Formula] = []  # what is true at every moment from some moment on
-    for part in parts:
-        for each in part.of if isinstance(part, Conjunction) else (part,):
+    persistent: list[Formula] = []  # the operands of FG
+    for operand in operands:
+        for each in operand.of if isinstance(operand, Conjunction) else (operand,):
             match each:
                 case Disjunction(of=()):
                     return FALSE
                 case Eventually(of=Always(of=of)):
-                    settled.append(of)
+                    persistent.append(of)
                 case _:
                     others.append(each)
-    if settled:
-        others.append(_eventually(_always(_all(settled))))
+    if persistent:
+        others.append(_eventually(_always(_all(persistent))))
     return others[0] if len(others) == 1 else Conjunction(tuple(dict.fromkeys(others)))
 
 
-def _any(parts: Sequence[Formula]) -> Formula:
-    """Give a formula that is true where one of the parts is."""
+def _any(operands: Sequence[Formula]) -> Formula:
     others: list[Formula] = []
-    once: list[Formula] = []  # what is true at some moment
-    often: list[Formula] = []  # what is true again and again
-    for part in parts:
-        for each in part.of if isinstance(part, Disjunction) else (part,):
+    eventual: list[Formula] = []  # the operands of F
+    recurrent: list[Formula] = []  # the operands of GF
+    for operand in operands:
+        for each in operand.of if isinstance(operand, Disjunction) else (operand,):
             match each:
                 case Conjunction(of=()):
                     return TRUE
                 case Eventually(of=of):
-                    once.append(of)
+                    eventual.append(of)
                 case Always(of=Eventually(of=of)):
-                    often.append(of)
+                    recurrent.append(of)
                 case _:
                     others.append(each)
-    if once:
-        others.append(_eventually(_any(once)))
-    if often:
-        others.append(_always(_eventually(_any(often))))
+    if eventual:
+        others.append(_eventually(_any(eventual)))
+    if recurrent:
+        others.append(_always(_eventually(_any(recurrent))))
     return others[0] if len(others) == 1 else Disjunction(tuple(dict.fromkeys(others)))

@@ -14,16 +14,15 @@ from modelcheck.explicit.liveness.automata.stems import bfs_level_starts
 
 
 class Product:
-    """Pairs of a state of the graph and a state of the automaton, explored as they are asked for.
+    """The lazily explored product graph, whose nodes pair a state with a Büchi state.
 
-    Each pair is a node.  Nodes are numbered breadth first: none is nearer to a start than one with
-    a smaller number.
+    Nodes are numbered in BFS order.
     """
 
     def __init__(self, automaton: BuchiAutomaton, graph: LabelledGraph) -> None:
-        """Make the nodes in which runs begin."""
+        """Create the initial nodes."""
         self.marks = automaton.marks
-        """The marks that a loop must bear, a bit each."""
+        """The mask of all acceptance sets."""
         self._steps = cache(partial(_labelled_successors, graph))
         self._rest = cache(partial(_stutter_label, graph))
         self._automaton = automaton
@@ -36,42 +35,42 @@ class Product:
         self._offsets = array("q", [0])
         self._accepted: list[int] = []
         for start in graph.starts:
-            for way in automaton.transitions(automaton.start, self._rest(start)):
-                self._node(start, way.target, -1)
+            for transition in automaton.transitions(automaton.start, self._rest(start)):
+                self._node(start, transition.target, -1)
 
     def state(self, node: int) -> int:
-        """Give the state of the graph."""
+        """Return the node's state id."""
         return self._states[node]
 
     def ways(self, node: int) -> Sequence[int]:
-        """Give the nodes that a step leads to.  Requires: the node is explored."""
+        """Return the node's successors. Requires: the node has been expanded."""
         return self._targets[self._offsets[node] : self._offsets[node + 1]]
 
     def borne(self, node: int) -> Sequence[int]:
-        """Give the marks on each way, in the order of `ways`."""
+        """Return the acceptance mask of each edge, in the order of `successors`."""
         return self._borne[self._offsets[node] : self._offsets[node + 1]]
 
     def stem(self, node: int) -> list[int]:
-        """Give the nodes on a shortest way from a start to this one."""
+        """Return a shortest path from an initial node to this one."""
         nodes = [node]
         while (parent := self._parents[nodes[-1]]) >= 0:
             nodes.append(parent)
         return nodes[::-1]
 
     def levels(self, last: int) -> list[int]:
-        """Give the first node of each level up to that of `last`, and of the one after it.
+        """Return the first node of each BFS level, up to the level after that of `last`.
 
-        Requires: all nodes before that level are explored.
+        Requires: all nodes before the level of `last` have been expanded.
         """
         return bfs_level_starts(self._parents.__getitem__, len(self._states), last)
 
     def ends(self) -> Iterator[int]:
-        """Explore, and give the nodes in which a run may end and is accepted, nearest first."""
+        """Explore the product, and yield the nodes that accept stuttering, in BFS order."""
         yield from self._accepted
         while (node := len(self._offsets) - 1) < len(self._states):
-            # What raises here leaves the node to be explored again: then nothing is missed.
-            rest = self._rest(self._states[node])
-            is_accepted = self._automaton.accepts_rest(self._owed[node], rest)
+            # If this raises, the node stays unexpanded, so a retry misses nothing.
+            label = self._rest(self._states[node])
+            is_accepted = self._automaton.accepts_rest(self._owed[node], label)
             if is_accepted:
                 self._accepted.append(node)
             self._explore(node)
@@ -85,61 +84,67 @@ class Product:
         """
         for _ in self.ends():
             pass
-        automaton, owed, nodes = self._automaton, self._owed, range(len(self._states))
+        automaton, buchi_states, nodes = self._automaton, self._owed, range(len(self._states))
 
         def is_one_step_away(node: int) -> bool:
             state = self._states[node]
             labels = chain((label for _, label in self._steps(state)), cut_labels(state))
-            after = (way for label in labels for way in automaton.transitions(owed[node], label))
-            return any(automaton.is_universal(way.target) for way in after)
+            after = (
+                transition
+                for label in labels
+                for transition in automaton.transitions(buchi_states[node], label)
+            )
+            return any(automaton.is_universal(transition.target) for transition in after)
 
-        initial = (n for n in nodes if self._parents[n] < 0 and automaton.is_universal(owed[n]))
+        initial = (
+            n for n in nodes if self._parents[n] < 0 and automaton.is_universal(buchi_states[n])
+        )
         node = next(chain(initial, filter(is_one_step_away, nodes)), None)
         return None if node is None else [self._states[each] for each in self.stem(node)]
 
     @cached_property
     def parts(self) -> Sequence[Sequence[int]]:
-        """The strongly connected parts that bear all marks, that with the nearest node first."""
+        """The SCCs that intersect every acceptance set, the nearest first."""
         for _ in self.ends():
             pass
-        found = nontrivial_sccs(range(len(self._states)), self.ways)
-        return sorted((part for part in found if self.bears_all(frozenset(part))), key=min)
+        sccs = nontrivial_sccs(range(len(self._states)), self.ways)
+        return sorted((scc for scc in sccs if self.bears_all(frozenset(scc))), key=min)
 
-    def bears_all(self, part: frozenset[int]) -> bool:
-        """Say whether each mark is on some way between nodes of a part."""
+    def bears_all(self, scc: frozenset[int]) -> bool:
+        """Return whether every acceptance set has an edge within the SCC."""
         missing = self.marks
-        for node in part:
+        for node in scc:
             if not missing:
                 break
-            for target, borne in zip(self.ways(node), self.borne(node), strict=True):
-                if target in part:
-                    missing &= ~borne
+            for target, acceptance in zip(self.ways(node), self.borne(node), strict=True):
+                if target in scc:
+                    missing &= ~acceptance
         return not missing
 
     def _explore(self, node: int) -> None:
-        state, owed = self._states[node], self._owed[node]
-        for after, truths in self._steps(state):
-            for way in self._automaton.transitions(owed, truths):
-                self._targets.append(self._node(after, way.target, node))
-                self._borne.append(way.marks)
+        state, buchi_state = self._states[node], self._owed[node]
+        for after, label in self._steps(state):
+            for transition in self._automaton.transitions(buchi_state, label):
+                self._targets.append(self._node(after, transition.target, node))
+                self._borne.append(transition.marks)
         self._offsets.append(len(self._targets))
 
-    def _node(self, state: int, owed: int, parent: int) -> int:
-        """Give the number of a node, which gets one if it is new."""
-        numbers = self._numbers.setdefault(owed, {})
-        number = numbers.setdefault(state, len(self._states))
-        if number == len(self._states):
+    def _node(self, state: int, buchi_state: int, parent: int) -> int:
+        """Return the id of a node, creating the node if it is new."""
+        ids = self._numbers.setdefault(buchi_state, {})
+        node = ids.setdefault(state, len(self._states))
+        if node == len(self._states):
             self._states.append(state)
-            self._owed.append(owed)
+            self._owed.append(buchi_state)
             self._parents.append(parent)
-        return number
+        return node
 
 
 def _labelled_successors(graph: LabelledGraph, state: int) -> Sequence[tuple[int, int]]:
-    """Give the states that a step leads to, and the truths at the moments when it has."""
+    """Return each successor of a state, with the label of the step to it."""
     return [(after, graph.truths(state, after)) for after in graph.ways(state)]
 
 
 def _stutter_label(graph: LabelledGraph, state: int) -> int:
-    """Give the truths where no step led to a state."""
+    """Return the label of an initial or stuttering position."""
     return graph.truths(state, state)

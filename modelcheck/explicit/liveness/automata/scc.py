@@ -6,47 +6,47 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 
 
 def nontrivial_sccs(
-    nodes: Collection[int], ways: Callable[[int], Sequence[int]]
+    nodes: Collection[int], successors: Callable[[int], Sequence[int]]
 ) -> Iterator[list[int]]:
-    """Give the largest parts of at least two nodes that are strongly connected.
+    """Yield the SCCs, of at least two nodes, of the subgraph induced by `nodes`.
 
-    Only `nodes` and the ways between them count.  This is Tarjan's algorithm, without recursion.
-    Requires: to ask whether a number is in `nodes` is quick.
-    Cost: linear in the nodes and the ways from them.
+    Requires: membership tests on `nodes` are fast.
+
+    Cost: linear in the nodes and their outgoing edges.
     """
-    given_up = len(nodes)  # the order of nodes whose part is known: no other is as late
-    order: dict[int, int] = {}
-    waiting: list[int] = []
+    finished = len(nodes)  # the index of a node whose SCC is complete: above all others
+    index: dict[int, int] = {}
+    stack: list[int] = []
     for root in nodes:
-        if root in order:
+        if root in index:
             continue
-        order[root] = len(order)
-        waiting.append(root)
-        path = [(root, iter(ways(root)))]
-        earliest = [order[root]]  # of the nodes that each on the path leads to
+        index[root] = len(index)
+        stack.append(root)
+        path = [(root, iter(successors(root)))]
+        lowlinks = [index[root]]  # one for each node on the path
         while path:
-            node, rest = path[-1]
-            for target in rest:
+            node, unvisited = path[-1]
+            for target in unvisited:
                 if target not in nodes:
                     continue
-                if target not in order:
-                    order[target] = len(order)
-                    waiting.append(target)
-                    path.append((target, iter(ways(target))))
-                    earliest.append(order[target])
+                if target not in index:
+                    index[target] = len(index)
+                    stack.append(target)
+                    path.append((target, iter(successors(target))))
+                    lowlinks.append(index[target])
                     break
-                earliest[-1] = min(earliest[-1], order[target])
+                lowlinks[-1] = min(lowlinks[-1], index[target])
             else:
                 path.pop()
-                reached = earliest.pop()
-                if earliest:
-                    earliest[-1] = min(earliest[-1], reached)
-                if reached == order[node]:
-                    at = len(waiting) - 1
-                    while waiting[at] != node:
-                        at -= 1
-                    part = waiting[at:]
-                    del waiting[at:]
-                    order.update(dict.fromkeys(part, given_up))
-                    if len(part) > 1:
-                        yield part
+                lowlink = lowlinks.pop()
+                if lowlinks:
+                    lowlinks[-1] = min(lowlinks[-1], lowlink)
+                if lowlink == index[node]:
+                    root_position = len(stack) - 1
+                    while stack[root_position] != node:
+                        root_position -= 1
+                    scc = stack[root_position:]
+                    del stack[root_position:]
+                    index.update(dict.fromkeys(scc, finished))
+                    if len(scc) > 1:
+                        yield scc

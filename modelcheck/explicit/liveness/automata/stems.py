@@ -11,74 +11,70 @@ if TYPE_CHECKING:
 
 
 class ProductGraph(Protocol):
-    """Nodes, of a state and what is owed there, and the steps between them."""
+    """The nodes and edges of a product graph."""
 
     def state(self, node: int, /) -> int:
-        """Give the state of a node."""
+        """Return the node's state id."""
         ...
 
     def ways(self, node: int, /) -> Sequence[int]:
-        """Give the nodes that a step leads to."""
+        """Return the node's successors."""
         ...
 
 
 @dataclass(frozen=True)
 class StemDag:
-    """The ways to some nodes that are as short as any.
+    """All shortest paths to a set of nodes.
 
-    `begins` has the first node of each level, by the distance from a start, and of the one after
-    the last.  `faults` gives one more than the fewest faults still to come in a node, or 0 where it
-    is not on such a way.
+    `level_starts` has the first node of each BFS level, and of the level after the last. `faults`
+    returns one more than the fewest remaining faults at a node, or 0 if the node is on no such
+    path.
     """
 
     nodes: ProductGraph
     begins: Sequence[int]
     faults: Callable[[int], int]
 
-    def left(self, number: int, node: int) -> int | None:
-        """Give the fewest faults still to come in a node, where a way is there after so many steps.
-
-        `None` where none is.
-        """
-        if not self.begins[number] <= node < self.begins[number + 1]:
+    def left(self, depth: int, node: int) -> int | None:
+        """Return the fewest remaining faults, or `None` if no stem has `node` at this depth."""
+        if not self.begins[depth] <= node < self.begins[depth + 1]:
             return None
-        found = self.faults(node)
-        return found - 1 if found else None
+        entry = self.faults(node)
+        return entry - 1 if entry else None
 
-    def on(self, number: int, node: int | None) -> Sequence[int]:
-        """Give the nodes that step `number` may lead to; from `None`, those in which runs begin."""
+    def on(self, depth: int, node: int | None) -> Sequence[int]:
+        """Return the stem nodes at `depth` that follow `node`; for `None`, the initial ones."""
         nodes = range(self.begins[1]) if node is None else self.nodes.ways(node)
-        return [each for each in nodes if self.left(number, each) is not None]
+        return [each for each in nodes if self.left(depth, each) is not None]
 
 
-def bfs_level_starts(parent: Callable[[int], int], nodes: int, last: int) -> list[int]:
-    """Give the first node of each level up to that of `last`, and of the one after it.
+def bfs_level_starts(parent: Callable[[int], int], node_count: int, last: int) -> list[int]:
+    """Return the first node of each BFS level, up to the level after that of `last`.
 
-    Requires: the `nodes` are numbered breadth first; the `parent` of one in which runs begin is
-    less than 0.
+    Requires: nodes are numbered in BFS order, and the `parent` of an initial node is negative.
     """
-    begins = [0]
-    while begins[-1] <= last:
-        begins.append(bisect_left(range(nodes), begins[-1], key=parent))
-    return begins
+    level_starts = [0]
+    while level_starts[-1] <= last:
+        level_starts.append(bisect_left(range(node_count), level_starts[-1], key=parent))
+    return level_starts
 
 
 def shortest_stems(
     nodes: ProductGraph,
-    begins: Sequence[int],
+    level_starts: Sequence[int],
     ends: Sequence[int],
     is_fault: Callable[[int, int], bool],
 ) -> StemDag:
-    """Look back from `ends`, which are in the last level.
+    """Build the DAG backwards from `ends`, which are in the last level.
 
-    `is_fault` tells of two states whether only faults lead from the one to the other.
+    `is_fault(a, b)` returns whether only faults lead from state a to state b.
     """
-    faults = dict.fromkeys(range(begins[-1]), 0) | dict.fromkeys(ends, 1)
-    for level in reversed(range(len(begins) - 2)):
-        later = range(begins[level + 1], begins[level + 2])
-        for node in range(begins[level], begins[level + 1]):
+    faults = dict.fromkeys(range(level_starts[-1]), 0) | dict.fromkeys(ends, 1)
+    for level in reversed(range(len(level_starts) - 2)):
+        later = range(level_starts[level + 1], level_starts[level + 2])
+        for node in range(level_starts[level], level_starts[level + 1]):
             state = nodes.state(node)
-            on = [each for each in nodes.ways(node) if each in later and faults[each]]
-            found = (faults[each] + is_fault(state, nodes.state(each)) for each in on)
-            faults[node] = min(found, default=0)
-    return StemDag(nodes, begins, faults.__getitem__)
+            on_stem = [each for each in nodes.ways(node) if each in later and faults[each]]
+            counts = (faults[each] + is_fault(state, nodes.state(each)) for each in on_stem)
+            faults[node] = min(counts, default=0)
+    return StemDag(nodes, level_starts, faults.__getitem__)

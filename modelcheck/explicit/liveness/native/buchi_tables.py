@@ -12,77 +12,88 @@ from modelcheck.explicit.liveness.automata.scc import nontrivial_sccs
 from modelcheck.explicit.liveness.native.context import BUCHI_STATE_BITS
 
 _MAX_ROWS: Final = 1 << 16
-"""How many rows a table may have: one for each letter, for whatever is owed."""
+"""The most rows of a table; there is one per Büchi state and letter."""
 
 
 @dataclass(frozen=True)
 class BuchiTables:
-    """The transitions of an automaton; the row of a letter is `owed << conditions | letter`."""
+    """An automaton's transitions in CSR form; a row is `state << propositions | letter`."""
 
     owed: int
-    """How many states it has."""
+    """The number of Büchi states."""
     first: tuple[int, ...]
-    """For each row the number of its first transition; one more, for the end of the last."""
+    """The first transition of each row, and the end of the last row."""
     owes: tuple[int, ...]
     bears: tuple[int, ...]
-    """Where each transition leads, and the marks that it bears."""
+    """The target and the acceptance mask of each transition."""
     rests: tuple[bool, ...]
-    """For each row whether its moment may repeat for ever."""
+    """For each row, whether the state accepts stuttering on that letter."""
     hopes: tuple[bool, ...]
-    """For each state whether a loop there could bear all marks."""
+    """For each state, whether it lies on an accepting cycle of the automaton."""
     marks: int
     universal: int | None
     """The state that accepts every continuation, if there is one."""
 
 
-def tabulate(automaton: BuchiAutomaton, conditions: int) -> BuchiTables:
-    """Give the tables of an automaton that reads so many conditions.
+def tabulate(automaton: BuchiAutomaton, proposition_count: int) -> BuchiTables:
+    """Return the tables of an automaton over this many propositions.
 
-    Raises: `Unsupported` when they would be too large.
+    Raises: `Unsupported` if they would be too large.
     """
-    letters, rows = range(1 << conditions), list[tuple[Transition, ...]]()
-    owed, known = 0, 1
-    while owed < known:
-        if (owed + 1) << conditions > _MAX_ROWS or known > 1 << BUCHI_STATE_BITS:
-            message = "a claim about whole runs has too many conditions"
+    letters, rows = range(1 << proposition_count), list[tuple[Transition, ...]]()
+    tabulated, discovered = 0, 1
+    while tabulated < discovered:
+        if (tabulated + 1) << proposition_count > _MAX_ROWS or discovered > 1 << BUCHI_STATE_BITS:
+            message = "a temporal claim has too many atomic propositions"
             raise Unsupported(message)
-        rows += [automaton.transitions(owed, letter) for letter in letters]
-        known = max((known, *(each.target + 1 for row in rows[-len(letters) :] for each in row)))
-        owed += 1
-    rests = tuple(
-        automaton.accepts_rest(each, letter) for each in range(owed) for letter in letters
+        rows += [automaton.transitions(tabulated, letter) for letter in letters]
+        discovered = max(
+            (discovered, *(each.target + 1 for row in rows[-len(letters) :] for each in row))
+        )
+        tabulated += 1
+    accepts_stuttering = tuple(
+        automaton.accepts_rest(each, letter) for each in range(tabulated) for letter in letters
     )
     return BuchiTables(
-        owed,
+        tabulated,
         (0, *accumulate(map(len, rows))),
         tuple(each.target for row in rows for each in row),
         tuple(each.marks for row in rows for each in row),
-        rests,
-        _in_accepting_scc(rows, owed, conditions, automaton.marks),
+        accepts_stuttering,
+        _in_accepting_scc(rows, tabulated, proposition_count, automaton.marks),
         automaton.marks,
-        next(filter(automaton.is_universal, range(owed)), None),
+        next(filter(automaton.is_universal, range(tabulated)), None),
     )
 
 
 def _in_accepting_scc(
-    rows: list[tuple[Transition, ...]], owed: int, conditions: int, marks: int
+    rows: list[tuple[Transition, ...]],
+    state_count: int,
+    proposition_count: int,
+    acceptance_mask: int,
 ) -> tuple[bool, ...]:
-    """Say of each state whether the ways around it bear all marks together."""
-    ways = [
-        {each for row in rows[state << conditions : (state + 1) << conditions] for each in row}
-        for state in range(owed)
+    """Return for each state whether its SCC intersects every acceptance set."""
+    edges = [
+        {
+            each
+            for row in rows[state << proposition_count : (state + 1) << proposition_count]
+            for each in row
+        }
+        for state in range(state_count)
     ]
-    parts = [
+    sccs = [
         frozenset(each)
-        for each in nontrivial_sccs(range(owed), lambda at: [w.target for w in ways[at]])
+        for each in nontrivial_sccs(
+            range(state_count), lambda source: [w.target for w in edges[source]]
+        )
     ]
-    found = [False] * owed
-    for part in (*parts, *(frozenset((state,)) for state in range(owed))):
-        borne = 0
-        inner = [way for state in part for way in ways[state] if way.target in part]
-        for way in inner:
-            borne |= way.marks
-        if inner and borne == marks:
-            for state in part:
-                found[state] = True
-    return tuple(found)
+    is_accepting = [False] * state_count
+    for scc in (*sccs, *(frozenset((state,)) for state in range(state_count))):
+        covered = 0
+        inner = [edge for state in scc for edge in edges[state] if edge.target in scc]
+        for edge in inner:
+            covered |= edge.marks
+        if inner and covered == acceptance_mask:
+            for state in scc:
+                is_accepting[state] = True
+    return tuple(is_accepting)

@@ -1,7 +1,7 @@
 """Check liveness natively, searching again without symmetry reduction if it was used.
 
-They have a search of their own wherever the one before stored one state per orbit: what is fair to
-one element is not so to another, and a run through orbits may change their places.
+The quotient graph is unsound for liveness: fairness is per element, and a path through orbits may
+permute the elements.
 """
 
 from __future__ import annotations
@@ -45,18 +45,18 @@ if TYPE_CHECKING:
 
 
 _NATIVE_THRESHOLD: Final = 1000
-"""Among so many states the class looks for runs as soon as compiled code would."""
+"""Below this many states, CPython finds lassos as fast as native code, so no note is given."""
 
-_BY_CLASS: Final = "the class looks for the runs that break a claim, which takes long"
-_RAISES: Final = "a step or a claim raises somewhere, or leaves what compiled code can hold"
+_BY_CLASS: Final = "liveness is checked by the Python engine, which is slow"
+_RAISES: Final = "a step or a claim raises, or exceeds the limits of compiled code"
 
 _SOON_DONE: Final = 1 << 17
-"""So many steps are judged once more in the time that it takes to compile."""
+"""Evaluating the claims on this many steps takes as long as recompiling without them."""
 
 
 @dataclass(frozen=True)
 class CompleteSearch:
-    """A search that stored every reachable state, and what knows its states."""
+    """A search without symmetry reduction, and the decoder of its states."""
 
     found: SearchResult
     reference: ReferenceFallback
@@ -64,10 +64,7 @@ class CompleteSearch:
 
 @dataclass(frozen=True)
 class ReducedSearch:
-    """The code of a search that stored one state per orbit, and how many steps all states have.
-
-    That is at the most.
-    """
+    """The code of a symmetry-reduced search, and an upper bound on the unreduced steps."""
 
     code: CompiledSpec
     steps: int
@@ -77,76 +74,78 @@ def check_liveness_natively(
     machine: TransitionSystem,
     options: Options,
     native: NativeOptions,
-    watch: LimitMonitor,
+    monitor: LimitMonitor,
     stopped: Reason | None,
     initial: Sequence[bytes],
-    seen: CompleteSearch | ReducedSearch,
+    searched: CompleteSearch | ReducedSearch,
     code: LivenessCode,
 ) -> LivenessResult:
-    """Give the verdicts on the claims about whole runs, after a search that `stopped` for a reason.
+    """Return the liveness verdicts after the safety search `searched`.
 
-    That has `seen` every state, or one per orbit; `initial` are the first.  They are looked for by
-    `code`.
-    Requires: the machine's run is the current one.
+    `stopped` is why that search was cut short, if it was. `initial` has the packed initial states.
+
+    Requires: the machine's execution context is active.
     """
     module, names = machine.program.module, options.properties
     if stopped is not None and stopped not in PARTIAL_GRAPH_REASONS:
         return unchecked(module, names, stopped)
 
-    def search_all(orbits: ReducedSearch) -> CompleteSearch:
-        return _search_all_states(machine, options, native, watch, initial, orbits)
+    def search_all(reduced: ReducedSearch) -> CompleteSearch:
+        return _search_all_states(machine, options, native, monitor, initial, reduced)
 
     try:
-        known = (
-            seen if isinstance(seen, CompleteSearch) else watch.bounded(lambda: search_all(seen))
+        complete = (
+            searched
+            if isinstance(searched, CompleteSearch)
+            else monitor.bounded(lambda: search_all(searched))
         )
     except STOP_EXCEPTIONS as end:
         return unchecked(module, names, reason_of(end))
-    judged = _judged(machine, options, watch, known, code)
-    return judged if seen is known else replace(judged, states=known.found.distinct)
+    liveness = _judged(machine, options, monitor, complete, code)
+    return liveness if searched is complete else replace(liveness, states=complete.found.distinct)
 
 
 def _judged(
     machine: TransitionSystem,
     options: Options,
-    watch: LimitMonitor,
-    seen: CompleteSearch,
+    monitor: LimitMonitor,
+    searched: CompleteSearch,
     code: LivenessCode,
 ) -> LivenessResult:
-    """Give the verdicts after a search for this."""
-    module, names, found = machine.program.module, options.properties, seen.found
-    if found.stopped is not None and found.stopped not in PARTIAL_GRAPH_REASONS:
-        return unchecked(module, names, found.stopped)
-    reached = _StoredGraph(seen, machine)
-    cut_starts = cache(reached.cut_starts)
-    with thread_pool(1) as crew:
+    """Check liveness natively, falling back to CPython where that is not possible."""
+    module, names, result = machine.program.module, options.properties, searched.found
+    if result.stopped is not None and result.stopped not in PARTIAL_GRAPH_REASONS:
+        return unchecked(module, names, result.stopped)
+    graph = _StoredGraph(searched, machine)
+    cut_starts = cache(graph.cut_starts)
+    with thread_pool(1) as pool:
 
         def halt() -> None:
-            found.arrays.set_halt(is_halted=True)
+            result.arrays.set_halt(is_halted=True)
 
         def call(function: Callable[[], int]) -> int:
-            found.arrays.set_halt(is_halted=False)
-            return crew.call(halt, function)[0]
+            result.arrays.set_halt(is_halted=False)
+            return pool.call(halt, function)[0]
 
-        def judge(finder: NativeLassoFinder | None) -> LivenessResult:
+        def check_with(finder: NativeLassoFinder | None) -> LivenessResult:
             return check_liveness(
-                machine, reached, cut_starts, options, found.stopped, watch, finder
+                machine, graph, cut_starts, options, result.stopped, monitor, finder
             )
 
         def finder() -> NativeLassoFinder:
-            functions = code.functions(found)
-            return NativeLassoFinder(module, code.judges, functions, found, reached.starts, call)
+            functions = code.functions(result)
+            return NativeLassoFinder(module, code.judges, functions, result, graph.starts, call)
 
         if not liveness_claims(module, names):
-            return judge(None)
+            return check_with(None)
         try:
-            return judge(watch.bounded(finder))
-        except (Unsupported, NeedsReferenceEngine) as left:
-            judged = judge(None)
-            if len(reached) < _NATIVE_THRESHOLD:
-                return judged
-            why = left.advised if isinstance(left, Unsupported) else _RAISES
-            return replace(judged, note=f"{module.name}: {_BY_CLASS}: {why}")
+            return check_with(monitor.bounded(finder))
+        except (Unsupported, NeedsReferenceEngine) as error:
+            liveness = check_with(None)
+            if len(graph) < _NATIVE_THRESHOLD:
+                return liveness
+            reason = error.advised if isinstance(error, Unsupported) else _RAISES
+            return replace(liveness, note=f"{module.name}: {_BY_CLASS}: {reason}")
         except STOP_EXCEPTIONS as end:
             return unchecked(module, names, reason_of(end))
 
@@ -155,66 +154,76 @@ def _search_all_states(
     machine: TransitionSystem,
     options: Options,
     native: NativeOptions,
-    watch: LimitMonitor,
+    monitor: LimitMonitor,
     initial: Sequence[bytes],
-    orbits: ReducedSearch,
+    reduced: ReducedSearch,
 ) -> CompleteSearch:
-    """Visit every state, whatever is claimed of it.
+    """Explore every state, ignoring violations.
 
-    Where there are many, code without the claims is worth its time.
+    For a large model, the spec is recompiled without its claims.
     """
-    module, code = machine.program.module, orbits.code
-    if orbits.steps > _SOON_DONE:
-        bounds = module.of_kind(ClaimKind.CONSTRAINT)
-        module = Typed(replace(module, claims=bounds, temporal=(), fair=(), refinements=()))
-        most = max_budget_bytes(options.limits.memory_bytes)
-        code = compile_spec(module, TRIVIAL_GROUP, native.cache, most, native.care)
-    nothing = frozenset[str]()
-    reference = ReferenceFallback(machine, code.layout, code.bits, nothing)
-    every = replace(options, keep_going=True, properties=nothing)
-    effort = replace(search_config(module, every, native, code, 0), every_state=True)
-    meaning = code.bits.meaning(nothing)
+    module, code = machine.program.module, reduced.code
+    if reduced.steps > _SOON_DONE:
+        constraints = module.of_kind(ClaimKind.CONSTRAINT)
+        module = Typed(replace(module, claims=constraints, temporal=(), fair=(), refinements=()))
+        max_bytes = max_budget_bytes(options.limits.memory_bytes)
+        code = compile_spec(module, TRIVIAL_GROUP, native.cache, max_bytes, native.care)
+    no_claims = frozenset[str]()
+    reference = ReferenceFallback(machine, code.layout, code.bits, no_claims)
+    exhaustive = replace(options, keep_going=True, properties=no_claims)
+    config = replace(search_config(module, exhaustive, native, code, 0), every_state=True)
+    masks = code.bits.meaning(no_claims)
     return CompleteSearch(
-        search(code.kernel, meaning, initial, reference, effort, watch, code.better), reference
+        search(code.kernel, masks, initial, reference, config, monitor, code.better), reference
     )
 
 
 class _StoredGraph:
-    """The states of a search by their numbers: see `Reached`."""
+    """The `StateGraph` of a native state store."""
 
-    def __init__(self, seen: CompleteSearch, machine: TransitionSystem) -> None:
-        self._seen, self._machine = seen, machine
-        expanded = seen.found.expanded
-        self.starts = [at for at in seen.found.store.starts() if at < expanded]
+    def __init__(self, searched: CompleteSearch, machine: TransitionSystem) -> None:
+        self._seen, self._machine = searched, machine
+        expanded = searched.found.expanded
+        self.starts = [
+            state_id for state_id in searched.found.store.starts() if state_id < expanded
+        ]
         self._known: dict[int, InternedState] = {}
         self._explored: ReferenceStateGraph | None = None
 
     def __len__(self) -> int:
         return self._seen.found.store.stored
 
-    def state(self, number: int, /) -> InternedState:
-        known = self._known.get(number)
-        if known is None:
-            known = self._seen.reference.known(self._seen.found.state(number))
-            self._known[number] = known
-        return known
+    def state(self, state_id: int, /) -> InternedState:
+        state = self._known.get(state_id)
+        if state is None:
+            state = self._seen.reference.known(self._seen.found.state(state_id))
+            self._known[state_id] = state
+        return state
 
     def cut_starts(self) -> list[InternedState]:
         """Return the initial states that were not expanded."""
         expanded = set(self.starts)
-        return [self.state(at) for at in self._seen.found.store.initial() if at not in expanded]
+        return [
+            self.state(state_id)
+            for state_id in self._seen.found.store.initial()
+            if state_id not in expanded
+        ]
 
-    def path(self, at: int, /) -> list[int]:
-        return self._seen.found.store.path(at)
+    def path(self, state_id: int, /) -> list[int]:
+        return self._seen.found.store.path(state_id)
 
-    def ways(self, number: int, /) -> tuple[int, ...]:
-        """Ask the class, which has to be given all states first."""
+    def ways(self, state_id: int, /) -> tuple[int, ...]:
+        """Compute successors in CPython, which first decodes every state."""
         if self._explored is None:
             store = self._seen.found.store
             states = [self.state(each) for each in range(self._seen.found.expanded)]
-            numbers = {state: at for at, state in enumerate(states) if not store.is_outside(at)}
-            ways, cuts = self._machine.ways, self._seen.reference.judge_of.cuts
+            ids = {
+                state: state_id
+                for state_id, state in enumerate(states)
+                if not store.is_outside(state_id)
+            }
+            predicates, cuts = self._machine.ways, self._seen.reference.judge_of.cuts
             self._explored = ReferenceStateGraph(
-                states, numbers, self.starts, self.path, ways, cuts
+                states, ids, self.starts, self.path, predicates, cuts
             )
-        return self._explored.ways(number)
+        return self._explored.ways(state_id)

@@ -24,70 +24,70 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
 _OPTIMISE_THRESHOLD: Final = 1 << 18
-"""With fewer steps than that, it takes longer to compile well than to look at them."""
+"""With fewer steps, optimising takes longer than it saves."""
 
 
 @dataclass(frozen=True)
 class _StoreFormat:
-    """How states are stored, as far as code depends on it."""
+    """The parameters of the state store on which the liveness kernel depends."""
 
     words: int
     indexes: StateIdFormat
 
 
 class LivenessCode:
-    """The code that looks for runs of a spec that break its claims.
+    """The compiled liveness kernel and predicates of a spec.
 
-    It is compiled quickly beside whatever is done meanwhile: for a long search, it is compiled well
-    once that is over.
+    They are compiled unoptimised in the background, and again with optimisation if the state graph
+    turns out to be large.
     """
 
-    def __init__(self, cache: Cache, words: int, indexes: StateIdFormat) -> None:
-        """Begin to compile what all specs share whose states have so many words."""
-        self._cache, self._states = cache, _StoreFormat(words, indexes)
+    def __init__(self, cache: Cache, words: int, id_format: StateIdFormat) -> None:
+        """Start compiling the kernel, which all specs with this state format share."""
+        self._cache, self._states = cache, _StoreFormat(words, id_format)
         self._shared = Future(partial(self._shared_code, self._states, OptLevel.QUICK))
         self._judges: CompiledPredicates | Unsupported = Unsupported(
-            "what judges moments is not written"
+            "the liveness predicates have not been generated"
         )
         self._judging: Future[bytes] | None = None
 
     def write(self, module: Module, options: Options) -> None:
-        """Write what judges the moments of runs, for the claims that are asked for."""
-        every = options.needs_fairness
-        fair = [each.name for each in module.actions if every or each.fair is not None]
+        """Generate the IR of the predicates of the selected claims."""
+        needs_all_actions = options.needs_fairness
+        fair = [each.name for each in module.actions if needs_all_actions or each.fair is not None]
         claims = liveness_claims(module, options.properties)
         try:
             self._judges = compile_predicates(module, fair, claims)
-        except Unsupported as why:
-            self._judges = why
+        except Unsupported as error:
+            self._judges = error
 
     @property
     def judges(self) -> CompiledPredicates:
-        """What judges moments.  Raises: `Unsupported` where the class has to be asked."""
+        """The generated predicates. Raises `Unsupported` if they could not be generated."""
         if isinstance(self._judges, Unsupported):
             raise self._judges
         return self._judges
 
     def begin(self) -> None:
-        """Compile the rest."""
+        """Start compiling the predicates."""
         if isinstance(self._judges, CompiledPredicates):
             self._judging = Future(partial(self._code, self._judges.text, OptLevel.QUICK))
 
-    def functions(self, found: SearchResult) -> Functions:
-        """Give the functions that look in the states of a search.  Raises: as `judges`."""
-        text, engine = self.judges.text, found.kernels[-1].engine
-        states = _StoreFormat(found.arrays.words, found.arrays.indexes)
-        care = OptLevel.QUICK if found.generated < _OPTIMISE_THRESHOLD else OptLevel.PLAIN
-        judging, shared = self._judging, self._shared
-        if judging is None or care is not OptLevel.QUICK:
-            judging = Future(partial(self._code, text, care))
-        if states != self._states or care is not OptLevel.QUICK:
-            shared = Future(partial(self._shared_code, states, care))
-        objects = judging.result(), shared.result()
+    def functions(self, result: SearchResult) -> Functions:
+        """Link the kernel for the result of a search. Raises `Unsupported` like `predicates`."""
+        text, engine = self.judges.text, result.kernels[-1].engine
+        store_format = _StoreFormat(result.arrays.words, result.arrays.indexes)
+        opt_level = OptLevel.QUICK if result.generated < _OPTIMISE_THRESHOLD else OptLevel.PLAIN
+        predicates_object, kernel_object = self._judging, self._shared
+        if predicates_object is None or opt_level is not OptLevel.QUICK:
+            predicates_object = Future(partial(self._code, text, opt_level))
+        if store_format != self._states or opt_level is not OptLevel.QUICK:
+            kernel_object = Future(partial(self._shared_code, store_format, opt_level))
+        objects = predicates_object.result(), kernel_object.result()
         return Future(lambda: load_functions(objects, engine)).result()
 
-    def _shared_code(self, states: _StoreFormat, care: OptLevel) -> bytes:
-        return self._code(str(liveness_module(states.words, states.indexes)), care)
+    def _shared_code(self, store_format: _StoreFormat, opt_level: OptLevel) -> bytes:
+        return self._code(str(liveness_module(store_format.words, store_format.indexes)), opt_level)
 
-    def _code(self, text: str, care: OptLevel) -> bytes:
-        return object_code(text, care, self._cache)
+    def _code(self, text: str, opt_level: OptLevel) -> bytes:
+        return object_code(text, opt_level, self._cache)

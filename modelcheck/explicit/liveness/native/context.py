@@ -1,7 +1,7 @@
 """Field offsets of the struct shared by the liveness kernel and its driver.
 
-States are those of a search, by their numbers there.  Nodes are pairs of a state and of what an
-automaton still owes; none is nearer to a start than one with a smaller number.
+States have their ids from the safety search. A product node pairs a state with a Büchi state; nodes
+are numbered in BFS order.
 """
 
 from __future__ import annotations
@@ -10,134 +10,135 @@ from enum import IntEnum, auto
 from typing import Final
 
 LETTER: Final = 16
-"""The bits of a letter: one for each condition that is true at a moment."""
+"""The width of a letter, which has one bit per atomic proposition."""
 
 BUCHI_STATE_BITS: Final = 8
-"""The bits of a state of the automaton."""
+"""The width of a Büchi state."""
 
 NODE: Final = 32
-"""The bits of a node's number."""
+"""The width of a node id."""
 
 NO_NODE: Final = (1 << NODE) - 1
-"""What stands for the node before one in which runs begin, and for a zone that is not looked at."""
+"""The parent of an initial node, and the subgraph id of a node that is ignored."""
 
 
 SCC_REJECTED: Final = 0
-"""A part in which no loop is accepted and fair."""
+"""An SCC without a fair accepting cycle."""
 SCC_ACCEPTING: Final = 1
-"""A part in which a loop through all ways is."""
+"""An SCC in which a cycle through all edges is fair and accepting."""
 SCC_UNDECIDED: Final = 2
-"""A part in which one may be that stays away from steps that strong sets ask for."""
+"""An SCC that may have one that avoids the states where some strong constraints are enabled."""
 
 
 class LivenessField(IntEnum):
-    """The places of what is looked at."""
+    """The fields of the liveness context."""
 
     HEADS = 0
-    """For each state the number of its first way; one more, for the end of the last."""
+    """The first edge of each state, and the end of the last state's edges."""
     WAYS = auto()
-    """For each way the state that it leads to."""
+    """The target state of each edge."""
     OUT = auto()
-    """Room for the successors of a state."""
+    """A buffer for the successors of one state."""
     ACTIONS = auto()
     ROOM = auto()
     STILL = auto()
-    """For each state the letter of a moment to which no step led."""
+    """The letter of each state at an initial or stuttering position."""
     MOVED = auto()
-    """For each way the letter of the moment after it, if `LOOKS_BACK`; else that is `STILL`."""
+    """The letter after each edge, if `IS_STEP_DEPENDENT`; otherwise `STATE_LABELS` applies."""
     LOOKS_BACK = auto()
     SEEN = auto()
-    """A bit for each condition that is true at some moment."""
+    """The mask of the propositions that hold at some position."""
     ASKED = auto()
-    """The conditions: for each its number, and the values of its parameters."""
+    """The claim table of the propositions."""
     CONDITIONS = auto()
-    """How many there are."""
+    """The number of propositions."""
     FIRST = auto()
-    """The automaton: for what is owed and a letter, the number of the first transition."""
+    """The first Büchi transition for each Büchi state and letter."""
     OWES = auto()
-    """What is owed after a transition."""
+    """The target of each Büchi transition."""
     BEARS = auto()
-    """The marks that a transition bears."""
+    """The acceptance mask of each Büchi transition."""
     RESTS = auto()
-    """For what is owed and a letter, whether that moment may repeat for ever."""
+    """For each Büchi state and letter, whether stuttering is accepted."""
     HOPES = auto()
-    """For what is owed, 1 if a loop could bear all marks there."""
+    """For each Büchi state, 1 if it lies on an accepting cycle of the automaton."""
     STATES = auto()
-    """How many states there are."""
+    """The number of stored states."""
     EXPANDED = auto()
-    """Of how many the steps are known: runs stay among these."""
+    """The number of expanded states. Lassos stay among these."""
     NODES = auto()
-    """How many nodes there are."""
+    """The number of product nodes."""
     NUMBERS = auto()
-    """For what is owed and a state, one more than the node's number."""
+    """For each Büchi state and state, the node id plus one, or 0."""
     STATE = auto()
-    """For each node its state, and what it owes; and the node by which it was reached first."""
+    """The state of each node. The next two fields have its Büchi state and its BFS parent."""
     OWING = auto()
     PARENT = auto()
     NEXT = auto()
-    """The node that is to be explored next."""
+    """The next node to expand."""
     PAUSE_AT = auto()
-    """How many are to be explored, at most, before the call ends."""
+    """The node at which the product BFS returns to the driver."""
     SETS = auto()
-    """A bit for each fair set that is heeded."""
+    """The mask of the active fairness constraints."""
     TABLE = auto()
-    """The fair sets: for each what it is of, and the values of its parameters."""
+    """The claim table of the active fairness constraints."""
     COUNT = auto()
-    """How many there are."""
+    """The number of entries in that table."""
     NAMES = auto()
-    """A bit for each method and action to which runs are fair that end."""
+    """The mask of the fair actions and methods that must be disabled where a lasso stutters."""
     RAISED = auto()
-    """Not 0 once a step was met of which the class has to be asked whether runs are fair to it."""
+    """Non-zero once a fairness predicate has bailed out."""
     BLOCKING = auto()
-    """A bit for those to which they were not where the automaton accepts them."""
+    """The mask of those `FAIR_NAMES` that ruled out stuttering in an accepting node."""
     ZONE = auto()
-    """For each node the number of the zone that it is in: nodes of others are not seen."""
+    """The id of each node's subgraph. An SCC decomposition sees only one subgraph."""
     ORDER = auto()
-    """For each node when it was found, from 1 on; 0 for not yet, `NO_NODE` once its part is."""
+    """Each node's DFS index, from 1; 0 if unvisited, `NO_NODE` once its SCC is complete."""
     LOW = auto()
     WAITING = auto()
     PATH = auto()
-    """The nodes on the way to the one at hand, and for each what was looked at last."""
+    """The DFS path. The next two fields have the current edge and transition at each depth."""
     AT_WAY = auto()
     AT_TRANSITION = auto()
     MEMBERS = auto()
-    """The nodes of the parts that were found, one part after the other."""
+    """The nodes of the SCCs found so far, one SCC after another."""
     LISTED = auto()
-    """How many there are."""
+    """The number of entries in `SCC_MEMBERS`."""
     BEGINS = auto()
-    """Where each part begins and ends among these."""
+    """The start of each SCC in `SCC_MEMBERS`. The next field has its end."""
     BOUNDS = auto()
     PARTS = auto()
-    """How many parts there are."""
+    """The number of SCCs."""
     NEAREST = auto()
-    """The node of each part with the smallest number."""
+    """The least node of each SCC."""
     ASKING = auto()
-    """For each part that is `SCC_UNDECIDED` the strong sets that it must stay away from."""
+    """For each `SCC_UNDECIDED` SCC, the strong constraints that a cycle must not enable."""
     VERDICTS = auto()
-    """For each part whether a loop in it is accepted and fair."""
+    """The classification of each SCC."""
     ZONES = auto()
-    """For each part the zone that it became, and the last number that was given to one."""
+    """The subgraph id of each SCC. The next field has the last id that was assigned."""
     LAST_ZONE = auto()
     WANTED = auto()
-    """The marks that a loop must bear."""
+    """The mask of all acceptance sets."""
     WEAK = auto()
-    """Those of the heeded sets that are weakly fair."""
+    """The mask of the active constraints that are weak."""
     MARKS = auto()
-    """Of a part: the marks that its ways bear, the sets that they are in, and the sets that are
-    possible in all, and in some, of its states."""
+    """This and the next three fields summarise an SCC: the acceptance sets of its edges, the
+    constraints that they take, and those enabled in all and in some of its states.
+    """
     TAKEN = auto()
     ALWAYS = auto()
     EVER = auto()
     FAULTS = auto()
-    """For each node on a shortest way one more than the fewest faults still to come, else 0."""
+    """For each node on a shortest stem, the fewest remaining faults plus one; otherwise 0."""
     IS_FAULT = auto()
-    """For each action whether it is one."""
+    """For each action, whether it is a fault."""
     BEGIN = auto()
-    """The nodes that the next step of a shortest way may lead to."""
+    """The range of nodes of the next BFS level, with `LEVEL_END`."""
     END = auto()
     FAULT_EDGES = auto()
     """For each edge whether its action is a fault; null unless faults are in no fairness set."""
 
 
 CONTEXT_WORDS: Final = 64
-"""How many numbers there are."""
+"""The size of the context in words."""

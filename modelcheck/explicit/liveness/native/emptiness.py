@@ -1,7 +1,7 @@
 """Driver of the native SCC-based Büchi emptiness check under fairness.
 
-The states are those of a search that has seen all of them.  The ways between them are written
-once; what is true at each moment, and the nodes, for every formula anew.
+It works on the state store of a search without symmetry reduction. The edges are built once; the
+labels and the product are rebuilt for each formula.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ from modelcheck.explicit.store.memory import Region
 from modelcheck.explicit.store.worker_buffers import U64Array
 
 _ROOM: Final = 1 << 14
-"""The most steps that a state may have here."""
+"""The most successors of one state."""
 _PIECE: Final = 1 << 18
-"""How many states or nodes are looked at in a call."""
+"""The number of states or nodes per native call."""
 _SHORT: Final = 1 << 14
-"""So many nodes are looked at sooner than another thread could begin."""
+"""Processing this many nodes takes less time than handing over to another thread."""
 
 _UNSIGNED: Final = {
     8: ctypes.c_uint8,
@@ -53,67 +53,66 @@ _UNSIGNED: Final = {
 
 
 Call: TypeAlias = Callable[[Callable[[], int]], int]
-"""Makes a call of compiled code that can be interrupted."""
+"""Runs a native call so that it can be interrupted."""
 
 
 @dataclass(frozen=True, eq=False)
 class Functions:
-    """The functions of `build`, over addresses and numbers."""
+    """The entry points of the liveness kernel; see `entry_points`."""
 
-    engine: LLVMObject  # of llvmlite, which has no types: it owns the code
-    link: Callable[[int, int, int, int], int]
+    engine: LLVMObject  # the llvmlite engine that owns the code
+    build_edges: Callable[[int, int, int, int], int]
     label: Callable[[int, int, int, int], int]
-    survey: Callable[[int, int, int, int], int]
-    enter: Callable[[int, int, int, int], int]
-    roam: Callable[[int, int], int]
+    summarise_labels: Callable[[int, int, int, int], int]
+    add_node: Callable[[int, int, int, int], int]
+    product_bfs: Callable[[int, int], int]
     predecessor: Callable[[int, int, int], int]
-    approach: Callable[[int, int, int, int], int]
-    begin: Callable[[int], int]
-    end: Callable[[int, int, int], int]
-    split: Callable[[int, int, int, int, int], int]
-    weigh: Callable[[int, int, int, int], int]
-    strike: Callable[[int, int, int, int, int], int]
-    possible: Callable[[int, int, int], int]
+    count_stem_faults: Callable[[int, int, int, int], int]
+    reset_sccs: Callable[[int], int]
+    find_terminal_node: Callable[[int, int, int], int]
+    tarjan: Callable[[int, int, int, int, int], int]
+    classify_sccs: Callable[[int, int, int, int], int]
+    remove_enabled_nodes: Callable[[int, int, int, int, int], int]
+    enabled: Callable[[int, int, int], int]
     taken: Callable[[int, int, int], int]
 
 
 def _call_strategy(nodes: int, call: Call) -> Call:
-    """Give what makes a call that looks at so many nodes; few need no other thread."""
+    """Return the runner for a call over this many nodes; a short one needs no thread."""
     return call if nodes > _SHORT else _called
 
 
 def _called(function: Callable[[], int]) -> int:
-    """Make a call that is over before anybody would interrupt it."""
     return function()
 
 
 class MappedArray:
-    """Numbers of some width in memory of their own, which is used as far as it is written."""
+    """An array of fixed-width integers in its own mapping, committed as it is written."""
 
     def __init__(self, width: int, count: int) -> None:
-        """Take the address space, for zeros."""
+        """Reserve address space for `count` zeros."""
         self._region = Region(max(1, count) * width // 8)
         self.address = self._region.address
         self.numbers: ctypes.Array[Any] = (_UNSIGNED[width] * max(1, count)).from_address(
             self.address
         )
 
-    def __getitem__(self, at: int) -> int:
-        """Give one of them."""
-        return self.numbers[at]
+    def __getitem__(self, index: int) -> int:
+        """Return one element."""
+        return self.numbers[index]
 
     def fill(self, values: Sequence[int]) -> None:
-        """Write these numbers."""
+        """Overwrite the leading elements."""
         self.numbers[: len(values)] = values
 
 
 class StateGraph:
-    """The ways between the states of a search."""
+    """The edges and labels of the stored states, in compressed sparse row (CSR) form."""
 
-    def __init__(self, found: SearchResult) -> None:
-        """Take the memory for them: there are at most as many as steps were generated."""
-        arrays, generated = found.arrays, found.generated
-        self.arrays, self._expanded = arrays, found.expanded
+    def __init__(self, result: SearchResult) -> None:
+        """Reserve the memory; there are at most as many edges as generated steps."""
+        arrays, generated = result.arrays, result.generated
+        self.arrays, self._expanded = arrays, result.expanded
         self.web = U64Array(CONTEXT_WORDS)
         states, width = arrays.stored, arrays.indexes.bits
         self.heads = MappedArray(64, states + 1)
@@ -122,7 +121,7 @@ class StateGraph:
         self._actions = MappedArray(ACTION, _ROOM)
         self.moved = MappedArray(LETTER, generated)
         self.still = MappedArray(LETTER, states)
-        for place, column in (
+        for field, column in (
             (LivenessField.HEADS, self.heads),
             (LivenessField.WAYS, self.ways),
             (LivenessField.OUT, self._out),
@@ -130,15 +129,15 @@ class StateGraph:
             (LivenessField.MOVED, self.moved),
             (LivenessField.STILL, self.still),
         ):
-            self.web[place] = column.address
+            self.web[field] = column.address
         self.web[LivenessField.ROOM], self.web[LivenessField.STATES] = _ROOM, states
-        self.web[LivenessField.EXPANDED] = found.expanded
+        self.web[LivenessField.EXPANDED] = result.expanded
         self._table = self._asked = MappedArray(64, 0)
         self._generated = generated
         self._fault_edges: MappedArray | None = None
 
     def is_within(self, state: int) -> bool:
-        """Tell whether a run may go through a state: see `Ways.is_within`."""
+        """Return whether a state is expanded and within the constraints."""
         return state < self._expanded and not self.arrays.is_outside(state)
 
     def is_excluded(self, before: int, after: int) -> bool:
@@ -151,35 +150,35 @@ class StateGraph:
     def heed(
         self, entries: Sequence[Sequence[int]], names: int, *, excludes_faults: bool = False
     ) -> None:
-        """Let fair sets be known by their numbers, as `taken` reads them; see `NAMES`."""
+        """Install the table of active fairness constraints, and the mask `FAIR_NAMES`."""
         self._table = self._listed(entries, LivenessField.TABLE, LivenessField.COUNT)
         self.web[LivenessField.NAMES] = names
         faults = self._fault_edges if excludes_faults else None
         self.web[LivenessField.FAULT_EDGES] = 0 if faults is None else faults.address
 
     def check(self) -> None:
-        """Check that all steps were known to be fair or not.  Raises: `NeedsReferenceEngine`."""
+        """Raise `NeedsReferenceEngine` if a fairness predicate has bailed out."""
         if self.web[LivenessField.RAISED]:
             raise NeedsReferenceEngine
 
     def ask(self, entries: Sequence[Sequence[int]]) -> None:
-        """Let conditions be known by their numbers, as `still` and `moved` read them."""
+        """Install the table of atomic propositions."""
         self._asked = self._listed(entries, LivenessField.ASKED, LivenessField.CONDITIONS)
 
     def _listed(
-        self, entries: Sequence[Sequence[int]], place: LivenessField, count: LivenessField
+        self, entries: Sequence[Sequence[int]], field: LivenessField, count: LivenessField
     ) -> MappedArray:
-        """Write a list for the functions of `steps.compile_moments`, and give its memory."""
-        numbers = [*chain.from_iterable(entries)]
-        table = MappedArray(64, len(numbers))
-        table.fill(numbers)
-        self.web[place], self.web[count] = table.address, len(entries)
+        """Install a claim table in the context; the caller must keep the result alive."""
+        words = [*chain.from_iterable(entries)]
+        table = MappedArray(64, len(words))
+        table.fill(words)
+        self.web[field], self.web[count] = table.address, len(entries)
         return table
 
-    def write(self, functions: Functions, call: Call, is_fault: Sequence[bool] = ()) -> None:
-        """Write the ways.  Raises: `NeedsReferenceEngine` where a state is left to the class.
+    def write(self, kernel: Functions, call: Call, is_fault: Sequence[bool] = ()) -> None:
+        """Build the edges. Raises `NeedsReferenceEngine` if an expansion bails out.
 
-        `is_fault` has a flag for each action, if `heed` will have to exclude faults.
+        `is_fault` has a flag for each action, if `set_fairness` will have to exclude faults.
         """
         flags = MappedArray(8, len(is_fault))
         if any(is_fault):
@@ -187,46 +186,45 @@ class StateGraph:
             self._fault_edges = MappedArray(8, self._generated)
             self.web[LivenessField.IS_FAULT] = flags.address
             self.web[LivenessField.FAULT_EDGES] = self._fault_edges.address
-        self._in_pieces(functions.link, call)
+        self._in_pieces(kernel.build_edges, call)
 
-    def label(self, functions: Functions, call: Call) -> None:
-        """Write what is true at each moment.  Raises: as `write`."""
-        self._in_pieces(functions.label, call)
+    def label(self, kernel: Functions, call: Call) -> None:
+        """Label every position. Raises `NeedsReferenceEngine` if a proposition bails out."""
+        self._in_pieces(kernel.label, call)
 
-    def seen(self, functions: Functions, call: Call) -> int:
-        """Give a bit for each condition that is true at some moment that was labelled."""
+    def seen(self, kernel: Functions, call: Call) -> int:
+        """Return the mask of the propositions that hold at some labelled position."""
         self.web[LivenessField.SEEN] = self.web[LivenessField.EVER] = self.web[
             LivenessField.SETS
         ] = 0
-        self._in_pieces(functions.survey, call)
+        self._in_pieces(kernel.summarise_labels, call)
         return self.web[LivenessField.SEEN]
 
-    def stepping(self, sets: int, functions: Functions, call: Call) -> int:
-        """Give a bit for each of so many fair sets that some step is in."""
+    def stepping(self, count: int, kernel: Functions, call: Call) -> int:
+        """Return the mask of those of the first `count` constraints that some step takes."""
         self.web[LivenessField.SEEN] = self.web[LivenessField.EVER] = 0
-        self.web[LivenessField.SETS] = (1 << sets) - 1
-        self._in_pieces(functions.survey, call)
+        self.web[LivenessField.SETS] = (1 << count) - 1
+        self._in_pieces(kernel.summarise_labels, call)
         return self.web[LivenessField.EVER]
 
     def _in_pieces(self, function: Callable[[int, int, int, int], int], call: Call) -> None:
-        places, web, states = self.arrays.context_address, self.web.address, self.arrays.stored
+        search, context, states = self.arrays.context_address, self.web.address, self.arrays.stored
         for begin in range(0, states, _PIECE):
             end = min(begin + _PIECE, states)
-            if call(partial(function, places, web, begin, end)) != end:
+            if call(partial(function, search, context, begin, end)) != end:
                 raise NeedsReferenceEngine
 
 
 class NativeFairnessLabels:
-    """The fair sets that steps are in: see `FairSteps`.  Requires: the web has those heeded."""
+    """Native `FairnessLabels`. Requires: the active constraints are installed."""
 
-    def __init__(self, links: StateGraph, functions: Functions) -> None:
-        """Ask these functions of the states that are linked."""
-        self._functions, self._links = functions, links
-        self._places, self._web = links.arrays.context_address, links.web.address
-        self._store, self._size = links.arrays.states_address, links.arrays.words * 8
+    def __init__(self, graph: StateGraph, kernel: Functions) -> None:
+        self._functions, self._links = kernel, graph
+        self._places, self._web = graph.arrays.context_address, graph.web.address
+        self._store, self._size = graph.arrays.states_address, graph.arrays.words * 8
 
     def taken(self, before: int, after: int) -> int:
-        """Give a bit for each fair set that this step is in.  Raises: `NeedsReferenceEngine`."""
+        """Return the constraints that this step takes. Raises `NeedsReferenceEngine`."""
         first, then = (self._store + each * self._size for each in (before, after))
         taken = self._functions.taken(self._web, first, then)
         if taken >> RAISED:
@@ -234,101 +232,99 @@ class NativeFairnessLabels:
         return 0 if self._links.is_excluded(before, after) else taken
 
     def possible(self, state: int) -> int:
-        """Give a bit for each heeded set of which a step begins here."""
-        return self._functions.possible(self._places, self._web, state)
+        """Return the mask of the active constraints that are enabled in this state."""
+        return self._functions.enabled(self._places, self._web, state)
 
 
 class NativeProduct:
-    """The nodes of a formula: see `fields`."""
+    """The product of the state graph and a Büchi automaton, in native arrays."""
 
-    def __init__(self, links: StateGraph, tables: BuchiTables, sets: int) -> None:
-        """Take the memory for them; `sets` says how many fair sets there are."""
-        self._links, self._tables = links, tables
-        self._places, self.web = links.arrays.context_address, links.web
-        most = min(tables.owed * links.arrays.stored, NO_NODE - 1)
+    def __init__(self, graph: StateGraph, tables: BuchiTables, max_depth: int) -> None:
+        """Reserve the memory, for up to `max_depth` nested SCC decompositions."""
+        self._links, self._tables = graph, tables
+        self._places, self.web = graph.arrays.context_address, graph.web
+        max_nodes = min(tables.owed * graph.arrays.stored, NO_NODE - 1)
         self._columns = {
-            place: MappedArray(width, count)
-            for place, width, count in (
+            field: MappedArray(width, count)
+            for field, width, count in (
                 (LivenessField.FIRST, NODE, len(tables.first)),
                 (LivenessField.OWES, BUCHI_STATE_BITS, len(tables.owes)),
                 (LivenessField.BEARS, 64, len(tables.bears)),
                 (LivenessField.RESTS, 8, len(tables.rests)),
                 (LivenessField.HOPES, 8, len(tables.hopes)),
-                (LivenessField.NUMBERS, NODE, tables.owed * links.arrays.stored),
-                *((each, NODE, most) for each in _EACH_NODE),
-                (LivenessField.OWING, BUCHI_STATE_BITS, most),
-                (LivenessField.AT_WAY, 64, most),
-                # Parts of parts are listed after them, once for each set that takes nodes away.
-                (LivenessField.MEMBERS, NODE, most * (2 + sets)),
-                *((each, NODE, most) for each in _EACH_PART),
-                (LivenessField.ASKING, 64, most),
-                (LivenessField.VERDICTS, 8, most),
+                (LivenessField.NUMBERS, NODE, tables.owed * graph.arrays.stored),
+                *((each, NODE, max_nodes) for each in _EACH_NODE),
+                (LivenessField.OWING, BUCHI_STATE_BITS, max_nodes),
+                (LivenessField.AT_WAY, 64, max_nodes),
+                # Sub-SCCs are listed after their parents, once per nested decomposition.
+                (LivenessField.MEMBERS, NODE, max_nodes * (2 + max_depth)),
+                *((each, NODE, max_nodes) for each in _EACH_PART),
+                (LivenessField.ASKING, 64, max_nodes),
+                (LivenessField.VERDICTS, 8, max_nodes),
             )
         }
-        for place, column in self._columns.items():
-            self.web[place] = column.address
-        for place, values in (
+        for field, column in self._columns.items():
+            self.web[field] = column.address
+        for field, values in (
             (LivenessField.FIRST, tables.first),
             (LivenessField.OWES, tables.owes),
             (LivenessField.BEARS, tables.bears),
             (LivenessField.RESTS, tables.rests),
             (LivenessField.HOPES, tables.hopes),
         ):
-            self._columns[place].fill(values)
-        for place in (
+            self._columns[field].fill(values)
+        for field in (
             LivenessField.NODES,
             LivenessField.NEXT,
             LivenessField.SETS,
             LivenessField.WEAK,
         ):
-            self.web[place] = 0
+            self.web[field] = 0
         self.web[LivenessField.WANTED] = tables.marks
 
-    def _at(self, place: LivenessField, number: int) -> int:
-        return self._columns[place][number]
+    def _at(self, field: LivenessField, index: int) -> int:
+        return self._columns[field][index]
 
-    def explore(self, starts: Iterable[int], functions: Functions, call: Call) -> None:
-        """Find all nodes, from those on in which runs begin."""
-        web, first = self.web, self._tables.first
+    def explore(self, starts: Iterable[int], kernel: Functions, call: Call) -> None:
+        """Build the product by BFS from the initial states."""
+        context, first = self.web, self._tables.first
         for start in starts:
             row = self._links.still[start]
             for transition in range(first[row], first[row + 1]):
-                functions.enter(web.address, start, self._tables.owes[transition], NO_NODE)
-        while web[LivenessField.NEXT] < web[LivenessField.NODES]:
-            web[LivenessField.PAUSE_AT] = web[LivenessField.NEXT] + _PIECE
-            call(partial(functions.roam, self._places, web.address))
+                kernel.add_node(context.address, start, self._tables.owes[transition], NO_NODE)
+        while context[LivenessField.NEXT] < context[LivenessField.NODES]:
+            context[LivenessField.PAUSE_AT] = context[LivenessField.NEXT] + _PIECE
+            call(partial(kernel.product_bfs, self._places, context.address))
 
-    def find(self, fair: FairnessMasks, functions: Functions, call: Call) -> StateLasso | None:
-        """Give a run that is accepted, and fair to these sets; see `find_lasso`."""
+    def find(self, fair: FairnessMasks, kernel: Functions, call: Call) -> StateLasso | None:
+        """Return a fair accepting lasso, if there is one; see `automata.emptiness.find_lasso`."""
         self.web[LivenessField.SETS], self.web[LivenessField.WEAK] = fair.sets, fair.weak
-        end = self._end(0, functions, call)
+        end = self._end(0, kernel, call)
         if end != NOT_FOUND:
             states, after = [self.state(each) for each in self.stem(end)], self._levels(end)[-1]
             ends = list[int]()
             while end < after:
                 ends.append(end)
-                end = self._end(end + 1, functions, _called)
+                end = self._end(end + 1, kernel, _called)
             return StateLasso(tuple(states), len(states) - 1, tuple(ends))
-        found = self._nearest_part(fair, functions, call)
-        if found is None:
+        fair_scc = self._nearest_part(fair, kernel, call)
+        if fair_scc is None:
             return None
-        return lasso_in_scc(_CycleView(self), fair, *found)
+        return lasso_in_scc(_CycleView(self), fair, *fair_scc)
 
     def fair_states(
-        self, fair: FairnessMasks, size: int, functions: Functions, call: Call
+        self, fair: FairnessMasks, size: int, kernel: Functions, call: Call
     ) -> list[int] | None:
-        """Return up to `size` states in which a run of `find` may stay, without building it."""
+        """Return up to `size` states of the cycle's SCC, without building a lasso."""
         self.web[LivenessField.SETS], self.web[LivenessField.WEAK] = fair.sets, fair.weak
-        end = self._end(0, functions, call)
+        end = self._end(0, kernel, call)
         if end != NOT_FOUND:
             return [self.state(end)]
-        found = self._nearest_part(fair, functions, call)
-        return None if found is None else [*map(self.state, sample(found[1], size))]
+        fair_scc = self._nearest_part(fair, kernel, call)
+        return None if fair_scc is None else [*map(self.state, sample(fair_scc[1], size))]
 
-    def bad_prefix(
-        self, starts: Iterable[int], functions: Functions, call: Call
-    ) -> list[int] | None:
-        """Return a shortest bad prefix without its last step: see `Finder`."""
+    def bad_prefix(self, starts: Iterable[int], kernel: Functions, call: Call) -> list[int] | None:
+        """Return a shortest bad prefix without its last step: see `LassoFinder`."""
         tables, universal = self._tables, self._tables.universal
         if universal is None:
             return None
@@ -336,17 +332,17 @@ class NativeProduct:
             row = self._links.still[start]
             if universal in tables.owes[tables.first[row] : tables.first[row + 1]]:
                 return [start]
-        search = partial(functions.predecessor, self._places, self.web.address, universal)
+        search = partial(kernel.predecessor, self._places, self.web.address, universal)
         node = call(search) % (NOT_FOUND + 1)
         return None if node == NOT_FOUND else [self.state(each) for each in self.stem(node)]
 
-    def _end(self, first: int, functions: Functions, call: Call) -> int:
-        """Give the next node in which a run may end, from the `first` on, or `NOT_FOUND`."""
-        end = partial(functions.end, self._places, self.web.address, first)
+    def _end(self, first: int, kernel: Functions, call: Call) -> int:
+        """Return the first node from `first` on that may stutter, or `NOT_FOUND`."""
+        end = partial(kernel.find_terminal_node, self._places, self.web.address, first)
         return call(end) % (NOT_FOUND + 1)
 
     def _levels(self, last: int) -> list[int]:
-        """Give the first node of each level up to that of `last`, and of the one after it."""
+        """Return the first node of each BFS level, up to the level after that of `last`."""
         parents = self._columns[LivenessField.PARENT]
         return bfs_level_starts(
             lambda node: -1 if parents[node] == NO_NODE else parents[node],
@@ -355,91 +351,102 @@ class NativeProduct:
         )
 
     def way_in(
-        self, run: StateLasso, is_fault: Sequence[bool], functions: Functions, call: Call
+        self, lasso: StateLasso, is_fault: Sequence[bool], kernel: Functions, call: Call
     ) -> StemDag:
-        """Give the ways into the loop of a run, or to its end; some actions are faults."""
-        web, begins = self.web, self._levels(run.ends[0])
-        faults, actions = MappedArray(NODE, begins[-1]), MappedArray(8, len(is_fault))
+        """Return the DAG of the shortest stems of a lasso; `is_fault` flags each action."""
+        context, level_starts = self.web, self._levels(lasso.ends[0])
+        faults, actions = MappedArray(NODE, level_starts[-1]), MappedArray(8, len(is_fault))
         actions.fill(is_fault)
-        web[LivenessField.FAULTS], web[LivenessField.IS_FAULT] = faults.address, actions.address
-        for end in run.ends:
+        context[LivenessField.FAULTS], context[LivenessField.IS_FAULT] = (
+            faults.address,
+            actions.address,
+        )
+        for end in lasso.ends:
             faults.numbers[end] = 1
-        for level in reversed(range(len(begins) - 2)):
-            begin, web[LivenessField.BEGIN], web[LivenessField.END] = begins[level : level + 3]
-            approach = partial(
-                functions.approach, self._places, web.address, begin, web[LivenessField.BEGIN]
+        for level in reversed(range(len(level_starts) - 2)):
+            begin, context[LivenessField.BEGIN], context[LivenessField.END] = level_starts[
+                level : level + 3
+            ]
+            count_faults = partial(
+                kernel.count_stem_faults,
+                self._places,
+                context.address,
+                begin,
+                context[LivenessField.BEGIN],
             )
-            _call_strategy(web[LivenessField.BEGIN] - begin, call)(approach)
-        return StemDag(_CycleView(self), begins, faults.__getitem__)
+            _call_strategy(context[LivenessField.BEGIN] - begin, call)(count_faults)
+        return StemDag(_CycleView(self), level_starts, faults.__getitem__)
 
     def state(self, node: int) -> int:
-        """Give the state of a node."""
+        """Return the node's state id."""
         return self._at(LivenessField.STATE, node)
 
     def ways(self, node: int) -> Iterator[tuple[int, int]]:
-        """Give the nodes that a step leads to, and the marks on each way."""
-        state, owed = self.state(node), self._at(LivenessField.OWING, node)
-        links, tables = self._links, self._tables
-        looks_back, conditions = (
+        """Yield each successor of a node, with the acceptance mask of the edge."""
+        state, buchi_state = self.state(node), self._at(LivenessField.OWING, node)
+        graph, tables = self._links, self._tables
+        is_step_dependent, atom_count = (
             self.web[LivenessField.LOOKS_BACK],
             self.web[LivenessField.CONDITIONS],
         )
-        for way in range(links.heads[state], links.heads[state + 1]):
-            after = links.ways[way]
-            if not links.is_within(after):
+        for edge in range(graph.heads[state], graph.heads[state + 1]):
+            after = graph.ways[edge]
+            if not graph.is_within(after):
                 continue
-            letter = links.moved[way] if looks_back else links.still[after]
-            row = owed << conditions | letter
+            letter = graph.moved[edge] if is_step_dependent else graph.still[after]
+            row = buchi_state << atom_count | letter
             for transition in range(tables.first[row], tables.first[row + 1]):
-                place = tables.owes[transition] * links.arrays.stored + after
-                yield self._at(LivenessField.NUMBERS, place) - 1, tables.bears[transition]
+                slot = tables.owes[transition] * graph.arrays.stored + after
+                yield self._at(LivenessField.NUMBERS, slot) - 1, tables.bears[transition]
 
     def stem(self, node: int) -> list[int]:
-        """Give the nodes on a shortest way from a start to this one."""
+        """Return a shortest path from an initial node to this one."""
         nodes = [node]
         while (parent := self._at(LivenessField.PARENT, nodes[-1])) != NO_NODE:
             nodes.append(parent)
         return nodes[::-1]
 
     def _nearest_part(
-        self, fair: FairnessMasks, functions: Functions, call: Call
+        self, fair: FairnessMasks, kernel: Functions, call: Call
     ) -> tuple[int, frozenset[int]] | None:
-        """Give the nearest node on an accepted fair loop, and a part that one may go all around."""
-        web, address = self.web, self.web.address
-        for place in (LivenessField.PARTS, LivenessField.LISTED, LivenessField.LAST_ZONE):
-            web[place] = 0
-        functions.begin(address)
+        """Return the nearest node on a fair accepting cycle, and an SCC that contains it."""
+        context, address = self.web, self.web.address
+        for field in (LivenessField.PARTS, LivenessField.LISTED, LivenessField.LAST_ZONE):
+            context[field] = 0
+        kernel.reset_sccs(address)
         best: tuple[int, frozenset[int]] | None = None
 
-        def look_in(zone: int, begin: int, end: int) -> None:
+        def decompose(subgraph: int, begin: int, end: int) -> None:
             nonlocal best
-            soon = _call_strategy(end - begin, call)
-            parts, listed = web[LivenessField.PARTS], web[LivenessField.LISTED]
-            soon(partial(functions.split, self._places, address, zone, begin, end))
-            until = web[LivenessField.PARTS]
-            soon(partial(functions.weigh, self._places, address, parts, until))
-            verdicts = bytes(self._columns[LivenessField.VERDICTS].numbers[parts:until])
-            for part, verdict in enumerate(verdicts, parts):
-                nearest = self._at(LivenessField.NEAREST, part)
+            run = _call_strategy(end - begin, call)
+            scc_count, member_count = context[LivenessField.PARTS], context[LivenessField.LISTED]
+            run(partial(kernel.tarjan, self._places, address, subgraph, begin, end))
+            until = context[LivenessField.PARTS]
+            run(partial(kernel.classify_sccs, self._places, address, scc_count, until))
+            verdicts = bytes(self._columns[LivenessField.VERDICTS].numbers[scc_count:until])
+            for scc, verdict in enumerate(verdicts, scc_count):
+                nearest = self._at(LivenessField.NEAREST, scc)
                 if verdict not in {SCC_ACCEPTING, SCC_UNDECIDED} or (
                     best is not None and best[0] <= nearest
                 ):
                     continue
                 first, last = (
-                    self._at(LivenessField.BEGINS, part),
-                    self._at(LivenessField.BOUNDS, part),
+                    self._at(LivenessField.BEGINS, scc),
+                    self._at(LivenessField.BOUNDS, scc),
                 )
                 if verdict == SCC_ACCEPTING:
                     members = self._columns[LivenessField.MEMBERS].numbers[first:last]
                     best = nearest, frozenset(members)
                     continue
-                asking = self._at(LivenessField.ASKING, part)
-                strike = partial(functions.strike, self._places, address, first, last, asking)
-                _call_strategy(last - first, call)(strike)
-                look_in(self._at(LivenessField.ZONES, part), first, last)
-            web[LivenessField.PARTS], web[LivenessField.LISTED] = parts, listed
+                unsatisfied = self._at(LivenessField.ASKING, scc)
+                remove_enabled = partial(
+                    kernel.remove_enabled_nodes, self._places, address, first, last, unsatisfied
+                )
+                _call_strategy(last - first, call)(remove_enabled)
+                decompose(self._at(LivenessField.ZONES, scc), first, last)
+            context[LivenessField.PARTS], context[LivenessField.LISTED] = scc_count, member_count
 
-        look_in(0, 0, web[LivenessField.NODES])
+        decompose(0, 0, context[LivenessField.NODES])
         return best
 
 
@@ -464,7 +471,7 @@ _EACH_PART: Final = (
 
 
 class _CycleView:
-    """The nodes as `lasso_in_scc` asks for them."""
+    """A `NativeProduct` as a `StemGraph`, with memoised edges."""
 
     def __init__(self, nodes: NativeProduct) -> None:
         self.marks = nodes.web[LivenessField.WANTED]
@@ -481,11 +488,10 @@ class _CycleView:
         return [target for target, _ in self._on(node)]
 
     def borne(self, node: int) -> list[int]:
-        return [marks for _, marks in self._on(node)]
+        return [acceptance for _, acceptance in self._on(node)]
 
     def _on(self, node: int) -> list[tuple[int, int]]:
-        """Give the nodes that a step leads to, and the marks on each way."""
-        known = self._known.get(node)
-        if known is None:
-            known = self._known[node] = [*self._nodes.ways(node)]
-        return known
+        edges = self._known.get(node)
+        if edges is None:
+            edges = self._known[node] = [*self._nodes.ways(node)]
+        return edges

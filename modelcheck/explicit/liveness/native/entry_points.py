@@ -1,29 +1,29 @@
 """Assemble the LLVM module of the liveness kernel.
 
-    i64 @link(i64* places, i64* web, i64 from, i64 until)     the ways between states
-    i64 @label(i64* places, i64* web, i64 from, i64 until)    what is true at each moment
-    i64 @survey(i64* places, i64* web, i64 from, i64 until)   what is true of any of them
-    i64 @enter(i64* web, i64 state, i64 owed, i64 parent)     a node in which runs begin
-    i64 @roam(i64* places, i64* web)                          all nodes
-    i64 @predecessor(i64* places, i64* web, i64 target)       the end of a bad prefix
-    i64 @approach(i64* places, i64* web, i64 from, i64 until) the faults on shortest ways
-    i64 @begin(i64* web)                                      before parts are looked for
-    i64 @end(i64* places, i64* web, i64 from)                 one in which a run may end
-    i64 @split(i64* places, i64* web, i64 zone, i64 from, i64 until)
-    i64 @weigh(i64* places, i64* web, i64 from, i64 until)
-    i64 @strike(i64* places, i64* web, i64 from, i64 until, i64 sets)
+    i64 @link(i64* search, i64* ctx, i64 from, i64 until)     build the edges
+    i64 @label(i64* search, i64* ctx, i64 from, i64 until)    label the positions
+    i64 @survey(i64* search, i64* ctx, i64 from, i64 until)   summarise the labels
+    i64 @enter(i64* ctx, i64 state, i64 buchi, i64 parent)    add a product node
+    i64 @roam(i64* search, i64* ctx)                          build the product by BFS
+    i64 @predecessor(i64* search, i64* ctx, i64 target)       find the end of a bad prefix
+    i64 @approach(i64* search, i64* ctx, i64 from, i64 until) count the faults on shortest stems
+    i64 @begin(i64* ctx)                                      reset the SCC decomposition
+    i64 @end(i64* search, i64* ctx, i64 from)                 find a node that may stutter
+    i64 @split(i64* search, i64* ctx, i64 subgraph, i64 from, i64 until)
+    i64 @weigh(i64* search, i64* ctx, i64 from, i64 until)
+    i64 @strike(i64* search, i64* ctx, i64 from, i64 until, i64 sets)
 
-The last three find the parts in which runs can go round for ever, and what these have.  `places`
-are those of the search whose states are looked at, `web` has the places of `fields.Web`.  A spec
-has `expand`, and these, which give a bit for each condition or fair set, and bit 63 where that is
-left to the class:
+The last three find the SCCs, classify them, and remove the nodes that enable a strong constraint.
+`search` is the context of the safety search, and `ctx` is indexed by `LivenessField`.  The spec
+supplies `expand` and the following predicates, which return one bit per proposition or fairness
+constraint, and set bit 63 to bail out:
 
-    i64 @still(i64* web, i64* state)          the conditions where no step led to a state
-    i64 @moved(i64* web, i64* before, i64* after)
-                                              the conditions after a step
-    i64 @taken(i64* web, i64* before, i64* after)
-                                              the fair sets of the web that a step is in
-    i64 @rouses(i64* state)                   the fair actions of which a step begins in a state
+    i64 @still(i64* ctx, i64* state)          the propositions at an initial or stuttering position
+    i64 @moved(i64* ctx, i64* before, i64* after)
+                                              the propositions after a step
+    i64 @taken(i64* ctx, i64* before, i64* after)
+                                              the active constraints that a step takes
+    i64 @rouses(i64* state)                   the fair actions that are enabled
     i64 @stirred(i64* before, i64* after)     the `@fair` methods that are true of a step
 """
 
@@ -58,8 +58,8 @@ from modelcheck.explicit.liveness.native.state_graph import (
 from modelcheck.explicit.liveness.native.stems import define_stem_faults
 
 
-def liveness_module(words: int, indexes: StateIdFormat) -> LLVMObject:
-    """Give these functions for states of so many words, without what they call."""
+def liveness_module(words: int, id_format: StateIdFormat) -> LLVMObject:
+    """Return the kernel for states of `words` words; the spec's functions are declared."""
     module = llvm.Module("lassos")
     declare(module, "expand", (64, 64, ACTION, 0))
     declare(module, "still", (64, 64))
@@ -67,20 +67,20 @@ def liveness_module(words: int, indexes: StateIdFormat) -> LLVMObject:
     declare(module, "taken", (64, 64, 64))
     declare(module, "rouses", (64,))
     declare(module, "stirred", (64, 64))
-    define_find(module, words, indexes)
+    define_find(module, words, id_format)
     define_check_bailout(module)
-    define_build_edges(module, words, indexes)
-    define_label(module, words, indexes)
-    define_enabled_sets(module, words, indexes)
-    define_enabled_actions(module, words, indexes)
+    define_build_edges(module, words, id_format)
+    define_label(module, words, id_format)
+    define_enabled_sets(module, words, id_format)
+    define_enabled_actions(module, words, id_format)
     define_label_summary(module)
     define_add_node(module)
-    define_product_bfs(module, indexes)
-    define_predecessor(module, indexes)
+    define_product_bfs(module, id_format)
+    define_predecessor(module, id_format)
     define_find_terminal_node(module)
-    define_stem_faults(module, words, indexes)
+    define_stem_faults(module, words, id_format)
     define_reset_sccs(module)
-    define_tarjan(module, indexes)
-    define_classify_sccs(module, words, indexes)
+    define_tarjan(module, id_format)
+    define_classify_sccs(module, words, id_format)
     define_remove_enabled_nodes(module)
     return module

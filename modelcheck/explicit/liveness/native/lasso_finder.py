@@ -43,16 +43,16 @@ if TYPE_CHECKING:
 
 
 _MAX_SCC_DEPTH: Final = 16
-"""How often parts of parts may be looked for, one in the other."""
+"""The most nested SCC decompositions."""
 
 
 _MAX_FAIRNESS_SETS: Final = 62
-"""How many fair sets steps can be in, as far as the bits of a number tell."""
+"""The most active fairness constraints: each needs a bit of one word."""
 
 
 @dataclass(frozen=True)
 class _CachedProduct:
-    """The nodes of what is asked."""
+    """The product of the most recent claim instance."""
 
     name: str
     premise: int | None
@@ -61,120 +61,124 @@ class _CachedProduct:
 
 
 class NativeLassoFinder:
-    """Looks for runs in the states of a search that has stored every reachable one."""
+    """Finds lassos with the native kernel, in a store without symmetry reduction."""
 
     def __init__(
         self,
         module: Module,
-        judges: CompiledPredicates,
-        functions: Functions,
-        found: SearchResult,
+        predicates: CompiledPredicates,
+        kernel: Functions,
+        result: SearchResult,
         starts: Sequence[int],
         call: Call,
     ) -> None:
-        """Prepare to look by these functions, which ask what `judges` names.
+        """Build the edges of the state graph.
 
-        Raises: `Unforeseen` where a state is left to the class, here and below.
+        Raises: `NeedsReferenceEngine` if compiled code bails out, as does every other method.
         """
-        self._module, self._judges, self._functions = module, judges, functions
+        self._module, self._judges, self._functions = module, predicates, kernel
         self._starts, self._call = starts, call
         self._group = symmetry_group(module, of_runs=True)
-        self._links = StateGraph(found)
+        self._links = StateGraph(result)
         # Without `@fair` methods, dropping the fault actions is enough to exclude faults.
         is_fault = [each.fault for each in module.actions] if module.fair else []
-        self._links.write(functions, call, is_fault)
+        self._links.write(kernel, call, is_fault)
         self._now: _CachedProduct | None = None
 
     def find(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
     ) -> LassoResult:
-        """Give a run that breaks what is asked, if there is one: see `Finder`."""
-        nodes = self._nodes(asked)
-        run = nodes.find(self._heed(sets, fairness), self._functions, self._call)
+        """Return a violating lasso, if there is one: see `LassoFinder`."""
+        product = self._nodes(instance)
+        lasso = product.find(self._heed(constraints, fairness), self._functions, self._call)
         self._links.check()
-        blocking = self._links.web[LivenessField.BLOCKING] if run is None else 0
+        blocking = self._links.web[LivenessField.BLOCKING] if lasso is None else 0
         named = (name for n, name in enumerate(self._judges.names) if blocking >> n & 1)
-        return LassoResult(run, frozenset(named))
+        return LassoResult(lasso, frozenset(named))
 
     def fair_states(
         self,
-        asked: TemporalInstance,
-        sets: Sequence[FairnessConstraint],
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
         size: int,
     ) -> list[int] | None:
-        """Return a sample of a fair accepting SCC: see `Finder`."""
-        nodes = self._nodes(asked)
-        states = nodes.fair_states(self._heed(sets, fairness), size, self._functions, self._call)
+        """Return a sample of a fair accepting SCC: see `LassoFinder`."""
+        product = self._nodes(instance)
+        states = product.fair_states(
+            self._heed(constraints, fairness), size, self._functions, self._call
+        )
         self._links.check()
         return states
 
     def _heed(
-        self, sets: Sequence[FairnessConstraint], fairness: FairnessEvaluator
+        self, constraints: Sequence[FairnessConstraint], fairness: FairnessEvaluator
     ) -> FairnessMasks:
         names = self._bits(fairness.kinds)
-        self._links.heed(self._entries(sets), names, excludes_faults=fairness.excludes_faults)
-        kinds: tuple[FairKind, ...] = tuple(each.kind for each in sets)
+        self._links.heed(
+            self._entries(constraints), names, excludes_faults=fairness.excludes_faults
+        )
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
         return fairness_masks(kinds, NativeFairnessLabels(self._links, self._functions))
 
-    def bad_prefix(self, asked: TemporalInstance) -> list[int] | None:
-        """Return a shortest bad prefix without its last step: see `Finder`."""
-        return self._nodes(asked).bad_prefix(self._starts, self._functions, self._call)
+    def bad_prefix(self, instance: TemporalInstance) -> list[int] | None:
+        """Return a shortest bad prefix without its last step: see `LassoFinder`."""
+        return self._nodes(instance).bad_prefix(self._starts, self._functions, self._call)
 
-    def way_in(self, run: StateLasso) -> StemDag:
-        """Give the shortest ways into a loop, or to an end."""
+    def way_in(self, lasso: StateLasso) -> StemDag:
+        """Return the DAG of the shortest stems of the most recently found lasso."""
         if self._now is None:
-            message = "a way into a loop is asked for, and no run was"
+            message = "stems were requested before any lasso search"
             raise InternalError(message)
         is_fault = [each.fault for each in self._module.actions]
-        return self._now.nodes.way_in(run, is_fault, self._functions, self._call)
+        return self._now.nodes.way_in(lasso, is_fault, self._functions, self._call)
 
-    def seen(self, asked: TemporalInstance, _: GroundFormula) -> int:
-        """Give a bit for each condition that is true at some moment."""
-        self._nodes(asked)
+    def seen(self, instance: TemporalInstance, _: GroundFormula) -> int:
+        """Return the mask of the propositions that hold at some position."""
+        self._nodes(instance)
         return self._links.seen(self._functions, self._call)
 
-    def stepping(self, sets: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
-        """Give the fair sets that some step is in."""
-        found: list[FairnessConstraint] = []
-        for begin in range(0, len(sets), _MAX_FAIRNESS_SETS):
-            some = sets[begin : begin + _MAX_FAIRNESS_SETS]
-            self._links.heed(self._entries(some), 0)
-            taken = self._links.stepping(len(some), self._functions, self._call)
+    def stepping(self, constraints: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
+        """Return those of the constraints that some step takes."""
+        nonempty: list[FairnessConstraint] = []
+        for begin in range(0, len(constraints), _MAX_FAIRNESS_SETS):
+            batch = constraints[begin : begin + _MAX_FAIRNESS_SETS]
+            self._links.heed(self._entries(batch), 0)
+            taken = self._links.stepping(len(batch), self._functions, self._call)
             self._links.check()
-            found += [each for number, each in enumerate(some) if taken >> number & 1]
-        return found
+            nonempty += [each for bit, each in enumerate(batch) if taken >> bit & 1]
+        return nonempty
 
     def is_needed(self, arguments: Arguments) -> bool:
-        """Tell whether the binding is the first of its orbit: runs are the same for the others."""
+        """Return whether the binding is the least of its orbit; the others are symmetric."""
         return is_orbit_minimum(tuple(map(to_value, arguments)), self._group)
 
     def _bits(self, names: Iterable[str]) -> int:
-        """Give a bit for each of the names, by their places among those that are known."""
+        """Return the mask of these fair actions and methods."""
         return sum(1 << self._judges.names.index(each) for each in names)
 
-    def _entries(self, sets: Sequence[FairnessConstraint]) -> list[list[int]]:
-        """Give the fair sets as they stand in the table."""
-        if len(sets) > _MAX_FAIRNESS_SETS:
-            message = f"{len(sets)} fair sets are asked for at once"
+    def _entries(self, constraints: Sequence[FairnessConstraint]) -> list[list[int]]:
+        """Encode the constraints as entries of a claim table."""
+        if len(constraints) > _MAX_FAIRNESS_SETS:
+            message = f"{len(constraints)} fairness constraints are active at once"
             raise Unsupported(message)
-        return [self._judges.set_entry(each) for each in sets]
+        return [self._judges.set_entry(each) for each in constraints]
 
-    def _nodes(self, asked: TemporalInstance) -> NativeProduct:
-        """Give the nodes of what is asked; what is true at each moment is labelled then."""
-        now, key = self._now, (asked.name, asked.premise, asked.arguments)
-        if now is None or (now.name, now.premise, now.arguments) != key:
-            now = self._now = self._explored(asked)
-        return now.nodes
+    def _nodes(self, instance: TemporalInstance) -> NativeProduct:
+        """Return the product for a claim instance, building and labelling it if it is new."""
+        cached, key = self._now, (instance.name, instance.premise, instance.arguments)
+        if cached is None or (cached.name, cached.premise, cached.arguments) != key:
+            cached = self._now = self._explored(instance)
+        return cached.nodes
 
-    def _explored(self, asked: TemporalInstance) -> _CachedProduct:
+    def _explored(self, instance: TemporalInstance) -> _CachedProduct:
         claims = {**self._judges.claims, ANY_BEHAVIOUR.name: ANY_BEHAVIOUR}
-        claim = witness_claim(claims[asked.name], asked.premise)
+        claim = witness_claim(claims[instance.name], instance.premise)
         names = (each.name for each in claim.parameters)
-        binding = tuple(zip(names, map(to_value, asked.arguments), strict=True))
+        binding = tuple(zip(names, map(to_value, instance.arguments), strict=True))
         ground = grounded(claim, binding)
         tables = tabulate(BuchiAutomaton(negate(ground.formula)), len(ground.conditions))
         self._links.ask([self._judges.condition_entry(each) for each in ground.conditions])
@@ -182,6 +186,6 @@ class NativeLassoFinder:
             map(self._judges.looks_back, ground.conditions)
         )
         self._links.label(self._functions, self._call)
-        nodes = NativeProduct(self._links, tables, _MAX_SCC_DEPTH)
-        nodes.explore(self._starts, self._functions, self._call)
-        return _CachedProduct(asked.name, asked.premise, asked.arguments, nodes)
+        product = NativeProduct(self._links, tables, _MAX_SCC_DEPTH)
+        product.explore(self._starts, self._functions, self._call)
+        return _CachedProduct(instance.name, instance.premise, instance.arguments, product)

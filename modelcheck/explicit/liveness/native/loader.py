@@ -12,34 +12,36 @@ from modelcheck.explicit.liveness.native.emptiness import Functions
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-_ARGUMENTS: Final = {
-    "link": 4,
-    "label": 4,
-    "survey": 4,
-    "enter": 4,
-    "roam": 2,
-    "predecessor": 3,
-    "approach": 4,
-    "begin": 1,
-    "end": 3,
-    "split": 5,
-    "weigh": 4,
-    "strike": 5,
-    "possible": 3,
-    "taken": 3,
+_ENTRY_POINTS: Final = {
+    "build_edges": ("link", 4),
+    "label": ("label", 4),
+    "summarise_labels": ("survey", 4),
+    "add_node": ("enter", 4),
+    "product_bfs": ("roam", 2),
+    "predecessor": ("predecessor", 3),
+    "count_stem_faults": ("approach", 4),
+    "reset_sccs": ("begin", 1),
+    "find_terminal_node": ("end", 3),
+    "tarjan": ("split", 5),
+    "classify_sccs": ("weigh", 4),
+    "remove_enabled_nodes": ("strike", 5),
+    "enabled": ("possible", 3),
+    "taken": ("taken", 3),
 }
+"""The LLVM symbol and the number of arguments of each entry point."""
 
 
 def load_functions(objects: Iterable[bytes], spec: LLVMObject) -> Functions:
-    """Give the functions of object codes, which call `expand` of the engine `spec`.
+    """Link the objects against `expand` of the engine `spec`.
 
-    Calls release the lock of the interpreter.  Requires: `spec` lives as long as they do.
+    Calls release the GIL. Requires: `spec` outlives the result.
     """
     binding.add_symbol("expand", spec.get_function_address("expand"))
     engine = load_objects(objects)
 
     def function(name: str) -> LLVMObject:
-        kind = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * _ARGUMENTS[name])
-        return kind(engine.get_function_address(name))
+        symbol, arity = _ENTRY_POINTS[name]
+        function_type = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * arity)
+        return function_type(engine.get_function_address(symbol))
 
-    return Functions(engine=engine, **{name: function(name) for name in _ARGUMENTS})
+    return Functions(engine=engine, **{name: function(name) for name in _ENTRY_POINTS})

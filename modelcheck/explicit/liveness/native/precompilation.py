@@ -15,24 +15,24 @@ if TYPE_CHECKING:
 
 
 class LivenessPrecompiler:
-    """Has the code that looks for runs, once it is written; without such claims there is none."""
+    """Builds the `LivenessCode` of a spec; `code` stays `None` if there is no temporal claim."""
 
     def __init__(self, module: Module, options: Options, cache: Cache) -> None:
-        """Remember what is asked."""
         self._module, self._options, self._cache = module, options, cache
         self.code: LivenessCode | None = None
 
-    def write(self, words: int, indexes: StateIdFormat) -> Iterator[None]:
-        """Write it in two steps, for states of so many words: what all specs share comes first."""
+    def write(self, words: int, id_format: StateIdFormat) -> Iterator[None]:
+        """Generate the code in two stages, yielding in between; the shared kernel is first."""
         names = self._options.properties
         if self._module.has_temporal_claims(names):
-            from modelcheck.explicit.liveness.native.compilation import LivenessCode  # slow to load
+            # slow to import
+            from modelcheck.explicit.liveness.native.compilation import LivenessCode
 
-            self.code = LivenessCode(self._cache, words, indexes)
+            self.code = LivenessCode(self._cache, words, id_format)
             yield
             self.code.write(self._module, self._options)
 
     def begin(self) -> None:
-        """Let it be compiled during the search."""
+        """Start compiling, in parallel with the search."""
         if self.code is not None:
             self.code.begin()

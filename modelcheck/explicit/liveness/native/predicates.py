@@ -29,35 +29,35 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class CompiledPredicates:
-    """The functions of `steps.compile_moments`, as `text`."""
+    """The IR of `compile_liveness_predicates`, and the encoders of its claim tables."""
 
     text: str
     claims: Mapping[str, Temporal]
-    """The claims about whole runs by name, as they are compiled: sets may be lists there."""
+    """The temporal claims by name, as compiled: large sets may have become lists."""
     names: tuple[str, ...]
-    """The actions and methods to which runs may be fair."""
+    """The actions and `@fair` methods that can be fairness constraints."""
     _sets: tuple[Claim, ...]
-    """What says for each of them which steps those are."""
+    """For each of them, the predicate that is true of its steps."""
     _conditions: Mapping[Function, tuple[int, AtomicProposition]]
     _size: int
-    """How many numbers say which condition is meant."""
+    """The number of words per entry of the proposition table."""
 
-    def set_entry(self, steps: FairnessConstraint) -> list[int]:
-        """Give how a list says that this fair set is meant."""
-        number = self.names.index(steps.name)
-        given = [to_value(each) for each in steps.arguments]
-        return encode_entry(number, self._sets[number], given, entry_words(self._sets))
+    def set_entry(self, constraint: FairnessConstraint) -> list[int]:
+        """Encode a fairness constraint as a table entry."""
+        index = self.names.index(constraint.name)
+        arguments = [to_value(each) for each in constraint.arguments]
+        return encode_entry(index, self._sets[index], arguments, entry_words(self._sets))
 
-    def condition_entry(self, asked: GroundAtom) -> list[int]:
-        """Give how a list says that this condition is meant."""
-        given = dict(asked.names)
-        number, condition = self._conditions[abstract_free_variables(asked.condition, given)]
-        values = [given[each.name] for each in condition.moved.function.parameters]
-        return encode_entry(number, condition.moved, values, self._size)
+    def condition_entry(self, atom: GroundAtom) -> list[int]:
+        """Encode an atomic proposition as a table entry."""
+        bindings = dict(atom.names)
+        index, condition = self._conditions[abstract_free_variables(atom.condition, bindings)]
+        values = [bindings[each.name] for each in condition.moved.function.parameters]
+        return encode_entry(index, condition.moved, values, self._size)
 
-    def looks_back(self, asked: GroundAtom) -> bool:
-        """Tell whether a condition asks about the step to a moment, or the state before."""
-        return self._conditions[abstract_free_variables(asked.condition, dict(asked.names))][
+    def looks_back(self, atom: GroundAtom) -> bool:
+        """Return whether a proposition depends on the last step or on the previous state."""
+        return self._conditions[abstract_free_variables(atom.condition, dict(atom.names))][
             1
         ].looks_back
 
@@ -65,26 +65,31 @@ class CompiledPredicates:
 def compile_predicates(
     module: Module, actions: Sequence[str], claims: Sequence[Temporal]
 ) -> CompiledPredicates:
-    """Give what judges the conditions of claims, and steps of these actions and `@fair` methods.
+    """Generate the IR for the claims' propositions, these actions and the `@fair` methods.
 
-    Raises: `Unsupported` when something of the spec has no bits.
+    Raises: `Unsupported` if they cannot be compiled.
     """
-    sets, found = taken_predicates(module, actions), parametric_propositions(claims)
-    conditions = [*found.values()]
-    still = tuple(each.still for each in conditions)
-    moved = tuple(each.moved for each in conditions)
-    size = entry_words(moved)
-    asked = LivenessPredicates(
+    taken, propositions = taken_predicates(module, actions), parametric_propositions(claims)
+    conditions = [*propositions.values()]
+    stutter_atoms = tuple(each.still for each in conditions)
+    step_atoms = tuple(each.moved for each in conditions)
+    size = entry_words(step_atoms)
+    predicates = LivenessPredicates(
         enabled_predicates(actions),
-        sets,
-        TableLocation(LivenessField.TABLE, LivenessField.COUNT, entry_words(sets)),
-        still,
-        moved if any(each.looks_back for each in conditions) else (),
+        taken,
+        TableLocation(LivenessField.TABLE, LivenessField.COUNT, entry_words(taken)),
+        stutter_atoms,
+        step_atoms if any(each.looks_back for each in conditions) else (),
         TableLocation(LivenessField.ASKED, LivenessField.CONDITIONS, size),
     )
-    numbered = {each: (number, found[each]) for number, each in enumerate(found)}
+    numbered = {each: (index, propositions[each]) for index, each in enumerate(propositions)}
     names = (*actions, *(each.name for each in module.fair))
-    named = {each.name: each for each in claims}
+    claims_by_name = {each.name: each for each in claims}
     return CompiledPredicates(
-        str(compile_liveness_predicates(module, asked)), named, names, sets, numbered, size
+        str(compile_liveness_predicates(module, predicates)),
+        claims_by_name,
+        names,
+        taken,
+        numbered,
+        size,
     )

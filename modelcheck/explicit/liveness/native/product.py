@@ -17,174 +17,193 @@ from modelcheck.explicit.liveness.native.context import (
 
 
 class ProductEdges:
-    """The ways on from a node, as code that is being written.
+    """Emits accesses to the edges of the product.
 
-    Arrays are looked up once, where this is made: what the code writes could otherwise have
-    changed where they are.
+    The array addresses are loaded once, on construction; LLVM could not hoist the loads past the
+    stores.
     """
 
     def __init__(
-        self, code: FunctionBuilder, places: Array, web: Array, indexes: StateIdFormat
+        self, code: FunctionBuilder, search: Array, context: Array, id_format: StateIdFormat
     ) -> None:
-        """Look up the arrays."""
+        """Load the array addresses."""
         self._code = code
         self.heads, self.ways = (
-            web.array(LivenessField.HEADS),
-            web.array(LivenessField.WAYS, indexes.bits),
+            context.array(LivenessField.HEADS),
+            context.array(LivenessField.WAYS, id_format.bits),
         )
         self.first, self.owes = (
-            web.array(LivenessField.FIRST, NODE),
-            web.array(LivenessField.OWES, BUCHI_STATE_BITS),
+            context.array(LivenessField.FIRST, NODE),
+            context.array(LivenessField.OWES, BUCHI_STATE_BITS),
         )
         self._still, self._moved = (
-            web.array(LivenessField.STILL, LETTER),
-            web.array(LivenessField.MOVED, LETTER),
+            context.array(LivenessField.STILL, LETTER),
+            context.array(LivenessField.MOVED, LETTER),
         )
         self._looks_back, self._conditions = (
-            web[LivenessField.LOOKS_BACK].differs(0),
-            web[LivenessField.CONDITIONS],
+            context[LivenessField.LOOKS_BACK].differs(0),
+            context[LivenessField.CONDITIONS],
         )
         self._parents, self._outside = (
-            places.array(SearchField.PARENTS, indexes.bits),
-            indexes.outside,
+            search.array(SearchField.PARENTS, id_format.bits),
+            id_format.outside,
         )
-        self._expanded = web[LivenessField.EXPANDED]
+        self._expanded = context[LivenessField.EXPANDED]
 
     def is_within(self, state: U64) -> Bool:
-        """Tell whether a state is within the constraints, and its steps are known."""
+        """Emit a test that a state is expanded and within the constraints."""
         return (self._parents[state] < self._outside) & (state < self._expanded)
 
-    def row(self, owed: U64, way: U64, after: U64) -> U64:
-        """Give the row of the transitions by the moment after a way, which leads to `after`."""
+    def row(self, buchi_state: U64, edge: U64, after: U64) -> U64:
+        """Emit the row of the Büchi table for an edge that leads to the state `after`."""
         letter = self._code.variable(self._still[after])
         with self._code.when(self._looks_back):
-            letter.set(self._moved[way])
-        return (owed << self._conditions) | letter.get()
+            letter.set(self._moved[edge])
+        return (buchi_state << self._conditions) | letter.get()
 
 
 def define_add_node(module: LLVMObject) -> None:
-    """Add `enter(web, state, owed, parent)`: give a pair a number, unless it has one."""
+    """Define `enter(ctx, state, buchi, parent)`, which adds a product node if it is new."""
 
-    def write(code: FunctionBuilder, web: Array, state: U64, owed: U64, parent: U64) -> None:
-        numbers = web.array(LivenessField.NUMBERS, NODE)
-        place = owed * web[LivenessField.STATES] + state
-        with code.when(numbers[place].equals(0)):
-            node = web[LivenessField.NODES]
-            web[LivenessField.NODES] = node + 1
-            numbers[place] = node + 1
-            web.array(LivenessField.STATE, NODE)[node] = state
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS)[node] = owed
-            web.array(LivenessField.PARENT, NODE)[node] = parent
+    def emit_body(
+        code: FunctionBuilder, context: Array, state: U64, buchi_state: U64, parent: U64
+    ) -> None:
+        node_ids = context.array(LivenessField.NUMBERS, NODE)
+        slot = buchi_state * context[LivenessField.STATES] + state
+        with code.when(node_ids[slot].equals(0)):
+            node = context[LivenessField.NODES]
+            context[LivenessField.NODES] = node + 1
+            node_ids[slot] = node + 1
+            context.array(LivenessField.STATE, NODE)[node] = state
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS)[node] = buchi_state
+            context.array(LivenessField.PARENT, NODE)[node] = parent
         code.give(0)
 
-    define(module, "enter", (64, 0, 0, 0), write, is_public=True)
+    define(module, "enter", (64, 0, 0, 0), emit_body, is_public=True)
 
 
-def define_product_bfs(module: LLVMObject, indexes: StateIdFormat) -> None:
-    """Add `roam(places, web)`: explore nodes from `NEXT` on, at most up to `PAUSE_AT`."""
+def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
+    """Define `roam(search, ctx)`, which expands the nodes from `NEXT_NODE` to `PAUSE_AT`."""
 
-    def write(code: FunctionBuilder, places: Array, web: Array) -> None:
-        state_of, owing = (
-            web.array(LivenessField.STATE, NODE),
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+    def emit_body(code: FunctionBuilder, search: Array, context: Array) -> None:
+        node_states, buchi_states = (
+            context.array(LivenessField.STATE, NODE),
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
         )
-        on, next_ = ProductEdges(code, places, web, indexes), code.variable(web[LivenessField.NEXT])
+        edges, next_ = (
+            ProductEdges(code, search, context, id_format),
+            code.variable(context[LivenessField.NEXT]),
+        )
         with code.loop() as loop:
             node = next_.get()
-            is_over = (node >= web[LivenessField.NODES]) | (node >= web[LivenessField.PAUSE_AT])
-            loop.leave_if(is_over | places.acquire(SearchField.HALT).differs(0))
-            state, owed = state_of[node], owing[node]
-            with code.span(on.heads[state], on.heads[state + 1]) as way:
-                after = on.ways[way]
-                with code.when(on.is_within(after)):
-                    row = on.row(owed, way, after)
-                    with code.span(on.first[row], on.first[row + 1]) as transition:
-                        code.call("enter", web, after, on.owes[transition], node)
+            is_over = (node >= context[LivenessField.NODES]) | (
+                node >= context[LivenessField.PAUSE_AT]
+            )
+            loop.leave_if(is_over | search.acquire(SearchField.HALT).differs(0))
+            state, buchi_state = node_states[node], buchi_states[node]
+            with code.span(edges.heads[state], edges.heads[state + 1]) as edge:
+                after = edges.ways[edge]
+                with code.when(edges.is_within(after)):
+                    row = edges.row(buchi_state, edge, after)
+                    with code.span(edges.first[row], edges.first[row + 1]) as transition:
+                        code.call("enter", context, after, edges.owes[transition], node)
             next_.set(node + 1)
-        web[LivenessField.NEXT] = next_.get()
+        context[LivenessField.NEXT] = next_.get()
         code.give(0)
 
-    define(module, "roam", (64, 64), write, is_public=True)
+    define(module, "roam", (64, 64), emit_body, is_public=True)
 
 
-def define_predecessor(module: LLVMObject, indexes: StateIdFormat) -> None:
-    """Add `predecessor(places, web, target)`: the first node with an edge to that Büchi state.
+def define_predecessor(module: LLVMObject, id_format: StateIdFormat) -> None:
+    """Define `predecessor(search, ctx, target)`: the first node with an edge to that Büchi state.
 
-    Edges that leave the explored graph count.  The result is `NOT_FOUND` if there is none.
+    Edges that leave the explored graph count. The result is `NOT_FOUND` if there is none.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, target: U64) -> None:
-        state_of, owing = (
-            web.array(LivenessField.STATE, NODE),
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+    def emit_body(code: FunctionBuilder, search: Array, context: Array, target: U64) -> None:
+        node_states, buchi_states = (
+            context.array(LivenessField.STATE, NODE),
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
         )
-        on = ProductEdges(code, places, web, indexes)
-        with code.span(0, web[LivenessField.NODES]) as node:
-            with code.when(places.acquire(SearchField.HALT).differs(0)):
+        edges = ProductEdges(code, search, context, id_format)
+        with code.span(0, context[LivenessField.NODES]) as node:
+            with code.when(search.acquire(SearchField.HALT).differs(0)):
                 code.give(NOT_FOUND)
-            state = state_of[node]
-            with code.span(on.heads[state], on.heads[state + 1]) as way:
-                row = on.row(owing[node], way, on.ways[way])
+            state = node_states[node]
+            with code.span(edges.heads[state], edges.heads[state + 1]) as edge:
+                row = edges.row(buchi_states[node], edge, edges.ways[edge])
                 with (
-                    code.span(on.first[row], on.first[row + 1]) as transition,
-                    code.when(on.owes[transition].equals(target)),
+                    code.span(edges.first[row], edges.first[row + 1]) as transition,
+                    code.when(edges.owes[transition].equals(target)),
                 ):
                     code.give(node)
         code.give(NOT_FOUND)
 
-    define(module, "predecessor", (64, 64, 0), write, is_public=True)
+    define(module, "predecessor", (64, 64, 0), emit_body, is_public=True)
 
 
 def define_reset_sccs(module: LLVMObject) -> None:
-    """Add `begin(web)`: put every node back into zone 0, or none if there is no hope for it."""
+    """Define `begin(ctx)`, which puts each node that may be accepting into subgraph 0."""
 
-    def write(code: FunctionBuilder, web: Array) -> None:
-        owing, hopes = (
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
-            web.array(LivenessField.HOPES, 8),
+    def emit_body(code: FunctionBuilder, context: Array) -> None:
+        buchi_states, in_accepting_scc = (
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
+            context.array(LivenessField.HOPES, 8),
         )
-        zones, order = web.array(LivenessField.ZONE, NODE), web.array(LivenessField.ORDER, NODE)
-        with code.span(0, web[LivenessField.NODES]) as node:
-            zones[node] = code.either(hopes[owing[node]].differs(0), 0, NO_NODE)
-            order[node] = 0
+        subgraphs, dfs_indexes = (
+            context.array(LivenessField.ZONE, NODE),
+            context.array(LivenessField.ORDER, NODE),
+        )
+        with code.span(0, context[LivenessField.NODES]) as node:
+            subgraphs[node] = code.either(
+                in_accepting_scc[buchi_states[node]].differs(0), 0, NO_NODE
+            )
+            dfs_indexes[node] = 0
         code.give(0)
 
-    define(module, "begin", (64,), write, is_public=True)
+    define(module, "begin", (64,), emit_body, is_public=True)
 
 
 def define_find_terminal_node(module: LLVMObject) -> None:
-    """Add `end(places, web, from)`: give the first node in which a run may end, or `NOT_FOUND`.
+    """Define `end(search, ctx, from)`: the first node that may stutter, or `NOT_FOUND`.
 
-    The automaton accepts that, and nothing that runs are fair to begins there; what does is noted
-    in `BLOCKING`, the first of each such node.
+    Such a node accepts stuttering, and has no enabled fairness constraint. For each node that fails
+    only the second test, the first enabled constraint is recorded in `BLOCKING`.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, start: U64) -> None:
-        state_of, owing = (
-            web.array(LivenessField.STATE, NODE),
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+    def emit_body(code: FunctionBuilder, search: Array, context: Array, start: U64) -> None:
+        node_states, buchi_states = (
+            context.array(LivenessField.STATE, NODE),
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
         )
-        still, rests = web.array(LivenessField.STILL, LETTER), web.array(LivenessField.RESTS, 8)
-        names, conditions, count = (
-            web[LivenessField.NAMES],
-            web[LivenessField.CONDITIONS],
-            web[LivenessField.NODES],
+        state_labels, accepts_stuttering = (
+            context.array(LivenessField.STILL, LETTER),
+            context.array(LivenessField.RESTS, 8),
         )
-        at, blocking = code.variable(start), code.variable(0)
+        names, atom_count, count = (
+            context[LivenessField.NAMES],
+            context[LivenessField.CONDITIONS],
+            context[LivenessField.NODES],
+        )
+        cursor, blocking = code.variable(start), code.variable(0)
         with code.loop() as loop:
-            node = at.get()
-            loop.leave_if((node >= count) | places.acquire(SearchField.HALT).differs(0))
-            state = state_of[node]
-            with code.when(rests[(owing[node] << conditions) | still[state]].differs(0)):
-                possible = code.variable(0)
+            node = cursor.get()
+            loop.leave_if((node >= count) | search.acquire(SearchField.HALT).differs(0))
+            state = node_states[node]
+            with code.when(
+                accepts_stuttering[
+                    (buchi_states[node] << atom_count) | state_labels[state]
+                ].differs(0)
+            ):
+                enabled = code.variable(0)
                 with code.when(names.differs(0)):
-                    possible.set(code.call("lassos.rouses", places, web, state))
-                with code.when(possible.get().equals(0)):
+                    enabled.set(code.call("lassos.rouses", search, context, state))
+                with code.when(enabled.get().equals(0)):
                     code.give(node)
-                first = possible.get() & (code.number(0) - possible.get())
+                first = enabled.get() & (code.number(0) - enabled.get())
                 blocking.set(blocking.get() | first)
-            at.set(node + 1)
-        web[LivenessField.BLOCKING] = blocking.get()
+            cursor.set(node + 1)
+        context[LivenessField.BLOCKING] = blocking.get()
         code.give(NOT_FOUND)
 
-    define(module, "end", (64, 64, 0), write, is_public=True)
+    define(module, "end", (64, 64, 0), emit_body, is_public=True)

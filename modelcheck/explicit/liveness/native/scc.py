@@ -1,7 +1,6 @@
 """Emit iterative Tarjan SCC decomposition and the acceptance and fairness test per SCC.
 
-This is Tarjan's algorithm, without recursion: `PATH` has the nodes on the way to the one at hand,
-`WAITING` all that were found and whose part is not known.
+`DFS_PATH` replaces the call stack; `TARJAN_STACK` has the visited nodes whose SCC is not complete.
 """
 
 from __future__ import annotations
@@ -23,141 +22,152 @@ from modelcheck.explicit.liveness.native.product import ProductEdges
 from modelcheck.explicit.liveness.native.state_graph import fair_bits
 
 
-def define_tarjan(module: LLVMObject, indexes: StateIdFormat) -> None:
-    """Add `split(places, web, zone, from, until)`: find the parts of a zone, of two nodes or more.
+def define_tarjan(module: LLVMObject, id_format: StateIdFormat) -> None:
+    """Define `split(search, ctx, subgraph, from, until)`: find the non-trivial SCCs.
 
-    The nodes of the zone are these members or, of zone 0, the nodes of these numbers.  The parts
-    are listed after the members that there are.
-    Requires: the nodes of the zone have no `ORDER` yet.
+    The range indexes `SCC_MEMBERS` or, for subgraph 0, the nodes themselves. The SCCs are appended
+    to `SCC_MEMBERS`.
+
+    Requires: the subgraph's nodes have DFS index 0.
     """
 
-    def write(
-        code: FunctionBuilder, places: Array, web: Array, zone: U64, start: U64, until: U64
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, subgraph: U64, start: U64, until: U64
     ) -> None:
-        split = _TarjanEmitter(code, places, web, indexes, zone)
-        is_all = zone.equals(0)
-        with code.span(start, until) as at:
-            root = code.either(is_all, at, split.members[at])
-            is_new = split.zone_of[root].equals(zone) & split.order[root].equals(0)
+        tarjan = _TarjanEmitter(code, search, context, id_format, subgraph)
+        is_all = subgraph.equals(0)
+        with code.span(start, until) as index:
+            root = code.either(is_all, index, tarjan.members[index])
+            is_new = tarjan.zone_of[root].equals(subgraph) & tarjan.order[root].equals(0)
             with code.when(is_new):
-                split.push(root)
+                tarjan.push(root)
                 with code.loop() as loop:
-                    loop.leave_if(places.acquire(SearchField.HALT).differs(0))
-                    split.look_on()
-                    loop.leave_if(split.depth.get().equals(0))
-            with code.when(places.acquire(SearchField.HALT).differs(0)):
+                    loop.leave_if(search.acquire(SearchField.HALT).differs(0))
+                    tarjan.look_on()
+                    loop.leave_if(tarjan.depth.get().equals(0))
+            with code.when(search.acquire(SearchField.HALT).differs(0)):
                 code.give(1)
-        web[LivenessField.PARTS], web[LivenessField.LISTED] = split.parts.get(), split.listed.get()
+        context[LivenessField.PARTS], context[LivenessField.LISTED] = (
+            tarjan.parts.get(),
+            tarjan.listed.get(),
+        )
         code.give(0)
 
-    define(module, "split", (64, 64, 0, 0, 0), write, is_public=True)
+    define(module, "split", (64, 64, 0, 0, 0), emit_body, is_public=True)
 
 
 class _TarjanEmitter:
-    """The search for parts, as code that is being written."""
+    """Emits the steps of Tarjan's algorithm on one subgraph."""
 
     def __init__(
-        self, code: FunctionBuilder, places: Array, web: Array, indexes: StateIdFormat, zone: U64
+        self,
+        code: FunctionBuilder,
+        search: Array,
+        context: Array,
+        id_format: StateIdFormat,
+        subgraph: U64,
     ) -> None:
-        self.code, self.zone = code, zone
-        self.on = ProductEdges(code, places, web, indexes)
+        self.code, self.zone = code, subgraph
+        self.on = ProductEdges(code, search, context, id_format)
         self.state_of, self.owing = (
-            web.array(LivenessField.STATE, NODE),
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+            context.array(LivenessField.STATE, NODE),
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
         )
         self.numbers, self.states = (
-            web.array(LivenessField.NUMBERS, NODE),
-            web[LivenessField.STATES],
+            context.array(LivenessField.NUMBERS, NODE),
+            context[LivenessField.STATES],
         )
         self.zone_of, self.order = (
-            web.array(LivenessField.ZONE, NODE),
-            web.array(LivenessField.ORDER, NODE),
+            context.array(LivenessField.ZONE, NODE),
+            context.array(LivenessField.ORDER, NODE),
         )
         self.low, self.path = (
-            web.array(LivenessField.LOW, NODE),
-            web.array(LivenessField.PATH, NODE),
+            context.array(LivenessField.LOW, NODE),
+            context.array(LivenessField.PATH, NODE),
         )
         self.waiting, self.members = (
-            web.array(LivenessField.WAITING, NODE),
-            web.array(LivenessField.MEMBERS, NODE),
+            context.array(LivenessField.WAITING, NODE),
+            context.array(LivenessField.MEMBERS, NODE),
         )
         self.begins, self.bounds = (
-            web.array(LivenessField.BEGINS, NODE),
-            web.array(LivenessField.BOUNDS, NODE),
+            context.array(LivenessField.BEGINS, NODE),
+            context.array(LivenessField.BOUNDS, NODE),
         )
-        self.nearest = web.array(LivenessField.NEAREST, NODE)
+        self.nearest = context.array(LivenessField.NEAREST, NODE)
         self.at_way, self.at_transition = (
-            web.array(LivenessField.AT_WAY),
-            web.array(LivenessField.AT_TRANSITION, NODE),
+            context.array(LivenessField.AT_WAY),
+            context.array(LivenessField.AT_TRANSITION, NODE),
         )
         self.depth, self.found = code.variable(0), code.variable(0)
-        self.left, self.parts = code.variable(0), code.variable(web[LivenessField.PARTS])
-        self.listed = code.variable(web[LivenessField.LISTED])
+        self.left, self.parts = code.variable(0), code.variable(context[LivenessField.PARTS])
+        self.listed = code.variable(context[LivenessField.LISTED])
 
     def push(self, node: U64) -> None:
-        """Go on to a node that is new."""
-        depth, left, found = self.depth.get(), self.left.get(), self.found.get() + 1
-        self.found.set(found)
-        self.order[node] = found
-        self.low[depth] = found
+        """Emit the visit of a new node."""
+        depth, stack_size, dfs_index = self.depth.get(), self.left.get(), self.found.get() + 1
+        self.found.set(dfs_index)
+        self.order[node] = dfs_index
+        self.low[depth] = dfs_index
         self.path[depth] = node
         self.at_way[depth] = self.on.heads[self.state_of[node]]
         self.at_transition[depth] = 0
-        self.waiting[left] = node
+        self.waiting[stack_size] = node
         self.depth.set(depth + 1)
-        self.left.set(left + 1)
+        self.left.set(stack_size + 1)
 
     def look_on(self) -> None:
-        """Look at the next ways of the last node on the path, up to one that leads to a new node.
+        """Scan the current node's edges, and push the first unvisited target.
 
-        Where there are no more, the node is left.
+        If there is none, pop the node.
         """
         code, top = self.code, self.depth.get() - 1
         node = self.path[top]
-        owed, end = self.owing[node], self.on.heads[self.state_of[node] + 1]
-        way, low = code.variable(self.at_way[top]), code.variable(self.low[top])
+        buchi_state, end = self.owing[node], self.on.heads[self.state_of[node] + 1]
+        edge, lowlink = code.variable(self.at_way[top]), code.variable(self.low[top])
         transition, new = code.variable(self.at_transition[top]), code.variable(NO_NODE)
-        with code.loop() as ways:
-            ways.leave_if(way.get() >= end)
-            after = self.on.ways[way.get()]
+        with code.loop() as edge_loop:
+            edge_loop.leave_if(edge.get() >= end)
+            after = self.on.ways[edge.get()]
             with code.when(self.on.is_within(after)):
-                row = self.on.row(owed, way.get(), after)
+                row = self.on.row(buchi_state, edge.get(), after)
                 first, count = self.on.first[row], self.on.first[row + 1] - self.on.first[row]
                 with code.loop() as transitions:
                     transitions.leave_if(transition.get() >= count)
-                    then = self.on.owes[first + transition.get()]
+                    buchi_target = self.on.owes[first + transition.get()]
                     transition.set(transition.get() + 1)
-                    target = self.numbers[then * self.states + after] - 1
+                    target = self.numbers[buchi_target * self.states + after] - 1
                     with code.when(self.zone_of[target].equals(self.zone)):
-                        order = self.order[target]
-                        with code.when(order.equals(0)):
+                        dfs_index = self.order[target]
+                        with code.when(dfs_index.equals(0)):
                             new.set(target)
-                        ways.leave_if(order.equals(0))
-                        low.set(code.either(order < low.get(), order, low.get()))
+                        edge_loop.leave_if(dfs_index.equals(0))
+                        lowlink.set(
+                            code.either(dfs_index < lowlink.get(), dfs_index, lowlink.get())
+                        )
             transition.set(0)
-            way.set(way.get() + 1)
-        self.low[top] = low.get()
+            edge.set(edge.get() + 1)
+        self.low[top] = lowlink.get()
         is_new = new.get().differs(NO_NODE)
         with code.when(is_new):
-            self.at_way[top] = way.get()
+            self.at_way[top] = edge.get()
             self.at_transition[top] = transition.get()
             self.push(new.get())
         with code.when(new.get().equals(NO_NODE)):
-            self._leave(node, low.get())
+            self._leave(node, lowlink.get())
 
-    def _leave(self, node: U64, low: U64) -> None:
-        """Leave a node: it closes its part, unless it leads back to one before it."""
+    def _leave(self, node: U64, lowlink: U64) -> None:
+        """Pop a node from the DFS path, and complete its SCC if it is the root."""
         code, depth = self.code, self.depth.get() - 1
         self.depth.set(depth)
         with code.when(depth.differs(0)):
             before = self.low[depth - 1]
-            self.low[depth - 1] = code.either(low < before, low, before)
-        with code.when(self.order[node].equals(low)):
+            self.low[depth - 1] = code.either(lowlink < before, lowlink, before)
+        with code.when(self.order[node].equals(lowlink)):
             begin, nearest = self.listed.get(), code.variable(NO_NODE)
             with code.loop() as loop:
-                left = self.left.get() - 1
-                self.left.set(left)
-                member = self.waiting[left]
+                top = self.left.get() - 1
+                self.left.set(top)
+                member = self.waiting[top]
                 self.order[member] = NO_NODE
                 nearest.set(code.either(member < nearest.get(), member, nearest.get()))
                 self.members[self.listed.get()] = member
@@ -173,121 +183,129 @@ class _TarjanEmitter:
                 self.parts.set(self.parts.get() + 1)
 
 
-def define_classify_sccs(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `weigh(places, web, from, until)`: see in which parts a loop is accepted and fair.
+def define_classify_sccs(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `weigh(search, ctx, from, until)`, which classifies these SCCs.
 
-    Each part becomes a zone of its own, and gets a verdict: `SCC_REJECTED`, `SCC_ACCEPTING` or
+    Each becomes a subgraph of its own, and is marked `SCC_REJECTED`, `SCC_ACCEPTING` or
     `SCC_UNDECIDED`.
     """
-    _define_summarise_scc(module, words, indexes)
+    _define_summarise_scc(module, words, id_format)
 
-    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
-        begins, bounds = (
-            web.array(LivenessField.BEGINS, NODE),
-            web.array(LivenessField.BOUNDS, NODE),
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
+    ) -> None:
+        scc_starts, scc_ends = (
+            context.array(LivenessField.BEGINS, NODE),
+            context.array(LivenessField.BOUNDS, NODE),
         )
-        verdicts, zones = web.array(LivenessField.VERDICTS, 8), web.array(LivenessField.ZONES, NODE)
-        asking = web.array(LivenessField.ASKING)
-        wanted, weak, strong = (
-            web[LivenessField.WANTED],
-            web[LivenessField.WEAK],
-            web[LivenessField.SETS] ^ web[LivenessField.WEAK],
+        verdicts, subgraphs = (
+            context.array(LivenessField.VERDICTS, 8),
+            context.array(LivenessField.ZONES, NODE),
         )
-        with code.span(start, until) as part:
-            zone = web[LivenessField.LAST_ZONE] + 1
-            web[LivenessField.LAST_ZONE] = zone
-            zones[part] = zone
-            code.call("lassos.look", places, web, begins[part], bounds[part], zone)
-            missing = web[LivenessField.TAKEN].inverted()
-            is_lost = (web[LivenessField.MARKS] & wanted).differs(wanted) | (
-                missing & weak & web[LivenessField.ALWAYS]
-            ).differs(0)
-            is_open = (missing & strong & web[LivenessField.EVER]).differs(0)
-            verdict = code.either(is_open, SCC_UNDECIDED, SCC_ACCEPTING)
-            verdicts[part] = code.either(is_lost, SCC_REJECTED, verdict)
-            asking[part] = missing & strong & web[LivenessField.EVER]
-            with code.when(places.acquire(SearchField.HALT).differs(0)):
+        unsatisfied = context.array(LivenessField.ASKING)
+        acceptance_mask, weak, strong = (
+            context[LivenessField.WANTED],
+            context[LivenessField.WEAK],
+            context[LivenessField.SETS] ^ context[LivenessField.WEAK],
+        )
+        with code.span(start, until) as scc:
+            subgraph = context[LivenessField.LAST_ZONE] + 1
+            context[LivenessField.LAST_ZONE] = subgraph
+            subgraphs[scc] = subgraph
+            code.call("lassos.look", search, context, scc_starts[scc], scc_ends[scc], subgraph)
+            missing = context[LivenessField.TAKEN].inverted()
+            is_rejected = (context[LivenessField.MARKS] & acceptance_mask).differs(
+                acceptance_mask
+            ) | (missing & weak & context[LivenessField.ALWAYS]).differs(0)
+            is_undecided = (missing & strong & context[LivenessField.EVER]).differs(0)
+            verdict = code.either(is_undecided, SCC_UNDECIDED, SCC_ACCEPTING)
+            verdicts[scc] = code.either(is_rejected, SCC_REJECTED, verdict)
+            unsatisfied[scc] = missing & strong & context[LivenessField.EVER]
+            with code.when(search.acquire(SearchField.HALT).differs(0)):
                 code.give(1)
         code.give(0)
 
-    define(module, "weigh", (64, 64, 0, 0), write, is_public=True)
+    define(module, "weigh", (64, 64, 0, 0), emit_body, is_public=True)
 
 
-def _define_summarise_scc(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `lassos.look(places, web, from, until, zone)`: see what the part of these members has."""
+def _define_summarise_scc(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `lassos.look(search, ctx, from, until, subgraph)`, which summarises an SCC."""
 
-    def write(
-        code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64, zone: U64
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64, subgraph: U64
     ) -> None:
-        on, members = (
-            ProductEdges(code, places, web, indexes),
-            web.array(LivenessField.MEMBERS, NODE),
+        edges, members = (
+            ProductEdges(code, search, context, id_format),
+            context.array(LivenessField.MEMBERS, NODE),
         )
-        state_of, owing = (
-            web.array(LivenessField.STATE, NODE),
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        node_states, buchi_states = (
+            context.array(LivenessField.STATE, NODE),
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
         )
-        zone_of, numbers = (
-            web.array(LivenessField.ZONE, NODE),
-            web.array(LivenessField.NUMBERS, NODE),
+        subgraphs, node_ids = (
+            context.array(LivenessField.ZONE, NODE),
+            context.array(LivenessField.NUMBERS, NODE),
         )
-        bears, store = web.array(LivenessField.BEARS), places.array(SearchField.STORE)
-        states, sets = web[LivenessField.STATES], web[LivenessField.SETS]
-        with code.span(start, until) as at:
-            zone_of[members[at]] = zone
-        marks, taken = code.variable(0), code.variable(0)
-        always, ever = code.variable(sets), code.variable(0)
-        with code.span(start, until) as at:
-            node = members[at]
-            state, owed = state_of[node], owing[node]
-            possible = code.variable(0)
+        acceptance, store = context.array(LivenessField.BEARS), search.array(SearchField.STORE)
+        state_count, active = context[LivenessField.STATES], context[LivenessField.SETS]
+        with code.span(start, until) as index:
+            subgraphs[members[index]] = subgraph
+        covered, taken = code.variable(0), code.variable(0)
+        always, ever = code.variable(active), code.variable(0)
+        with code.span(start, until) as index:
+            node = members[index]
+            state, buchi_state = node_states[node], buchi_states[node]
+            enabled = code.variable(0)
             here = store.from_(state * words)
-            with code.span(on.heads[state], on.heads[state + 1]) as way:
-                after = on.ways[way]
-                given = code.variable(0)
-                with code.when(sets.differs(0)):
-                    taken_here = code.call("taken", web, here, store.from_(after * words))
-                    given.set(fair_bits(code, web, way, taken_here) & sets)
-                possible.set(possible.get() | given.get())
-                with code.when(on.is_within(after)):
-                    row = on.row(owed, way, after)
-                    with code.span(on.first[row], on.first[row + 1]) as transition:
-                        target = numbers[on.owes[transition] * states + after] - 1
-                        with code.when(zone_of[target].equals(zone)):
-                            marks.set(marks.get() | bears[transition])
-                            taken.set(taken.get() | given.get())
-            always.set(always.get() & possible.get())
-            ever.set(ever.get() | possible.get())
-        web[LivenessField.MARKS], web[LivenessField.TAKEN] = marks.get(), taken.get()
-        web[LivenessField.ALWAYS], web[LivenessField.EVER] = always.get(), ever.get()
+            with code.span(edges.heads[state], edges.heads[state + 1]) as edge:
+                after = edges.ways[edge]
+                edge_constraints = code.variable(0)
+                with code.when(active.differs(0)):
+                    taken_here = code.call("taken", context, here, store.from_(after * words))
+                    edge_constraints.set(fair_bits(code, context, edge, taken_here) & active)
+                enabled.set(enabled.get() | edge_constraints.get())
+                with code.when(edges.is_within(after)):
+                    row = edges.row(buchi_state, edge, after)
+                    with code.span(edges.first[row], edges.first[row + 1]) as transition:
+                        target = node_ids[edges.owes[transition] * state_count + after] - 1
+                        with code.when(subgraphs[target].equals(subgraph)):
+                            covered.set(covered.get() | acceptance[transition])
+                            taken.set(taken.get() | edge_constraints.get())
+            always.set(always.get() & enabled.get())
+            ever.set(ever.get() | enabled.get())
+        context[LivenessField.MARKS], context[LivenessField.TAKEN] = covered.get(), taken.get()
+        context[LivenessField.ALWAYS], context[LivenessField.EVER] = always.get(), ever.get()
         code.give(0)
 
-    define(module, "lassos.look", (64, 64, 0, 0, 0), write)
+    define(module, "lassos.look", (64, 64, 0, 0, 0), emit_body)
 
 
 def define_remove_enabled_nodes(module: LLVMObject) -> None:
-    """Add `strike(places, web, from, until, sets)`: leave out members in which these are possible.
+    """Define `strike(search, ctx, from, until, mask)`: drop the nodes that enable `mask`.
 
-    Those that stay have no order any more, so that their zone can be split again.  It gives how
-    many are left out.
+    The DFS indexes are reset, so that the subgraph can be decomposed again. It returns the number
+    of dropped nodes.
     """
 
-    def write(
-        code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64, sets: U64
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64, mask: U64
     ) -> None:
-        members, state_of = (
-            web.array(LivenessField.MEMBERS, NODE),
-            web.array(LivenessField.STATE, NODE),
+        members, node_states = (
+            context.array(LivenessField.MEMBERS, NODE),
+            context.array(LivenessField.STATE, NODE),
         )
-        zone_of, order = web.array(LivenessField.ZONE, NODE), web.array(LivenessField.ORDER, NODE)
-        struck = code.variable(0)
-        with code.span(start, until) as at:
-            node = members[at]
-            order[node] = 0
-            possible = code.call("possible", places, web, state_of[node])
-            with code.when((possible & sets).differs(0)):
-                zone_of[node] = NO_NODE
-                struck.set(struck.get() + 1)
-        code.give(struck.get())
+        subgraphs, dfs_indexes = (
+            context.array(LivenessField.ZONE, NODE),
+            context.array(LivenessField.ORDER, NODE),
+        )
+        removed = code.variable(0)
+        with code.span(start, until) as index:
+            node = members[index]
+            dfs_indexes[node] = 0
+            enabled = code.call("possible", search, context, node_states[node])
+            with code.when((enabled & mask).differs(0)):
+                subgraphs[node] = NO_NODE
+                removed.set(removed.get() + 1)
+        code.give(removed.get())
 
-    define(module, "strike", (64, 64, 0, 0, 0), write, is_public=True)
+    define(module, "strike", (64, 64, 0, 0, 0), emit_body, is_public=True)

@@ -13,178 +13,213 @@ from modelcheck.explicit.kernel.state_vector import hash_state
 from modelcheck.explicit.liveness.native.context import LETTER, LivenessField
 
 _LARGEST: Final = (1 << 63) - 1
-"""More than this is below 0: what `expand` gives where a state is left to the class."""
+"""A larger unsigned value is negative: `expand` bailed out or overflowed its buffer."""
 
 
-def define_build_edges(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `link(places, web, from, until)`: write the ways from these states.
+def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `link(search, ctx, from, until)`, which builds the edges of these states.
 
-    It gives the state at which it ended; before `until`, that one is left to the class.
+    It returns the state at which it stopped. If that is before `until`, the state needs the Python
+    engine, or the call was halted.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
+    ) -> None:
         store, parents = (
-            places.array(SearchField.STORE),
-            places.array(SearchField.PARENTS, indexes.bits),
+            search.array(SearchField.STORE),
+            search.array(SearchField.PARENTS, id_format.bits),
         )
-        table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
-        heads, ways = web.array(LivenessField.HEADS), web.array(LivenessField.WAYS, indexes.bits)
-        out, actions = web.array(LivenessField.OUT), web.array(LivenessField.ACTIONS, ACTION)
-        expanded = web[LivenessField.EXPANDED]
-        at, count = code.variable(start), code.variable(heads[start])
-        where = code.scratch(1)
+        table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        edge_starts, edge_targets = (
+            context.array(LivenessField.HEADS),
+            context.array(LivenessField.WAYS, id_format.bits),
+        )
+        out, actions = (
+            context.array(LivenessField.OUT),
+            context.array(LivenessField.ACTIONS, ACTION),
+        )
+        expanded = context[LivenessField.EXPANDED]
+        cursor, count = code.variable(start), code.variable(edge_starts[start])
+        free_bucket = code.scratch(1)
         with code.loop() as loop:
-            state = at.get()
-            loop.leave_if((state >= until) | places.acquire(SearchField.HALT).differs(0))
-            with code.when((parents[state] < indexes.outside) & (state < expanded)):
+            state = cursor.get()
+            loop.leave_if((state >= until) | search.acquire(SearchField.HALT).differs(0))
+            with code.when((parents[state] < id_format.outside) & (state < expanded)):
                 here = store.from_(state * words)
-                found = code.call("expand", here, out, actions, web[LivenessField.ROOM])
-                loop.leave_if(found > _LARGEST)
-                with code.span(0, found) as number:
-                    after = out.from_(number * words)
+                successor_count = code.call(
+                    "expand", here, out, actions, context[LivenessField.ROOM]
+                )
+                loop.leave_if(successor_count > _LARGEST)
+                with code.span(0, successor_count) as index:
+                    after = out.from_(index * words)
                     hash_ = hash_state(code, words, after)
-                    target = code.call("kernel.find", table, buckets, store, hash_, after, where)
+                    target = code.call(
+                        "kernel.find", table, buckets, store, hash_, after, free_bucket
+                    )
                     loop.leave_if(target.equals(NOT_FOUND))
                     with code.when(target.differs(state)):
-                        ways[count.get()] = target
-                        with code.when(web[LivenessField.FAULT_EDGES].differs(0)):
-                            is_fault = web.array(LivenessField.IS_FAULT, 8)[actions[number]]
-                            web.array(LivenessField.FAULT_EDGES, 8)[count.get()] = is_fault
+                        edge_targets[count.get()] = target
+                        with code.when(context[LivenessField.FAULT_EDGES].differs(0)):
+                            is_fault = context.array(LivenessField.IS_FAULT, 8)[actions[index]]
+                            context.array(LivenessField.FAULT_EDGES, 8)[count.get()] = is_fault
                         count.set(count.get() + 1)
-            heads[state + 1] = count.get()
-            at.set(state + 1)
-        code.give(at.get())
+            edge_starts[state + 1] = count.get()
+            cursor.set(state + 1)
+        code.give(cursor.get())
 
-    define(module, "link", (64, 64, 0, 0), write, is_public=True)
+    define(module, "link", (64, 64, 0, 0), emit_body, is_public=True)
 
 
-def define_label(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `label(places, web, from, until)`: write the letters of these states, and of their ways.
+def define_label(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `label(search, ctx, from, until)`, which labels these states and their edges.
 
-    It gives the state at which it ended; before `until`, that one is left to the class.
+    It returns the state at which it stopped, like `link`.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
-        store, heads = places.array(SearchField.STORE), web.array(LivenessField.HEADS)
-        ways = web.array(LivenessField.WAYS, indexes.bits)
-        still, moved = (
-            web.array(LivenessField.STILL, LETTER),
-            web.array(LivenessField.MOVED, LETTER),
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
+    ) -> None:
+        store, edge_starts = search.array(SearchField.STORE), context.array(LivenessField.HEADS)
+        edge_targets = context.array(LivenessField.WAYS, id_format.bits)
+        state_labels, edge_labels = (
+            context.array(LivenessField.STILL, LETTER),
+            context.array(LivenessField.MOVED, LETTER),
         )
-        at = code.variable(start)
+        cursor = code.variable(start)
         with code.loop() as loop:
-            state = at.get()
-            loop.leave_if((state >= until) | places.acquire(SearchField.HALT).differs(0))
+            state = cursor.get()
+            loop.leave_if((state >= until) | search.acquire(SearchField.HALT).differs(0))
             here = store.from_(state * words)
-            letter = code.call("still", web, here)
+            letter = code.call("still", context, here)
             loop.leave_if((letter >> RAISED).differs(0))
-            still[state] = letter
+            state_labels[state] = letter
             end = code.either(
-                web[LivenessField.LOOKS_BACK].differs(0), heads[state + 1], heads[state]
+                context[LivenessField.LOOKS_BACK].differs(0),
+                edge_starts[state + 1],
+                edge_starts[state],
             )
-            with code.span(heads[state], end) as way:
-                after = code.call("moved", web, here, store.from_(ways[way] * words))
+            with code.span(edge_starts[state], end) as edge:
+                after = code.call("moved", context, here, store.from_(edge_targets[edge] * words))
                 loop.leave_if((after >> RAISED).differs(0))
-                moved[way] = after
-            at.set(state + 1)
-        code.give(at.get())
+                edge_labels[edge] = after
+            cursor.set(state + 1)
+        code.give(cursor.get())
 
-    define(module, "label", (64, 64, 0, 0), write, is_public=True)
+    define(module, "label", (64, 64, 0, 0), emit_body, is_public=True)
 
 
 def define_check_bailout(module: LLVMObject) -> None:
-    """Add `lassos.noted(web, bits)`: give a spec's bits, and note if they are left to the class."""
+    """Define `lassos.noted(ctx, bits)`, which records a bailout and returns `bits`."""
 
-    def write(code: FunctionBuilder, web: Array, bits: U64) -> None:
+    def emit_body(code: FunctionBuilder, context: Array, bits: U64) -> None:
         with code.when((bits >> RAISED).differs(0)):
-            web[LivenessField.RAISED] = 1
+            context[LivenessField.RAISED] = 1
         code.give(bits)
 
-    define(module, "lassos.noted", (64, 0), write)
+    define(module, "lassos.noted", (64, 0), emit_body)
 
 
-def check_bailout(code: FunctionBuilder, web: Array, bits: U64) -> U64:
-    """Write a call of `lassos.noted`."""
-    return code.call("lassos.noted", web, bits)
+def check_bailout(code: FunctionBuilder, context: Array, bits: U64) -> U64:
+    """Emit a call of `lassos.noted`."""
+    return code.call("lassos.noted", context, bits)
 
 
-def fair_bits(code: FunctionBuilder, web: Array, way: U64, bits: U64) -> U64:
+def fair_bits(code: FunctionBuilder, context: Array, edge: U64, bits: U64) -> U64:
     """Emit the fairness bits of an edge: `bits`, or 0 for a fault while faults are excluded."""
-    result = code.variable(check_bailout(code, web, bits))
-    with code.when(web[LivenessField.FAULT_EDGES].differs(0)):
+    result = code.variable(check_bailout(code, context, bits))
+    with code.when(context[LivenessField.FAULT_EDGES].differs(0)):
         result.set(
-            code.either(web.array(LivenessField.FAULT_EDGES, 8)[way].differs(0), 0, result.get())
+            code.either(
+                context.array(LivenessField.FAULT_EDGES, 8)[edge].differs(0), 0, result.get()
+            )
         )
     return result.get()
 
 
-def define_enabled_sets(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `possible(places, web, state)`: the heeded sets of which a step begins there."""
+def define_enabled_sets(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `possible(search, ctx, state)`: the active constraints enabled in a state."""
 
-    def write(code: FunctionBuilder, places: Array, web: Array, state: U64) -> None:
-        store, heads = places.array(SearchField.STORE), web.array(LivenessField.HEADS)
-        ways, sets = web.array(LivenessField.WAYS, indexes.bits), web[LivenessField.SETS]
-        found, at, end = code.variable(0), code.variable(heads[state]), heads[state + 1]
+    def emit_body(code: FunctionBuilder, search: Array, context: Array, state: U64) -> None:
+        store, edge_starts = search.array(SearchField.STORE), context.array(LivenessField.HEADS)
+        edge_targets, active = (
+            context.array(LivenessField.WAYS, id_format.bits),
+            context[LivenessField.SETS],
+        )
+        enabled, cursor, end = (
+            code.variable(0),
+            code.variable(edge_starts[state]),
+            edge_starts[state + 1],
+        )
         here = store.from_(state * words)
         with code.loop() as loop:
-            way = at.get()
-            loop.leave_if((way >= end) | found.get().equals(sets))
-            after = store.from_(ways[way] * words)
-            taken = fair_bits(code, web, way, code.call("taken", web, here, after))
-            found.set(found.get() | taken & sets)
-            at.set(way + 1)
-        code.give(found.get())
+            edge = cursor.get()
+            loop.leave_if((edge >= end) | enabled.get().equals(active))
+            after = store.from_(edge_targets[edge] * words)
+            taken = fair_bits(code, context, edge, code.call("taken", context, here, after))
+            enabled.set(enabled.get() | taken & active)
+            cursor.set(edge + 1)
+        code.give(enabled.get())
 
-    define(module, "possible", (64, 64, 0), write, is_public=True)
+    define(module, "possible", (64, 64, 0), emit_body, is_public=True)
 
 
-def define_enabled_actions(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `lassos.rouses(places, web, state)`: what runs are fair to of which a step begins there.
+def define_enabled_actions(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `lassos.rouses(search, ctx, state)`: the enabled fair actions and methods.
 
-    It gives a bit for each of the `NAMES`: all for actions, and for methods up to the first.
+    The result is a subset of `FAIR_NAMES`: all enabled actions or, if there is none, the methods
+    that hold of the first edge for which any does.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, state: U64) -> None:
-        store, heads = places.array(SearchField.STORE), web.array(LivenessField.HEADS)
-        ways, names = web.array(LivenessField.WAYS, indexes.bits), web[LivenessField.NAMES]
+    def emit_body(code: FunctionBuilder, search: Array, context: Array, state: U64) -> None:
+        store, edge_starts = search.array(SearchField.STORE), context.array(LivenessField.HEADS)
+        edge_targets, names = (
+            context.array(LivenessField.WAYS, id_format.bits),
+            context[LivenessField.NAMES],
+        )
         here = store.from_(state * words)
-        found = code.variable(check_bailout(code, web, code.call("rouses", here)) & names)
-        at, end = code.variable(heads[state]), heads[state + 1]
+        enabled = code.variable(check_bailout(code, context, code.call("rouses", here)) & names)
+        cursor, end = code.variable(edge_starts[state]), edge_starts[state + 1]
         with code.loop() as loop:
-            way = at.get()
-            loop.leave_if((way >= end) | found.get().differs(0))
-            after = store.from_(ways[way] * words)
-            stirred = fair_bits(code, web, way, code.call("stirred", here, after))
-            found.set(found.get() | stirred & names)
-            at.set(way + 1)
-        code.give(found.get())
+            edge = cursor.get()
+            loop.leave_if((edge >= end) | enabled.get().differs(0))
+            after = store.from_(edge_targets[edge] * words)
+            taken = fair_bits(code, context, edge, code.call("stirred", here, after))
+            enabled.set(enabled.get() | taken & names)
+            cursor.set(edge + 1)
+        code.give(enabled.get())
 
-    define(module, "lassos.rouses", (64, 64, 0), write)
+    define(module, "lassos.rouses", (64, 64, 0), emit_body)
 
 
 def define_label_summary(module: LLVMObject) -> None:
-    """Add `survey(places, web, from, until)`: see what is true, and which sets have steps.
+    """Define `survey(search, ctx, from, until)`, which summarises the labels of these states.
 
-    `SEEN` has a bit for each condition that is true at some moment of these states, and `EVER` for
-    each heeded set that some step from them is in.
+    It accumulates the propositions that hold somewhere in `SATISFIED_ATOMS`, and the active
+    constraints that some edge takes in `EVER_ENABLED`.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
-        heads, sets = web.array(LivenessField.HEADS), web[LivenessField.SETS]
-        still, moved = (
-            web.array(LivenessField.STILL, LETTER),
-            web.array(LivenessField.MOVED, LETTER),
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
+    ) -> None:
+        edge_starts, active = context.array(LivenessField.HEADS), context[LivenessField.SETS]
+        state_labels, edge_labels = (
+            context.array(LivenessField.STILL, LETTER),
+            context.array(LivenessField.MOVED, LETTER),
         )
-        looks_back = web[LivenessField.LOOKS_BACK].differs(0)
-        seen, ever = code.variable(web[LivenessField.SEEN]), code.variable(web[LivenessField.EVER])
+        is_step_dependent = context[LivenessField.LOOKS_BACK].differs(0)
+        seen, ever = (
+            code.variable(context[LivenessField.SEEN]),
+            code.variable(context[LivenessField.EVER]),
+        )
         with code.span(start, until) as state:
-            seen.set(seen.get() | still[state])
-            end = code.either(looks_back, heads[state + 1], heads[state])
-            with code.span(heads[state], end) as way:
-                seen.set(seen.get() | moved[way])
-            with code.when((ever.get() & sets).differs(sets)):
-                ever.set(ever.get() | code.call("possible", places, web, state))
-        web[LivenessField.SEEN], web[LivenessField.EVER] = seen.get(), ever.get()
+            seen.set(seen.get() | state_labels[state])
+            end = code.either(is_step_dependent, edge_starts[state + 1], edge_starts[state])
+            with code.span(edge_starts[state], end) as edge:
+                seen.set(seen.get() | edge_labels[edge])
+            with code.when((ever.get() & active).differs(active)):
+                ever.set(ever.get() | code.call("possible", search, context, state))
+        context[LivenessField.SEEN], context[LivenessField.EVER] = seen.get(), ever.get()
         code.give(until)
 
-    define(module, "survey", (64, 64, 0, 0), write, is_public=True)
+    define(module, "survey", (64, 64, 0, 0), emit_body, is_public=True)

@@ -11,51 +11,68 @@ from modelcheck.explicit.liveness.native.context import BUCHI_STATE_BITS, NODE, 
 from modelcheck.explicit.liveness.native.product import ProductEdges
 
 
-def define_stem_faults(module: LLVMObject, words: int, indexes: StateIdFormat) -> None:
-    """Add `approach(places, web, from, until)`: write the `FAULTS` of these nodes.
+def define_stem_faults(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+    """Define `approach(search, ctx, from, until)`, which sets `STEM_FAULTS` of these nodes.
 
-    Requires: those of the nodes that the next step leads to are known.
+    Requires: it is set for the next BFS level.
     """
 
-    def write(code: FunctionBuilder, places: Array, web: Array, start: U64, until: U64) -> None:
-        on, store = ProductEdges(code, places, web, indexes), places.array(SearchField.STORE)
-        table, buckets = places.array(SearchField.TABLE, 8), places[SearchField.BUCKETS]
-        out, actions = web.array(LivenessField.OUT), web.array(LivenessField.ACTIONS, ACTION)
-        state_of, owing = (
-            web.array(LivenessField.STATE, NODE),
-            web.array(LivenessField.OWING, BUCHI_STATE_BITS),
+    def emit_body(
+        code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
+    ) -> None:
+        edges, store = (
+            ProductEdges(code, search, context, id_format),
+            search.array(SearchField.STORE),
         )
-        numbers, states = web.array(LivenessField.NUMBERS, NODE), web[LivenessField.STATES]
+        table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        out, actions = (
+            context.array(LivenessField.OUT),
+            context.array(LivenessField.ACTIONS, ACTION),
+        )
+        node_states, buchi_states = (
+            context.array(LivenessField.STATE, NODE),
+            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
+        )
+        node_ids, state_count = (
+            context.array(LivenessField.NUMBERS, NODE),
+            context[LivenessField.STATES],
+        )
         faults, is_fault = (
-            web.array(LivenessField.FAULTS, NODE),
-            web.array(LivenessField.IS_FAULT, 8),
+            context.array(LivenessField.FAULTS, NODE),
+            context.array(LivenessField.IS_FAULT, 8),
         )
-        begin, end, where = web[LivenessField.BEGIN], web[LivenessField.END], code.scratch(1)
+        begin, end, free_bucket = (
+            context[LivenessField.BEGIN],
+            context[LivenessField.END],
+            code.scratch(1),
+        )
         with code.span(start, until) as node:
-            with code.when(places.acquire(SearchField.HALT).differs(0)):
+            with code.when(search.acquire(SearchField.HALT).differs(0)):
                 code.give(node)
-            state, way = state_of[node], code.variable(on.heads[state_of[node]])
+            state, edge = node_states[node], code.variable(edges.heads[node_states[node]])
             here, fewest = store.from_(state * words), code.variable(0)
-            found = code.call("expand", here, out, actions, web[LivenessField.ROOM])
-            with code.span(0, found) as number:
-                then = out.from_(number * words)
-                hash_ = hash_state(code, words, then)
-                after = code.call("kernel.find", table, buckets, store, hash_, then, where)
-                # As the ways were written: none leads from a state to itself.
+            successor_count = code.call("expand", here, out, actions, context[LivenessField.ROOM])
+            with code.span(0, successor_count) as index:
+                successor = out.from_(index * words)
+                hash_ = hash_state(code, words, successor)
+                after = code.call(
+                    "kernel.find", table, buckets, store, hash_, successor, free_bucket
+                )
+                # Skip self-loops, as `link` did.
                 with code.when(after.differs(state)):
-                    with code.when(on.is_within(after)):
-                        row = on.row(owing[node], way.get(), after)
-                        with code.span(on.first[row], on.first[row + 1]) as transition:
-                            target = numbers[on.owes[transition] * states + after] - 1
-                            left = code.variable(0)
+                    with code.when(edges.is_within(after)):
+                        row = edges.row(buchi_states[node], edge.get(), after)
+                        with code.span(edges.first[row], edges.first[row + 1]) as transition:
+                            target = node_ids[edges.owes[transition] * state_count + after] - 1
+                            remaining = code.variable(0)
                             with code.when((target >= begin) & (target < end)):
-                                left.set(faults[target])
-                            with code.when(left.get().differs(0)):
-                                all_ = left.get() + is_fault[actions[number]]
-                                is_less = fewest.get().equals(0) | (all_ < fewest.get())
-                                fewest.set(code.either(is_less, all_, fewest.get()))
-                    way.set(way.get() + 1)
+                                remaining.set(faults[target])
+                            with code.when(remaining.get().differs(0)):
+                                total = remaining.get() + is_fault[actions[index]]
+                                is_less = fewest.get().equals(0) | (total < fewest.get())
+                                fewest.set(code.either(is_less, total, fewest.get()))
+                    edge.set(edge.get() + 1)
             faults[node] = fewest.get()
         code.give(until)
 
-    define(module, "approach", (64, 64, 0, 0), write, is_public=True)
+    define(module, "approach", (64, 64, 0, 0), emit_body, is_public=True)
