@@ -1,1 +1,1 @@
-"""Specs as formulas: what z3 finds out about them."""
+"""Symbolic model checking with z3: SMT encodings, BMC, induction and invariant inference."""

@@ -1,10 +1,10 @@
 """Bounded model checking of LTL claims by the lasso encoding (Biere et al. 1999).
 
-A run repeats for ever what comes after one of its states, which is its last state again; or it ends
-there.  What a formula says of the moments of such a run is a formula about its states.
+A lasso's last state equals an earlier one, or the trace stutters there forever.  An LTL formula
+over a lasso unrolls to a propositional formula over its states.
 
-Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs",
-TACAS 1999.
+Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs", TACAS
+1999.
 """
 
 from __future__ import annotations
@@ -43,14 +43,15 @@ from modelcheck.symbolic.smt.terms import (
 from modelcheck.symbolic.values.types import lift
 
 FairnessKey: TypeAlias = tuple[str, tuple[Value, ...]]
-"""A set of steps that runs are fair to: that of an action or method, for these arguments."""
+"""The action or method, with its arguments, that a fairness constraint applies to."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class LtlQuery:
-    """A claim for one binding: a formula of conditions.
+    """An LTL claim for one binding of its parameters.
 
-    Each is there twice: as it is where no step led to a moment, and where one did.
+    Each atomic proposition is encoded twice: for initial and stuttering positions, and for
+    positions after a step.
     """
 
     name: str
@@ -62,7 +63,7 @@ class LtlQuery:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class FairTerms:
-    """A set of steps: that one from `now` to `then` is in it, and that one from `now` is."""
+    """An encoded fairness constraint: whether its action is taken, and whether it is enabled."""
 
     kind: str
     taken: Formula
@@ -71,7 +72,7 @@ class FairTerms:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Candidate:
-    """A run that breaks a claim: what comes after step `loop` repeats, or it ends with that."""
+    """A counterexample, not yet replayed: the steps after `loop` repeat, or it ends there."""
 
     name: str
     binding: Binding
@@ -80,23 +81,26 @@ class Candidate:
 
 
 class LassoSearch:
-    """The runs of a system that repeat or end, the short ones first."""
+    """An incremental search for lassos and finite counterexamples, shortest first."""
 
     def __init__(
         self,
         steps: SpecialisedTransitions,
         module: Module,
         names: frozenset[str] | None,
-        clock: Deadline,
+        deadline: Deadline,
         *,
         excludes_faults: bool = False,
     ) -> None:
-        """Begin with those without a step; `names` are the claims that are asked for, or all.
+        """Start at length 0, with the claims in `names`, or all claims.
 
-        `steps` are those of `module`.  With `excludes_faults`, no `@fair` set has a fault step.
-        Raises: `BeyondError` and `TooWideError` for what no formula is made of; what `clock` does.
+        `steps` are the transitions of `module`.  With `excludes_faults`, a fault step never counts
+        as a step of a `@fair` method.
+
+        Raises: `EncodingError` or `TooWideError` if a claim is not encodable; whatever `deadline`
+        raises.
         """
-        bounds = module.of_kind(ClaimKind.CONSTRAINT)
+        constraints = module.of_kind(ClaimKind.CONSTRAINT)
         methods = taken_predicates(module, ())
         grounds = [
             (each.name, binding, ground(each, binding))
@@ -105,121 +109,123 @@ class LassoSearch:
             for binding in bindings(each.parameters, Env({}, {}))
             if not isinstance(binding, DomainError)
         ]
-        asked = [*dict.fromkeys(chain.from_iterable(each.conditions for *_, each in grounds))]
-        still, moved = conditions(asked)
-        claims = (*bounds, *methods, *still, *moved)
+        propositions = [
+            *dict.fromkeys(chain.from_iterable(each.conditions for *_, each in grounds))
+        ]
+        at_stutter, after_step = conditions(propositions)
+        claims = (*constraints, *methods, *at_stutter, *after_step)
         bare = replace(module, claims=claims, temporal=(), fair=(), refinements=())
         self._system = system = steps.system(normalise(Typed(bare)))
-        made = system.claims[len(bounds) :]
+        encoded = system.claims[len(constraints) :]
         self._kinds = module.fairness()
         self._methods = {
-            (each.claim.name, tuple(value for _, value in one.binding)): one.holds
-            for each in made[: len(methods)]
-            for one in each.instances
+            (each.claim.name, tuple(value for _, value in instance.binding)): instance.holds
+            for each in encoded[: len(methods)]
+            for instance in each.instances
         }
-        judged = [each.instances[0] for each in made[len(methods) :]]
-        places = {each: at for at, each in enumerate(asked)}
+        instances = [each.instances[0] for each in encoded[len(methods) :]]
+        indexes = {each: index for index, each in enumerate(propositions)}
         self.questions = tuple(
             LtlQuery(
                 name,
                 binding,
                 ground.formula,
-                tuple(judged[places[each]] for each in ground.conditions),
-                tuple(judged[places[each] + len(moved)] for each in ground.conditions),
+                tuple(instances[indexes[each]] for each in ground.conditions),
+                tuple(instances[indexes[each] + len(after_step)] for each in ground.conditions),
             )
             for name, binding, ground in grounds
         )
-        self._looks_back = bool(moved)
+        self._is_step_dependent = bool(after_step)
         self._steps = ActionPredicates(system.algebra, system.variables, system.transitions)
-        self._solver = solver = Solver(clock, finite=True)
+        self._solver = solver = Solver(deadline, finite=True)
         self._unrolling = Unrolling(system)
         self._fair: dict[FairnessKey, FairTerms] = {}
         self._length = 0
         self.is_cut = conj(system.constraint, system.keeps_step) is not True
-        """Whether runs leave a constraint, as far as anybody knows."""
+        """Whether a constraint may prune traces."""
         solver.add(self._unrolling.at(system.init, 0))
         self._may_be_fair: Formula = True
         if excludes_faults and methods:
             others = (each.name for each in module.actions if not each.fault)
             self._may_be_fair = disj_all(self._steps.happened(each, ()) for each in others)
 
-    def add_fairness(self, sets: Iterable[FairnessKey]) -> None:
-        """Look only for runs that are fair to these sets, too."""
-        for each in sets:
-            if each not in self._fair:
-                self._fair[each] = self._terms_of(*each)
+    def add_fairness(self, keys: Iterable[FairnessKey]) -> None:
+        """Restrict the search to traces that also satisfy these fairness constraints."""
+        for key in keys:
+            if key not in self._fair:
+                self._fair[key] = self._terms_of(*key)
 
     def _terms_of(self, name: str, arguments: tuple[Value, ...]) -> FairTerms:
         taken = self._methods.get((name, arguments))
         if taken is not None:
             taken = conj(taken, self._may_be_fair)
             return FairTerms(self._kinds[name], taken, self._steps.is_enabled(taken))
-        given = tuple(map(lift, arguments))
+        symbolic_arguments = tuple(map(lift, arguments))
         return FairTerms(
             self._kinds[name],
-            self._steps.happened(name, given),
-            self._steps.possible(name, given, is_after=False),
+            self._steps.happened(name, symbolic_arguments),
+            self._steps.possible(name, symbolic_arguments, is_after=False),
         )
 
-    def find(self, questions: Sequence[LtlQuery]) -> Candidate | Unknown | None:
-        """Give a run of the length at hand that breaks one of these, if there is one.
+    def find(self, queries: Sequence[LtlQuery]) -> Candidate | Unknown | None:
+        """Return a fair lasso of the current length that violates one of the claims, if any.
 
-        Requires: `stay_within` was called at this length.
+        Requires: `apply_constraints` was called at this length.
         """
-        ways = [
+        cases = [
             (each, loop, conj(self._fairly(loop), self._broken(each, loop)))
             for loop in range(self._length + 1)
-            for each in questions
+            for each in queries
         ]
-        answer = self._solver.check(disj_all(way for _, _, way in ways))
+        answer = self._solver.check(disj_all(case for _, _, case in cases))
         if isinstance(answer, Unknown):
             return answer
         if not isinstance(answer, Sat):
             return None
-        question, loop, _ = next(each for each in ways if is_true_in(answer.model, each[2]))
+        query, loop, _ = next(each for each in cases if is_true_in(answer.model, each[2]))
         trace = self._unrolling.trace(answer.model, self._length)
-        return Candidate(question.name, question.binding, trace, loop)
+        return Candidate(query.name, query.binding, trace, loop)
 
-    def find_raising(self, questions: Sequence[LtlQuery]) -> Candidate | Unknown | None:
-        """Give a run of the length at hand at whose end a condition raises, if there is one."""
+    def find_raising(self, queries: Sequence[LtlQuery]) -> Candidate | Unknown | None:
+        """Return a trace of the current length at whose end an atomic proposition raises."""
         at, last = self._unrolling.at, self._length
-        ways = [
+        cases = [
             (
                 each,
                 disj(
                     disj_all(at(one.raises, last) for one in each.still),
-                    disj_all(at(one.raises, last - self._looks_back) for one in each.moved)
+                    disj_all(at(one.raises, last - self._is_step_dependent) for one in each.moved)
                     if last
                     else False,
                 ),
             )
-            for each in questions
+            for each in queries
         ]
-        return self._find_finite(ways)
+        return self._find_finite(cases)
 
-    def find_bad_prefix(self, questions: Sequence[LtlQuery]) -> Candidate | Unknown | None:
+    def find_bad_prefix(self, queries: Sequence[LtlQuery]) -> Candidate | Unknown | None:
         """Return a trace of the current length of which every continuation violates a claim."""
-        refutable = (each for each in questions if has_bad_prefix(each.formula))
+        refutable = (each for each in queries if has_bad_prefix(each.formula))
         return self._find_finite([(each, self._refuted(each)) for each in refutable])
 
-    def _find_finite(self, ways: Sequence[tuple[LtlQuery, Formula]]) -> Candidate | Unknown | None:
-        answer = self._solver.check(disj_all(way for _, way in ways))
+    def _find_finite(self, cases: Sequence[tuple[LtlQuery, Formula]]) -> Candidate | Unknown | None:
+        answer = self._solver.check(disj_all(case for _, case in cases))
         if isinstance(answer, Unknown):
             return answer
         if not isinstance(answer, Sat):
             return None
-        question, _ = next(each for each in ways if is_true_in(answer.model, each[1]))
+        query, _ = next(each for each in cases if is_true_in(answer.model, each[1]))
         trace = self._unrolling.trace(answer.model, self._length)
-        return Candidate(question.name, question.binding, trace, self._length)
+        return Candidate(query.name, query.binding, trace, self._length)
 
     def extend(self) -> None:
-        """Add a step that changes the state.  Until `stay_within`, it may leave the constraints."""
+        """Add a non-stuttering step, unconstrained until `apply_constraints` is called."""
         system = self._system
         self._solver.add(self._unrolling.at(conj(system.step, system.changes), self._length))
         self._length += 1
 
     def stay_within(self) -> Unknown | bool:
-        """Keep the last step and state within the constraints; return whether a trace is left."""
+        """Assert the constraints on the last step and state; return whether a trace remains."""
         system, at, last = self._system, self._unrolling.at, self._length
         self._solver.add(at(system.constraint, last))
         if last:
@@ -228,91 +234,94 @@ class LassoSearch:
         return answer if isinstance(answer, Unknown) else isinstance(answer, Sat)
 
     def _closed(self, loop: int) -> Formula:
-        """Give that the last state is state number `loop`."""
-        called, last = self._unrolling.variable_at, self._length
+        """Encode that the last state equals state `loop`."""
+        variable_at, last = self._unrolling.variable_at, self._length
         if loop == last:
             return True
         return conj_all(
-            called(each.now, loop) == called(each.now, last) for each in self._system.variables
+            variable_at(each.now, loop) == variable_at(each.now, last)
+            for each in self._system.variables
         )
 
-    def _broken(self, question: LtlQuery, loop: int) -> Formula:
-        """Give that the run is false to a claim, and that nothing of it raises."""
-        truths, raises = self._labels(question, has_ended=loop == self._length)
-        many = self._length + 1 + (loop == self._length)
-        is_true = encode_ltl(question.formula, truths, many, loop + 1)[0]
+    def _broken(self, query: LtlQuery, loop: int) -> Formula:
+        """Encode that the lasso violates the claim and that no atomic proposition raises."""
+        truths, raises = self._labels(query, has_ended=loop == self._length)
+        position_count = self._length + 1 + (loop == self._length)
+        is_true = encode_ltl(query.formula, truths, position_count, loop + 1)[0]
         return conj(self._closed(loop), neg(is_true), neg(raises))
 
-    def _refuted(self, question: LtlQuery) -> Formula:
-        """Encode that the trace is a bad prefix on which no condition raises."""
-        truths, raises = self._labels(question, has_ended=False)
+    def _refuted(self, query: LtlQuery) -> Formula:
+        """Encode that the trace is a bad prefix on which no atomic proposition raises."""
+        truths, raises = self._labels(query, has_ended=False)
 
         def literal(number: int, at: int, value: bool) -> Formula:
             return truths[number][at] if value else neg(truths[number][at])
 
-        refuted = refuted_positions(question.formula, self._length + 1, literal, conj_all, disj_all)
+        refuted = refuted_positions(query.formula, self._length + 1, literal, conj_all, disj_all)
         return conj(refuted[0], neg(raises))
 
-    def _labels(
-        self, question: LtlQuery, *, has_ended: bool
-    ) -> tuple[list[list[Formula]], Formula]:
-        """Encode each condition at each position, and that one of them raises."""
+    def _labels(self, query: LtlQuery, *, has_ended: bool) -> tuple[list[list[Formula]], Formula]:
+        """Encode each atomic proposition at each position, and that one of them raises."""
         truths: list[list[Formula]] = []
         raises: list[Formula] = []
-        first = 0 if self._looks_back else 1  # these speak of the step from a state, or of one
-        for still, moved in zip(question.still, question.moved, strict=True):
-            at_steps = [(moved, first + place) for place in range(self._length)]
-            ended = [(still, self._length)] if has_ended else []
-            moments = [(still, 0), *at_steps, *ended]
-            truths.append([self._unrolling.at(each.holds, place) for each, place in moments])
-            raises += [self._unrolling.at(each.raises, place) for each, place in moments]
+        first = 0 if self._is_step_dependent else 1  # a step predicate is indexed by its pre-state
+        for at_stutter, after_step in zip(query.still, query.moved, strict=True):
+            at_steps = [(after_step, first + frame) for frame in range(self._length)]
+            ended = [(at_stutter, self._length)] if has_ended else []
+            positions = [(at_stutter, 0), *at_steps, *ended]
+            truths.append([self._unrolling.at(each.holds, frame) for each, frame in positions])
+            raises += [self._unrolling.at(each.raises, frame) for each, frame in positions]
         return truths, disj_all(raises)
 
     def _fairly(self, loop: int) -> Formula:
-        """Give that the run is fair to all sets that are heeded."""
+        """Encode that the lasso satisfies every active fairness constraint."""
         at, last = self._unrolling.at, self._length
         states = range(min(loop + 1, last), last + 1)
 
         def is_fair(each: FairTerms) -> Formula:
-            taken = disj_all(at(each.taken, place) for place in range(loop, last))
-            possible = [at(each.possible, place) for place in states]
-            waits = conj_all(possible) if each.kind == "weak" else disj_all(possible)
-            return disj(taken, neg(waits))
+            taken = disj_all(at(each.taken, frame) for frame in range(loop, last))
+            enabled = [at(each.possible, frame) for frame in states]
+            is_required = conj_all(enabled) if each.kind == "weak" else disj_all(enabled)
+            return disj(taken, neg(is_required))
 
         return conj_all(map(is_fair, self._fair.values()))
 
 
 def encode_ltl(
-    formula: said.Formula, truths: Sequence[Sequence[Formula]], many: int, loop: int
+    formula: said.Formula, truths: Sequence[Sequence[Formula]], position_count: int, loop: int
 ) -> list[Formula]:
-    """Say of each of so many moments when a formula is true at it, as `semantics.lasso` does.
+    """Encode the truth of `formula` at each position of a lasso, as `semantics.lasso` defines it.
 
-    `truths` has for each condition when it is true, moment by moment; those from `loop` on repeat.
+    `truths[p][i]` is the truth of proposition `p` at position `i`.  Positions from `loop` repeat.
     """
 
-    def inner(of: said.Formula) -> list[Formula]:
-        return encode_ltl(of, truths, many, loop)
+    def encode(operand: said.Formula) -> list[Formula]:
+        return encode_ltl(operand, truths, position_count, loop)
 
-    def from_then_on(
-        of: said.Formula, join: Callable[[Iterable[Formula]], Formula]
+    def fold_suffixes(
+        operand: said.Formula, join: Callable[[Iterable[Formula]], Formula]
     ) -> list[Formula]:
-        each = inner(of)
-        return [join(each[min(at, loop) :]) for at in range(many)]
+        encoded = encode(operand)
+        return [join(encoded[min(position, loop) :]) for position in range(position_count)]
 
     match formula:
         case said.Proposition(number=number):
             return [*truths[number]]
-        case said.Always(of=of):
-            return from_then_on(of, conj_all)
-        case said.Eventually(of=of):
-            return from_then_on(of, disj_all)
+        case said.Always(of=operand):
+            return fold_suffixes(operand, conj_all)
+        case said.Eventually(of=operand):
+            return fold_suffixes(operand, disj_all)
         case said.Implies(first=first, then=then):
-            return [implies(*pair) for pair in zip(inner(first), inner(then), strict=True)]
-        case said.Conjunction(of=parts):
-            each = [inner(part) for part in parts]
-            return [conj_all(part[at] for part in each) for at in range(many)]
-        case said.Disjunction(of=parts):
-            each = [inner(part) for part in parts]
-            return [disj_all(part[at] for part in each) for at in range(many)]
+            return [implies(*pair) for pair in zip(encode(first), encode(then), strict=True)]
+        case said.Conjunction(of=operands):
+            encoded = [encode(part) for part in operands]
+            return [
+                conj_all(part[position] for part in encoded) for position in range(position_count)
+            ]
+        case said.Disjunction(of=operands):
+            encoded = [encode(part) for part in operands]
+            return [
+                disj_all(part[position] for part in encoded) for position in range(position_count)
+            ]
         case _:
             assert_never(formula)

@@ -1,9 +1,7 @@
 """Peephole partial-order reduction for BMC (Wang et al. 2008).
 
-Where neither of two steps in a row reads or changes what the other changes, they may be taken
-the other way round: both ways are runs of the same length to the same state.  Looking only at
-runs in which such steps follow the order of their transitions leaves, for every state, a run of
-each length that there was.
+Two consecutive steps commute if neither reads or writes what the other writes.  Requiring such
+pairs to follow the order of their transitions preserves every state's reachability at every depth.
 
 Source: C. Wang, Z. Yang, V. Kahlon and A. Gupta, "Peephole partial order reduction", TACAS 2008.
 """
@@ -19,37 +17,37 @@ from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj_all, neg
 
 @dataclass(frozen=True, slots=True)
 class _Footprint:
-    """The places of the leaves that a step reads, and that it changes."""
+    """The indexes of the state variables that a transition reads and writes."""
 
     reads: frozenset[int]
     writes: frozenset[int]
 
     def is_independent(self, other: _Footprint) -> bool:
-        """Tell whether the steps may be taken the other way round."""
+        """Return whether the two transitions commute."""
         mine, theirs = self.reads | self.writes, other.reads | other.writes
         return not (self.writes & theirs or other.writes & mine)
 
 
 def peephole_constraint(system: TransitionSystem) -> Formula:
-    """Give that a step and the next one are not independent in the wrong order.
+    """Encode that two consecutive independent steps are in transition order.
 
-    Requires: every state is explored further, or what is outside depends on the order.
+    Requires: no constraint prunes states, since pruning would depend on the order.
     """
-    places = {each.now.get_id(): at for at, each in enumerate(system.variables)}
-    prints = [_footprint(each, places) for each in system.transitions]
-    wrong: list[Formula] = []
-    for second, mine in enumerate(prints):
+    indexes = {each.now.get_id(): index for index, each in enumerate(system.variables)}
+    footprints = [_footprint(each, indexes) for each in system.transitions]
+    out_of_order: list[Formula] = []
+    for second, mine in enumerate(footprints):
         ahead = [
             system.chosen == first
-            for first, other in enumerate(prints)
+            for first, other in enumerate(footprints)
             if first > second and mine.is_independent(other)
         ]
-        wrong.append(conj(system.chosen_next == second, disj_all(ahead)))
-    return conj_all(map(neg, wrong))
+        out_of_order.append(conj(system.chosen_next == second, disj_all(ahead)))
+    return conj_all(map(neg, out_of_order))
 
 
-def _footprint(transition: Transition, places: dict[int, int]) -> _Footprint:
+def _footprint(transition: Transition, indexes: dict[int, int]) -> _Footprint:
     changed = [term for term in transition.after if term is not None]
     used = free_constant_ids(transition.enabled, *changed)
-    reads = frozenset(places[each] for each in used if each in places)
+    reads = frozenset(indexes[each] for each in used if each in indexes)
     return _Footprint(reads, transition.writes)

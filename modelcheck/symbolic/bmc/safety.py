@@ -1,8 +1,9 @@
 """Incremental bounded model checking of safety claims and covers (Biere et al. 1999).
 
-Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs",
-TACAS 1999.  Runs get longer by one step at a time, in one solver, so the first run that is
-found is a shortest one.
+One solver unrolls the system a step at a time, so the first trace found is a shortest one.
+
+Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs", TACAS
+1999.
 """
 
 from __future__ import annotations
@@ -29,14 +30,14 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 _EVALUATION = ClaimKind.EVALUATION
 _ERROR = "an evaluation error"
-"""What stands for the message of an error before the run is replayed."""
+"""The placeholder for an error message until the trace is replayed."""
 
 
 @dataclass(frozen=True, slots=True)
 class BmcOptions:
-    """How far to look: at runs of up to `depth` steps, for what `names` say (`None`: for all).
+    """The depth bound and the claims to check (`None` for all).
 
-    Without `keep_going` the first run that breaks something is the last that is looked at.
+    Without `keep_going` the search stops at the first violation.
     """
 
     depth: int
@@ -46,19 +47,19 @@ class BmcOptions:
 
 @dataclass(frozen=True, slots=True)
 class Counterexample:
-    """A shortest run that breaks a claim, for this binding of its parameters."""
+    """A shortest trace that violates a claim, for this binding of its parameters."""
 
     name: str
     kind: ClaimKind
     trace: Trace
     binding: Binding
     raiser: str | None = None
-    """The claim that raises, where the evaluation error is not a step's."""
+    """The claim that raises, if the evaluation error is not in an action."""
 
 
 @dataclass(frozen=True, slots=True)
 class CoverWitness:
-    """A shortest run that reaches a cover."""
+    """A shortest trace that reaches a cover."""
 
     name: str
     trace: Trace
@@ -67,11 +68,11 @@ class CoverWitness:
 
 @dataclass(frozen=True, slots=True)
 class BmcResult:
-    """What was found out about all runs of up to `depth` steps.
+    """The result of checking all traces of up to `depth` steps.
 
-    `complete` says that no run is longer, `is_empty` that there is none at all.  `stopped` says
-    why there was no looking further, and `says` what z3 says of that.  `unasked` are implied
-    claims that no formula is made of.
+    `complete` means that no longer trace exists, `is_empty` that there is no initial state.
+    `stopped` is why the search ended early, and `solver_message` z3's explanation.  `unchecked`
+    lists the implicit claims that are not encodable.
     """
 
     depth: int
@@ -86,21 +87,21 @@ class BmcResult:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Query:
-    """Something that may be true of a state, or (`over_steps`) of the step that leads to it."""
+    """A condition to search for in a state or, with `over_steps`, in the step into it."""
 
     name: str
     kind: ClaimKind
     ways: tuple[tuple[Binding, Formula], ...]
     over_steps: bool = False
     raiser: str | None = None
-    """The claim that raises, where that is what is asked."""
+    """The claim whose evaluation error this query looks for, if any."""
     is_end: bool = False
-    """Whether it is asked only of states that are explored further."""
+    """Whether the query applies only to states that satisfy the constraints."""
 
 
 @dataclass(eq=False)
 class _Search:
-    """A search and what it has found so far."""
+    """The state of a BMC run: the solver, the pending queries and the results so far."""
 
     system: TransitionSystem
     unrolling: Unrolling
@@ -110,37 +111,37 @@ class _Search:
     broken: list[Counterexample] = field(default_factory=list[Counterexample])
     reached: list[CoverWitness] = field(default_factory=list[CoverWitness])
     depth: int = 0
-    """Up to which length of runs all was asked."""
+    """The greatest trace length that has been fully checked."""
     is_empty: bool = False
     """Whether there is no initial state."""
     quiet: int = -1
-    """The length of runs after which no step is known to raise."""
+    """The last depth from which no step can raise."""
 
     def ask(self, length: int) -> Unknown | None:
-        """Look for what is open at the end of runs of `length` steps."""
+        """Check the pending queries at the end of traces of `length` steps."""
         unknown = self._ask(length, over_steps=True) if length else None
         if self.is_over:
             return None
         if length > 1 and not self.system.of_kind(ClaimKind.CONSTRAINT):
-            # What was asked of steps was asked of all; the same states are reached in order.
+            # Step claims were checked in every order; the reduction preserves reachable states.
             self.solver.add(self.unrolling.at(self.order, length - 2))
         return unknown or self._ask_of_states(length)
 
     def _ask_of_states(self, length: int) -> Unknown | None:
-        """Look for what is open of states, at once with errors in steps: mostly there is none."""
+        """Check state queries and step errors in one solver call, which is usually unsat."""
         while not self.is_over:
-            asked = [each for each in self.open if not each.over_steps]
-            some = disj_all(self._formula(each, length) for each in asked)
-            match self.solver.check(disj(some, self._raises(length))):
+            selected = [each for each in self.open if not each.over_steps]
+            any_query = disj_all(self._formula(each, length) for each in selected)
+            match self.solver.check(disj(any_query, self._raises(length))):
                 case Unsat():
-                    self.solver.add(neg(some))
+                    self.solver.add(neg(any_query))
                     self.quiet = length
                     return None
                 case Unknown() as unknown:
                     return unknown
                 case Sat(model):
-                    if not self._keep_all(asked, model, length):
-                        return self._ask(length, over_steps=False)  # it is a step that raises
+                    if not self._keep_all(selected, model, length):
+                        return self._ask(length, over_steps=False)  # a step raises
         return None
 
     def _raises(self, length: int) -> Formula:
@@ -150,27 +151,27 @@ class _Search:
 
     @cached_property
     def order(self) -> Formula:
-        """Give that a step and the next one keep to one order, where any would do."""
+        """The partial-order reduction constraint on two consecutive steps."""
         return peephole_constraint(self.system)
 
     def _ask(self, length: int, *, over_steps: bool) -> Unknown | None:
         while not self.is_over and (
-            asked := [each for each in self.open if each.over_steps is over_steps]
+            selected := [each for each in self.open if each.over_steps is over_steps]
         ):
-            # All at once: mostly the answer is that there is nothing.
-            some = disj_all(self._formula(each, length) for each in asked)
-            match self.solver.check(some):
+            # One call for all queries, since it is usually unsat.
+            any_query = disj_all(self._formula(each, length) for each in selected)
+            match self.solver.check(any_query):
                 case Unknown() as unknown:
                     return unknown
                 case Unsat():
-                    self.solver.add(neg(some))
+                    self.solver.add(neg(any_query))
                     return None
                 case Sat(model):
-                    self._keep_all(asked, model, length)
+                    self._keep_all(selected, model, length)
         return None
 
     def ask_of_steps(self, length: int) -> Unknown | None:
-        """Look for an evaluation error in a step after `length` others."""
+        """Search for an evaluation error in step `length + 1`."""
         if self.quiet == length:
             return None
         match self.solver.check(self._raises(length)):
@@ -183,7 +184,7 @@ class _Search:
         return None
 
     def ask_of_start(self) -> Unknown | None:
-        """Look for an evaluation error in `@init`, then for an initial state."""
+        """Search for an evaluation error in `@init`, then check that an initial state exists."""
         raises = self.unrolling.at(self.system.start.raises, 0)
         error = Trace((Step(None, (), (), None, _ERROR),))
         match self.solver.check(raises):
@@ -205,70 +206,70 @@ class _Search:
                 pass
         return None
 
-    def _formula(self, question: _Query, length: int) -> Formula:
-        return disj_all(formula for _, formula in self._ways(question, length))
+    def _formula(self, query: _Query, length: int) -> Formula:
+        return disj_all(formula for _, formula in self._ways(query, length))
 
-    def _ways(self, question: _Query, length: int) -> list[tuple[Binding, Formula]]:
-        place = length - 1 if question.over_steps else length
-        within = self.unrolling.within(length) if question.is_end else True
-        ways = ((binding, self.unrolling.at(way, place)) for binding, way in question.ways)
-        return [(binding, conj(within, way)) for binding, way in ways]
+    def _ways(self, query: _Query, length: int) -> list[tuple[Binding, Formula]]:
+        frame = length - 1 if query.over_steps else length
+        within = self.unrolling.within(length) if query.is_end else True
+        cases = ((binding, self.unrolling.at(case, frame)) for binding, case in query.ways)
+        return [(binding, conj(within, case)) for binding, case in cases]
 
-    def _keep_all(self, asked: list[_Query], model: Term, length: int) -> bool:
-        """Keep all that a model shows; tell whether it is anything."""
-        many = len(self.open)
-        for each in asked:
-            true = [b for b, way in self._ways(each, length) if is_true_in(model, way)]
+    def _keep_all(self, selected: list[_Query], model: Term, length: int) -> bool:
+        """Record every query that `model` satisfies; return whether there was one."""
+        pending_before = len(self.open)
+        for each in selected:
+            true = [b for b, case in self._ways(each, length) if is_true_in(model, case)]
             if true:
                 self._keep(each, self.unrolling.trace(model, length), true[0])
-        return len(self.open) < many
+        return len(self.open) < pending_before
 
-    def _keep(self, question: _Query, trace: Trace, binding: Binding) -> None:
-        self.open.remove(question)
-        if question.kind is ClaimKind.COVER:
-            self.reached.append(CoverWitness(question.name, trace, binding))
-            # A cover that was reached is asked no more, so what it raises is nowhere seen.
-            self.open = [each for each in self.open if each.raiser != question.name]
-        elif question.raiser is None:
-            self.broken.append(Counterexample(question.name, question.kind, trace, binding))
+    def _keep(self, query: _Query, trace: Trace, binding: Binding) -> None:
+        self.open.remove(query)
+        if query.kind is ClaimKind.COVER:
+            self.reached.append(CoverWitness(query.name, trace, binding))
+            # A reached cover is no longer evaluated, so its errors no longer count.
+            self.open = [each for each in self.open if each.raiser != query.name]
+        elif query.raiser is None:
+            self.broken.append(Counterexample(query.name, query.kind, trace, binding))
         else:
-            self._keep_error(trace, question.raiser, binding)
+            self._keep_error(trace, query.raiser, binding)
 
     def _keep_error(self, trace: Trace, raiser: str | None, binding: Binding = ()) -> None:
-        """Keep one error of each claim that raises, and one of all steps."""
+        """Record at most one evaluation error per claim, and one for all actions together."""
         if not any(each.kind is _EVALUATION and each.raiser == raiser for each in self.broken):
             name = _EVALUATION.value
             self.broken.append(Counterexample(name, _EVALUATION, trace, binding, raiser))
 
     @property
     def is_over(self) -> bool:
-        """Whether something is broken, and nothing else is looked for then."""
+        """Whether a violation has ended the search."""
         return bool(self.broken) and not self.keep_going
 
     @property
     def has_error(self) -> bool:
-        """Whether an evaluation error is known."""
+        """Whether an evaluation error has been found."""
         return any(each.kind is _EVALUATION for each in self.broken)
 
 
 def explore(
     system: TransitionSystem,
-    bounds: BmcOptions,
-    clock: Deadline,
-    observe: Callable[[int], None] = lambda _: None,
-    tick: CancellationCheck = never_cancel,
+    options: BmcOptions,
+    deadline: Deadline,
+    on_depth: Callable[[int], None] = lambda _: None,
+    check_cancelled: CancellationCheck = never_cancel,
 ) -> BmcResult:
-    """Look at the runs of a system, the short ones first.
+    """Run bounded model checking, shortest traces first.
 
-    `observe` is told each length before runs of it are looked at; `tick` may end the work.
+    `on_depth` is called before each length is searched; `check_cancelled` may cancel the search.
     """
-    questions, unasked = _questions(system, bounds.names)
+    queries, unchecked = _questions(system, options.names)
     unrolling = Unrolling(system)
-    solver = Solver(clock, finite=True)
-    search = _Search(system, unrolling, solver, questions, bounds.keep_going)
+    solver = Solver(deadline, finite=True)
+    search = _Search(system, unrolling, solver, queries, options.keep_going)
     try:
-        with translate_z3_errors(clock.is_full):
-            unknown, complete = _deepen(search, bounds, observe, tick)
+        with translate_z3_errors(deadline.is_full):
+            unknown, complete = _deepen(search, options, on_depth, check_cancelled)
     except CancelledError as error:
         unknown, complete = Unknown(error.reason, ""), False
     except MemoryError:
@@ -288,102 +289,108 @@ def explore(
         says="" if unknown is None else unknown.says,
         broken=tuple(search.broken),
         reached=tuple(search.reached),
-        unasked=unasked,
+        unasked=unchecked,
     )
 
 
 def _deepen(
-    search: _Search, bounds: BmcOptions, observe: Callable[[int], None], tick: CancellationCheck
+    search: _Search,
+    options: BmcOptions,
+    on_depth: Callable[[int], None],
+    check_cancelled: CancellationCheck,
 ) -> tuple[Unknown | None, bool]:
-    """Give why not all was asked, if it was not, and whether no run is longer."""
+    """Return why the search was cut short, if it was, and whether no longer trace exists."""
     system, unrolling = search.system, search.unrolling
-    is_cut = False
+    was_pruned = False
     unknown = search.ask_of_start()
     if search.is_empty:
         return None, True
-    for length in range(bounds.depth + 1):
-        observe(length)
+    for length in range(options.depth + 1):
+        on_depth(length)
         unknown = unknown or search.ask(length)
         if unknown is not None:
             return unknown, False
         if search.is_over:
             break
         search.depth = length
-        if length == bounds.depth:
+        if length == options.depth:
             break
-        tick()
+        check_cancelled()
         outside = search.solver.check(neg(unrolling.within(length)))
         if isinstance(outside, Unknown):
             return outside, False
-        is_cut = is_cut or isinstance(outside, Sat)
+        was_pruned = was_pruned or isinstance(outside, Sat)
         unknown = search.ask_of_steps(length)
         if search.is_over:
             break
-        tick()
+        check_cancelled()
         search.solver.add(conj(unrolling.within(length), unrolling.at(system.step, length)))
-        tick()
-        found = unknown or search.solver.check()
-        if isinstance(found, Unknown):
-            return found, False
-        if isinstance(found, Unsat):
-            return Unknown(Reason.CONSTRAINT, "") if is_cut else None, not is_cut
+        check_cancelled()
+        answer = unknown or search.solver.check()
+        if isinstance(answer, Unknown):
+            return answer, False
+        if isinstance(answer, Unsat):
+            return Unknown(Reason.CONSTRAINT, "") if was_pruned else None, not was_pruned
     return None, False
 
 
 def _questions(
     system: TransitionSystem, names: frozenset[str] | None
 ) -> tuple[list[_Query], tuple[str, ...]]:
-    """Give what is asked of every state and step, and implied claims that no formula is made of."""
-    found: list[_Query] = []
-    for each in system.claims:
-        claim, instances = each.claim, each.instances
-        everywhere = claim.kind is ClaimKind.CONSTRAINT
-        if not everywhere and not claim.kind.is_selectable:
+    """Return the queries for the selected claims, and the unencodable implicit claims."""
+    queries: list[_Query] = []
+    for encoded in system.claims:
+        claim, instances = encoded.claim, encoded.instances
+        is_constraint = claim.kind is ClaimKind.CONSTRAINT
+        if not is_constraint and not claim.kind.is_selectable:
             continue
-        if not everywhere and names is not None and claim.name not in names:
+        if not is_constraint and names is not None and claim.name not in names:
             continue
         is_cover = claim.kind is ClaimKind.COVER
-        if raises := each.raising:
+        if raises := encoded.raising:
             name = _EVALUATION.value
-            found.append(_Query(name, _EVALUATION, raises, claim.over_steps, claim.name))
-        if not everywhere:
-            ways = tuple(
-                (one.binding, conj(one.holds if is_cover else neg(one.holds), neg(one.raises)))
-                for one in instances
+            queries.append(_Query(name, _EVALUATION, raises, claim.over_steps, claim.name))
+        if not is_constraint:
+            cases = tuple(
+                (
+                    instance.binding,
+                    conj(instance.holds if is_cover else neg(instance.holds), neg(instance.raises)),
+                )
+                for instance in instances
             )
-            found.append(_Query(claim.name, claim.kind, ways, claim.over_steps))
+            queries.append(_Query(claim.name, claim.kind, cases, claim.over_steps))
     try:
-        return found + _deadlock_query(system, names), ()
+        return queries + _deadlock_query(system, names), ()
     except EncodingError:
-        return found, (ClaimKind.DEADLOCK.value,)
+        return queries, (ClaimKind.DEADLOCK.value,)
 
 
 def _deadlock_query(system: TransitionSystem, names: frozenset[str] | None) -> list[_Query]:
-    """Give what is asked of states without a step, not even one that raises, that are not final.
+    """Return the queries about non-final states with no successor and no step that raises.
 
-    Raises: `EncodingError` where steps have too many arguments and choices to tell.
+    Raises: `EncodingError` if the actions have too many arguments and choices to enumerate.
     """
     finals = system.of_kind(ClaimKind.FINAL)
     raising = [(each, each.raising) for each in finals]
-    is_asked = names is None or ClaimKind.DEADLOCK.value in names
-    if not is_asked and not any(ways for _, ways in raising):
+    is_selected = names is None or ClaimKind.DEADLOCK.value in names
+    if not is_selected and not any(cases for _, cases in raising):
         return []
     final = disj_all(each.everywhere for each in finals)
-    stuck = conj(neg(final), system.is_deadlocked)
-    found = [
+    deadlocked = conj(neg(final), system.is_deadlocked)
+    queries = [
         _Query(
             _EVALUATION.value,
             _EVALUATION,
-            tuple((binding, conj(stuck, way)) for binding, way in ways),
+            tuple((binding, conj(deadlocked, case)) for binding, case in cases),
             is_end=True,
             raiser=each.claim.name,
         )
-        for each, ways in raising
-        if ways
+        for each, cases in raising
+        if cases
     ]
-    if is_asked:
-        raised = disj_all(way for _, ways in raising for _, way in ways)
-        deadlock = conj(stuck, neg(raised))
+    if is_selected:
+        raised = disj_all(case for _, cases in raising for _, case in cases)
+        deadlock = conj(deadlocked, neg(raised))
         kind = ClaimKind.DEADLOCK
-        found.append(_Query(kind.value, kind, (((), deadlock),), is_end=True))
-    return found
+        queries.append(_Query(kind.value, kind, (((), deadlock),), is_end=True))
+    return queries

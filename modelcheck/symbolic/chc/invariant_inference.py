@@ -1,8 +1,8 @@
 """Infer an inductive invariant with Spacer, then validate and minimise it.
 
-First comes what can be read off the steps; where that is not enough, z3's Horn engine.  Neither
-is trusted: what is found is shown only after plain induction in a fresh solver, and without the
-conjuncts that this induction can do without.
+Auxiliary invariants derived from the transitions are tried first, then z3's Horn solver.  Neither
+is trusted: the result is re-proved by 1-induction in a fresh solver, and redundant conjuncts are
+dropped.
 """
 
 from __future__ import annotations
@@ -33,23 +33,22 @@ from modelcheck.symbolic.smt.terms import Formula, Term, conj, conj_all, z3
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _SIZES: Final = (4, 7, 10, 20)
-"""How large unknown constants may be, tried in this order: few can be checked by hand."""
+"""Upper bounds on symbolic parameters, tried in order: small counterexamples are easier to read."""
 _LONGEST: Final = 40
-"""Runs of up to so many steps are looked for."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Invariant:
-    """Conjuncts that are inductive together, with what is `implied`, and from which a goal follows.
+    """Conjuncts that, with `implied`, are inductive and imply the goal.
 
-    The name of each conjunct is Python that says it.  What need not be said is `implied`: that
-    dicts are whole, and that fields keep their bounds.
+    Each conjunct's name is its Python source.  `implied` holds the built-in invariants: dict
+    totality and integer bounds.
     """
 
     conjuncts: tuple[Goal, ...]
     implied: tuple[Goal, ...]
     options: str | None
-    """The options of the Horn engine that found it; `None` where it was not needed."""
+    """The Spacer configuration that found the invariant; `None` if Spacer was not needed."""
 
 
 InferenceResult: TypeAlias = Invariant | Refuted | Unknown
@@ -57,111 +56,123 @@ InferenceResult: TypeAlias = Invariant | Refuted | Unknown
 
 @dataclass(frozen=True, slots=True, eq=False)
 class InferenceContext:
-    """What is known of a theory before anything is searched for."""
+    """The goal-independent preprocessing of a system for invariant inference."""
 
     theory: ProofContext
     rules: RuleSystem
     names: SourceNames
 
 
-def prepare_inference(theory: ProofContext) -> InferenceContext:
-    """Give what can be read off the steps of a theory without lemmas.
+def prepare_inference(context: ProofContext) -> InferenceContext:
+    """Derive auxiliary invariants and Horn rules, without using the spec's lemmas.
 
-    Raises: `EncodingError` for a state that is not made of integers, Booleans and enums.
+    Raises: `EncodingError` unless the state consists of integers, Booleans and enums.
     """
-    names = source_names(theory.system)
-    known = auxiliary_invariants(theory)
-    rules = simplify_system(theory, known)
-    guessed = list(candidate_invariants(rules))
-    kept, _ = houdini(theory, [*known.all, *guessed])
-    others = tuple(each for each in guessed if each in kept)
-    return InferenceContext(theory, rules.assuming(others), names)
+    names = source_names(context.system)
+    auxiliary = auxiliary_invariants(context)
+    rules = simplify_system(context, auxiliary)
+    candidates = list(candidate_invariants(rules))
+    inductive, _ = houdini(context, [*auxiliary.all, *candidates])
+    others = tuple(each for each in candidates if each in inductive)
+    return InferenceContext(context, rules.assuming(others), names)
 
 
-def infer_invariant(of: InferenceContext, goal: Goal, clock: Deadline) -> InferenceResult:
-    """Find an invariant that implies the goal, or a run that breaks it, until the clock is over."""
-    theory = replace(of.theory, clock=clock)
-    known = of.rules.facts.all
-    proof = prove(replace(theory, known=known), goal, 1)
+def infer_invariant(inference: InferenceContext, goal: Goal, deadline: Deadline) -> InferenceResult:
+    """Find an inductive invariant that implies `goal`, or a counterexample, before the deadline."""
+    context = replace(inference.theory, clock=deadline)
+    auxiliary = inference.rules.facts.all
+    proof = prove(replace(context, known=auxiliary), goal, 1)
     if isinstance(proof, Refuted | Unknown):
         return proof
     if isinstance(proof, Proved):
-        return _validate(of, theory, goal, conj(), None)
-    answer = search(query_for(of.rules, goal), clock)
+        return _validate(inference, context, goal, conj(), None)
+    answer = search(query_for(inference.rules, goal), deadline)
     match answer:
         case Safe(invariant, options):
-            return _validate(of, theory, goal, invariant, options)
+            return _validate(inference, context, goal, invariant, options)
         case Unsafe():
-            return _run(theory, goal)
+            return _run(context, goal)
         case Unknown():
             return answer
 
 
-def _run(theory: ProofContext, goal: Goal) -> InferenceResult:
-    """Give the run that the Horn engine says there is, of the smallest sizes."""
-    sizes = _SIZES if theory.system.unknowns else ()
-    for most in sizes:
-        small = conj_all(each <= most for each in theory.system.unknowns.values())
-        found = refute(replace(theory, assumed=conj_all((theory.assumed, small))), goal, _LONGEST)
-        if found is not None:
-            return found
-    found = refute(theory, goal, _LONGEST)
-    says = f"a run breaks it, but none of up to {_LONGEST} steps was found"
-    return Unknown(Reason.UNKNOWN, says) if found is None else found
+def _run(context: ProofContext, goal: Goal) -> InferenceResult:
+    """Find by BMC the counterexample that Spacer reported, preferring small parameters."""
+    bounds = _SIZES if context.system.unknowns else ()
+    for bound in bounds:
+        small = conj_all(each <= bound for each in context.system.unknowns.values())
+        refuted = refute(
+            replace(context, assumed=conj_all((context.assumed, small))), goal, _LONGEST
+        )
+        if refuted is not None:
+            return refuted
+    refuted = refute(context, goal, _LONGEST)
+    message = f"a counterexample exists, but none was found within {_LONGEST} steps"
+    return Unknown(Reason.UNKNOWN, message) if refuted is None else refuted
 
 
 def _validate(
-    of: InferenceContext, theory: ProofContext, goal: Goal, invariant: Formula, options: str | None
+    inference: InferenceContext,
+    context: ProofContext,
+    goal: Goal,
+    invariant: Formula,
+    options: str | None,
 ) -> InferenceResult:
-    """Give an invariant in the spec's own terms, after plain induction, without what is spare."""
-    known = of.rules.facts
+    """Print an invariant as Python, re-prove it by induction and drop redundant conjuncts."""
+    auxiliary = inference.rules.facts
     try:
-        candidates = _conjuncts(of, known, invariant)
+        candidates = _conjuncts(inference, auxiliary, invariant)
     except EncodingError as error:
-        return Unknown(Reason.UNKNOWN, f"nothing in the spec's language stands for {error}")
-    proved = _inductive_subset(theory, goal, known.implied, candidates)
+        return Unknown(Reason.UNKNOWN, f"cannot express {error} in the spec language")
+    proved = _inductive_subset(context, goal, auxiliary.implied, candidates)
     if proved is None:
-        return Unknown(Reason.UNKNOWN, "what was found is not inductive when it is checked again")
+        return Unknown(Reason.UNKNOWN, "the inferred invariant failed the induction recheck")
     for each in candidates:
-        fewer = [other for other in proved if other is not each and other not in known.implied]
-        if each in proved and not theory.clock.is_over:
-            proved = _inductive_subset(theory, goal, known.implied, fewer) or proved
-    implied = tuple(each for each in proved if each in known.implied)
+        fewer = [other for other in proved if other is not each and other not in auxiliary.implied]
+        if each in proved and not context.clock.is_over:
+            proved = _inductive_subset(context, goal, auxiliary.implied, fewer) or proved
+    implied = tuple(each for each in proved if each in auxiliary.implied)
     return Invariant(tuple(each for each in proved if each not in implied), implied, options)
 
 
-def _conjuncts(of: InferenceContext, known: AuxiliaryInvariants, invariant: Formula) -> list[Goal]:
-    """Give what was found as sentences, those that are spare most often first."""
-    found = junction_operands(to_nnf(of.rules.shortened(invariant)), of_and=True)
-    others = [each.formula for each in (*known.fixed, *known.others, *known.balances)]
-    said = (to_python(_plainer(of, each), of.names) for each in (*others, *found))
-    return list({each.text: Goal(each.text, each.formula) for each in said}.values())
+def _conjuncts(
+    inference: InferenceContext, auxiliary: AuxiliaryInvariants, invariant: Formula
+) -> list[Goal]:
+    """Return the conjuncts as goals named by their Python source, likeliest redundant first."""
+    inferred = junction_operands(to_nnf(inference.rules.shortened(invariant)), of_and=True)
+    others = [each.formula for each in (*auxiliary.fixed, *auxiliary.others, *auxiliary.balances)]
+    printed = (
+        to_python(_plainer(inference, each), inference.names) for each in (*others, *inferred)
+    )
+    return list({each.text: Goal(each.text, each.formula) for each in printed}.values())
 
 
-def _plainer(of: InferenceContext, formula: Formula) -> Formula:
-    """Say `x == 0` for `x <= 0` where the bounds of its field say that it is not less."""
+def _plainer(inference: InferenceContext, formula: Formula) -> Formula:
+    """Rewrite `x <= 0` as `x == 0` where the field's bounds imply `x >= 0`."""
     if isinstance(formula, bool):
         return formula
-    solver = of.theory.solver()
-    solver.add(of.theory.system.domain, *(each.formula for each in of.rules.facts.implied))
+    solver = inference.theory.solver()
+    solver.add(
+        inference.theory.system.domain, *(each.formula for each in inference.rules.facts.implied)
+    )
     pairs: list[tuple[Term, Term]] = []
     for atom in atoms(formula):
-        condition = constraint_of(atom)
-        if condition is None or len(condition.sum.parts) > 1:
+        constraint = constraint_of(atom)
+        if constraint is None or len(constraint.sum.parts) > 1:
             continue
-        for each in (condition, condition.negation):
+        for each in (constraint, constraint.negation):
             if each.sign is ConstraintKind.AT_LEAST_ZERO and each.sum.number == 0:
                 zero = each.sum.term == 0
-                said = zero if each is condition else z3.Not(zero)
-                if isinstance(solver.check(atom != said), Unsat):
-                    pairs.append((atom, said))
+                equality = zero if each is constraint else z3.Not(zero)
+                if isinstance(solver.check(atom != equality), Unsat):
+                    pairs.append((atom, equality))
     return z3.substitute(formula, *pairs)
 
 
 def _inductive_subset(
-    theory: ProofContext, goal: Goal, implied: Iterable[Goal], conjuncts: Iterable[Goal]
+    context: ProofContext, goal: Goal, implied: Iterable[Goal], conjuncts: Iterable[Goal]
 ) -> list[Goal] | None:
-    """Give those that are inductive together, if they imply the goal."""
-    kept, _ = houdini(theory, [*implied, *conjuncts])
-    proof = prove(replace(theory, known=kept), goal, 1)
-    return list(kept) if isinstance(proof, Proved) else None
+    """Return the largest inductive subset if it implies `goal`, else `None`."""
+    inductive, _ = houdini(context, [*implied, *conjuncts])
+    proof = prove(replace(context, known=inductive), goal, 1)
+    return list(inductive) if isinstance(proof, Proved) else None

@@ -1,13 +1,11 @@
 """Candidate invariants of a counter system: constant bits and Petri net P-invariants.
 
-    fixed      a bit that is never anything else: every key of a `dict` is there
-    implied    dicts are whole, integers keep the bounds of their fields, as `lemmas` has it
-    balances   sums that no step changes: what leaves one place comes to another
+There are three kinds: Boolean variables that never change, the built-in invariants (dict totality
+and integer bounds), and weighted sums of counters that every transition preserves.  None is
+trusted: Houdini filters them all.
 
-None of it is trusted: all are candidates for an induction.
-
-Source of the balances, which are the place invariants of a Petri net: T. Murata, "Petri nets:
-properties, analysis and applications", Proceedings of the IEEE 77(4), 1989.
+Source: T. Murata, "Petri nets: properties, analysis and applications", Proceedings of the IEEE
+77(4), 1989.
 """
 
 from __future__ import annotations
@@ -26,9 +24,9 @@ from modelcheck.symbolic.values.flattening import BoolLeaf
 
 @dataclass(frozen=True, slots=True, eq=False)
 class AuxiliaryInvariants:
-    """What is known of every state: each fact as a goal, and the constants that follow from others.
+    """Proved invariants, and the state variables that they determine.
 
-    `solved` gives for each of those, in terms of `now`, what it is.
+    `solved` pairs each such variable with its value in terms of the other current-state variables.
     """
 
     fixed: tuple[Goal, ...]
@@ -36,32 +34,32 @@ class AuxiliaryInvariants:
     balances: tuple[Goal, ...]
     solved: tuple[tuple[Term, Term], ...]
     others: tuple[Goal, ...] = ()
-    """What else is known."""
+    """Further invariants, such as guessed candidates that proved inductive."""
 
     @property
     def all(self) -> tuple[Goal, ...]:
-        """Every fact."""
+        """Every invariant."""
         return (*self.implied, *self.fixed, *self.balances, *self.others)
 
 
-def auxiliary_invariants(theory: ProofContext) -> AuxiliaryInvariants:
-    """Give what an induction shows of the states, without any lemma of the spec."""
-    system = theory.system
+def auxiliary_invariants(context: ProofContext) -> AuxiliaryInvariants:
+    """Derive and prove auxiliary invariants, without using the spec's lemmas."""
+    system = context.system
     fixed = [goal for each in system.variables for goal in _fixed(each.leaf, each.now)]
-    written = {each.claim.name for each in system.claims}
-    implied = [each for each in lemmas(system) if each.name not in written]
-    kept, _ = houdini(theory, [*fixed, *implied])
-    values = _values([each for each in kept if each in fixed])
-    balances = list(_place_invariants(system, values))
-    kept, _ = houdini(theory, [*fixed, *implied, *(each.goal for each in balances)])
-    true = [each for each in fixed if each in kept]
-    balanced = [each for each in balances if each.goal in kept]
-    solutions = [each.solution for each in balanced]
+    declared = {each.claim.name for each in system.claims}
+    implied = [each for each in lemmas(system) if each.name not in declared]
+    inductive, _ = houdini(context, [*fixed, *implied])
+    values = _values([each for each in inductive if each in fixed])
+    candidates = list(_place_invariants(system, values))
+    inductive, _ = houdini(context, [*fixed, *implied, *(each.goal for each in candidates)])
+    constant_bits = [each for each in fixed if each in inductive]
+    proved = [each for each in candidates if each.goal in inductive]
+    solutions = [each.solution for each in proved]
     return AuxiliaryInvariants(
-        fixed=tuple(true),
-        implied=tuple(each for each in implied if each in kept),
-        balances=tuple(each.goal for each in balanced),
-        solved=(*_values(true), *(each for each in solutions if each is not None)),
+        fixed=tuple(constant_bits),
+        implied=tuple(each for each in implied if each in inductive),
+        balances=tuple(each.goal for each in proved),
+        solved=(*_values(constant_bits), *(each for each in solutions if each is not None)),
     )
 
 
@@ -73,7 +71,7 @@ def _fixed(leaf: object, now: Term) -> Iterator[Goal]:
 
 def _values(fixed: Sequence[Goal]) -> list[tuple[Term, Term]]:
     return [
-        (goal.formula.arg(0), z3.BoolVal(False))  # z3 takes no names
+        (goal.formula.arg(0), z3.BoolVal(False))  # `z3.substitute` needs z3 values
         if z3.is_not(goal.formula)
         else (goal.formula, z3.BoolVal(True))
         for goal in fixed
@@ -84,44 +82,51 @@ def _values(fixed: Sequence[Goal]) -> list[tuple[Term, Term]]:
 class _Balance:
     goal: Goal
     solution: tuple[Term, Term] | None
-    """A constant that may be left out, and what it is; `None` if no integers say it."""
+    """A variable that the equation eliminates, and its value; `None` if that is not integral."""
 
 
 def _place_invariants(
     system: TransitionSystem, values: list[tuple[Term, Term]]
 ) -> Iterator[_Balance]:
-    """Give the equations between counters that every step keeps, each with another first one."""
+    """Yield a basis of the linear equations that every transition preserves, in echelon form."""
 
-    def settled(term: Term) -> LinearTerm:
+    def simplified(term: Term) -> LinearTerm:
         return linearise(z3.simplify(z3.substitute(term, *values)))
 
-    starts = {at: settled(after) for at, after in _integers(system, system.start.after)}
+    initial_values = {
+        index: simplified(after) for index, after in _integers(system, system.start.after)
+    }
     changes: list[Mapping[int, LinearTerm]] = []
     for transition in system.transitions:
         after = dict(_integers(system, transition.after))
-        now = {at: linearise(system.variables[at].now) for at in after}
-        changes.append({at: settled(term).plus(now[at], -1) for at, term in after.items()})
+        now = {index: linearise(system.variables[index].now) for index in after}
+        changes.append(
+            {index: simplified(term).plus(now[index], -1) for index, term in after.items()}
+        )
     choices = {term for each in system.start.inputs for term in [each.term.get_id()]}
     counters = [
-        at
-        for at, start in starts.items()
+        index
+        for index, start in initial_values.items()
         if _is_counter(system, start, choices)
-        and all(not each[at].parts for each in changes if at in each)
+        and all(not each[index].parts for each in changes if index in each)
     ]
-    rows = [[each[at].number if at in each else 0 for at in counters] for each in changes]
-    rows += [[_coefficient(starts[at], choice) for at in counters] for choice in sorted(choices)]
-    for often in _null_space(rows, len(counters)):
-        yield _balance(system, dict(zip(counters, often, strict=True)), starts)
+    rows = [[each[index].number if index in each else 0 for index in counters] for each in changes]
+    rows += [
+        [_coefficient(initial_values[index], choice) for index in counters]
+        for choice in sorted(choices)
+    ]
+    for weights in _null_space(rows, len(counters)):
+        yield _balance(system, dict(zip(counters, weights, strict=True)), initial_values)
 
 
 def _integers(system: TransitionSystem, after: Sequence[Term | None]) -> Iterator[tuple[int, Term]]:
-    for at, (variable, term) in enumerate(zip(system.variables, after, strict=True)):
+    for index, (variable, term) in enumerate(zip(system.variables, after, strict=True)):
         if term is not None and not isinstance(variable.leaf, BoolLeaf):
-            yield at, term
+            yield index, term
 
 
 def _is_counter(system: TransitionSystem, start: LinearTerm, choices: set[int]) -> bool:
-    """Tell whether something begins as a sum of unknown constants and choices."""
+    """Return whether an initial value is linear in the symbolic parameters and choices."""
     unknown = {each.get_id() for each in system.unknowns.values()}
     return all(key in unknown | choices for key in start.parts)
 
@@ -131,30 +136,30 @@ def _coefficient(start: LinearTerm, choice: int) -> int:
 
 
 def _balance(
-    system: TransitionSystem, often: dict[int, int], starts: Mapping[int, LinearTerm]
+    system: TransitionSystem, weights: dict[int, int], initial_values: Mapping[int, LinearTerm]
 ) -> _Balance:
-    used = {at: times for at, times in often.items() if times}
+    used = {index: weight for index, weight in weights.items() if weight}
     left, right = number_sum(0), number_sum(0)
-    for at, times in used.items():
-        left = left.plus(linearise(system.variables[at].now), times)
-        right = right.plus(starts[at], times)
-    names = " + ".join(system.variables[at].leaf.name for at in used)
+    for index, weight in used.items():
+        left = left.plus(linearise(system.variables[index].now), weight)
+        right = right.plus(initial_values[index], weight)
+    names = " + ".join(system.variables[index].leaf.name for index in used)
     goal = Goal(f"balance of {names}", left.term == right.term)
-    first, times = next(iter(used.items()))
-    if abs(times) != 1:
+    first, weight = next(iter(used.items()))
+    if abs(weight) != 1:
         return _Balance(goal, None)
     now = system.variables[first].now
-    rest = right.plus(left.plus(linearise(now), -times), -1)
-    return _Balance(goal, (now, rest.scaled(times).term))
+    rest = right.plus(left.plus(linearise(now), -weight), -1)
+    return _Balance(goal, (now, rest.scaled(weight).term))
 
 
 def _null_space(rows: list[list[int]], width: int) -> list[list[int]]:
-    """Give a basis of the vectors that are orthogonal to all rows, reduced, in integers."""
+    """Return an integer basis of the null space of `rows`, in reduced row echelon form."""
     reduced = _row_echelon([[Fraction(each) for each in row] for row in rows])
-    pivots = [next(at for at, each in enumerate(row) if each) for row in reduced]
+    pivots = [next(index for index, each in enumerate(row) if each) for row in reduced]
     basis: list[list[Fraction]] = []
-    for free in (at for at in range(width) if at not in pivots):
-        vector = [Fraction(int(at == free)) for at in range(width)]
+    for free in (index for index in range(width) if index not in pivots):
+        vector = [Fraction(int(index == free)) for index in range(width)]
         for pivot, row in zip(pivots, reduced, strict=True):
             vector[pivot] = -row[free]
         basis.append(vector)
@@ -162,7 +167,7 @@ def _null_space(rows: list[list[int]], width: int) -> list[list[int]]:
 
 
 def _row_echelon(rows: list[list[Fraction]]) -> list[list[Fraction]]:
-    """Give the reduced row echelon form, without empty rows."""
+    """Return the reduced row echelon form, without zero rows."""
     done: list[list[Fraction]] = []
     width = len(rows[0]) if rows else 0
     for column in range(width):

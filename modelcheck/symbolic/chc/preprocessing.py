@@ -1,9 +1,8 @@
 """Simplify a counter system to a few guarded rules before Horn solving.
 
-Constants that facts solve are put in, divisions are gone, steps that lead to the same place are
-one rule, and what is said twice is said once:
-
-    x > 2 * T  or  not x > 2 * T and x + F > 2 * T     is     x + F > 2 * T,  where F >= 0
+Variables that the auxiliary invariants determine are substituted, division is eliminated,
+transitions with the same update are merged, and guards are simplified in context.  For example,
+given `F >= 0`, `x > 2 * T or not x > 2 * T and x + F > 2 * T` becomes `x + F > 2 * T`.
 """
 
 from __future__ import annotations
@@ -33,16 +32,16 @@ from modelcheck.symbolic.smt.terms import (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Rule:
-    """From where it is enabled, all constants in `after` get what stands there."""
+    """A guarded simultaneous assignment."""
 
     enabled: Formula
     after: tuple[tuple[Term, Term], ...]
-    """For every constant that is not solved, what it is after the step."""
+    """Each remaining variable, paired with its next-state value."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RuleSystem:
-    """The rules of a theory, and the constants over which they are."""
+    """A system of guarded rules over the variables that were not eliminated."""
 
     theory: ProofContext
     facts: AuxiliaryInvariants
@@ -50,93 +49,94 @@ class RuleSystem:
     start: Rule
     steps: tuple[Rule, ...]
     solver: Solver
-    """It knows the assumptions and the facts."""
+    """Has the assumptions and auxiliary invariants asserted."""
     plain: Callable[[Formula], Formula]
-    """Gives a formula of `now` and `then` over the constants of the rules."""
+    """Rewrites a formula over current and primed variables to use only the remaining ones."""
 
     @property
     def known(self) -> Formula:
-        """What is known of every state."""
+        """The conjunction of the domain constraint and all auxiliary invariants."""
         return self.plain(conj(self.theory.system.domain, *(g.formula for g in self.facts.all)))
 
     def assuming(self, others: tuple[Goal, ...]) -> RuleSystem:
-        """Give the rules where these are known as well."""
-        facts = replace(self.facts, others=others)
+        """Return the system with `others` as additional invariants.  Mutates the shared solver."""
+        invariants = replace(self.facts, others=others)
         known = conj_all(self.plain(each.formula) for each in others)
         self.solver.add(known)
-        return replace(self, facts=facts)
+        return replace(self, facts=invariants)
 
     def shortened(self, formula: Formula) -> Formula:
-        """Give a formula over the constants of the rules that says no more than it must."""
+        """Rewrite `formula` over the remaining variables and simplify it in context."""
         return simplify_in_context(self.plain(formula), self.solver)
 
 
-def simplify_system(theory: ProofContext, facts: AuxiliaryInvariants) -> RuleSystem:
-    """Give the rules of a theory, of which the facts are known."""
-    system = theory.system
-    solved = {now.get_id() for now, _ in facts.solved}
-    places = [at for at, now in enumerate(system.now) if now.get_id() not in solved]
-    solver = Solver(theory.clock, finite=False)
-    plain = _make_simplifier(system, facts)
-    known = conj(system.domain, *(each.formula for each in facts.all))
-    solver.add(theory.assumed, plain(known))
+def simplify_system(context: ProofContext, invariants: AuxiliaryInvariants) -> RuleSystem:
+    """Convert a transition system to guarded rules, given its auxiliary invariants."""
+    system = context.system
+    solved = {now.get_id() for now, _ in invariants.solved}
+    remaining = [index for index, now in enumerate(system.now) if now.get_id() not in solved]
+    solver = Solver(context.clock, finite=False)
+    rewrite = _make_simplifier(system, invariants)
+    known = conj(system.domain, *(each.formula for each in invariants.all))
+    solver.add(context.assumed, rewrite(known))
 
     def after(step: Transition) -> tuple[tuple[Term, Term], ...]:
         pairs = zip(system.now, step.after, strict=True)
         terms = [now if term is None else term for now, term in pairs]
-        return tuple((system.now[at], as_term(plain(terms[at]))) for at in places)
+        return tuple((system.now[index], as_term(rewrite(terms[index]))) for index in remaining)
 
-    alike: dict[tuple[int, ...], tuple[tuple[tuple[Term, Term], ...], list[Formula]]] = {}
+    by_update: dict[tuple[int, ...], tuple[tuple[tuple[Term, Term], ...], list[Formula]]] = {}
     for each in system.transitions:
-        enabled = plain(each.enabled)
+        enabled = rewrite(each.enabled)
         if enabled is not False:
             changes = after(each)
             key = tuple(term.get_id() for _, term in changes)
-            alike.setdefault(key, (changes, []))[1].append(enabled)
+            by_update.setdefault(key, (changes, []))[1].append(enabled)
     return RuleSystem(
-        theory=theory,
-        facts=facts,
-        constants=tuple(system.now[at] for at in places),
-        start=Rule(plain(system.start.enabled), after(system.start)),
+        theory=context,
+        facts=invariants,
+        constants=tuple(system.now[index] for index in remaining),
+        start=Rule(rewrite(system.start.enabled), after(system.start)),
         steps=tuple(
-            Rule(simplify_in_context(disj_all(ways), solver), changes)
-            for changes, ways in alike.values()
+            Rule(simplify_in_context(disj_all(guards), solver), changes)
+            for changes, guards in by_update.values()
         ),
         solver=solver,
-        plain=plain,
+        plain=rewrite,
     )
 
 
 def _make_simplifier(
-    system: TransitionSystem, facts: AuxiliaryInvariants
+    system: TransitionSystem, invariants: AuxiliaryInvariants
 ) -> Callable[[Formula], Formula]:
-    """Give what puts the solutions of constants into a formula, and makes it simpler."""
+    """Return a function that substitutes the eliminated variables and simplifies the result."""
     after = Substitution(list(zip(system.now, system.primed, strict=True)))
-    solved = Substitution([*facts.solved, *((after(a), after(b)) for a, b in facts.solved)])
+    solved = Substitution(
+        [*invariants.solved, *((after(a), after(b)) for a, b in invariants.solved)]
+    )
 
-    def plain(formula: Formula) -> Formula:
+    def rewrite(formula: Formula) -> Formula:
         if isinstance(formula, bool):
             return formula
         return eliminate_division(fold_constant(z3.simplify(solved(formula))))
 
-    return plain
+    return rewrite
 
 
 def candidate_invariants(rules: RuleSystem) -> Iterator[Goal]:
-    """Give what may be true of every state, as the conditions of the steps suggest.
+    """Yield candidate invariants derived from the guards.
 
-    What a step asks for was so when it was first taken, and often stays so: either a counter is
-    what it was at the start, or a condition of a step that changes it is true.  And what a step
-    asks for before it, is true by one step less after it.
+    Guards are often stable, so one candidate is that a counter still has its initial value or the
+    guard of a rule that changes it holds.  Another is the guard shifted by the rule's increments.
     """
     start = {now.get_id(): term for now, term in rules.start.after}
     choices = {each.term.get_id() for each in rules.theory.system.start.inputs}
     for rule in rules.steps:
         changed = [(now, term) for now, term in rule.after if not now.eq(term)]
-        back = [(now, _pre_image(now, term)) for now, term in changed if not z3.is_bool(now)]
+        pre_images = [(now, _pre_image(now, term)) for now, term in changed if not z3.is_bool(now)]
         for each in _conditions(rule.enabled):
-            if all(term is not None for _, term in back):
-                yield Goal("bound", fold_constant(z3.simplify(z3.substitute(each, *back))))
+            if all(term is not None for _, term in pre_images):
+                yield Goal("bound", fold_constant(z3.simplify(z3.substitute(each, *pre_images))))
             for now, _ in changed:
                 first = start[now.get_id()]
                 if not choices & set(linearise(first).parts if z3.is_int(first) else ()):
@@ -152,6 +152,6 @@ def _conditions(enabled: Formula) -> Iterator[Formula]:
 
 
 def _pre_image(now: Term, after: Term) -> Term | None:
-    """Give what a counter was before a step to `now`, if the step adds a number to it."""
+    """Return a counter's previous value in terms of `now`, if the step adds a constant to it."""
     change = linearise(after).plus(linearise(now), -1)
     return None if change.parts else z3.simplify(now - change.number)

@@ -1,16 +1,11 @@
 """Solve constrained Horn clauses with a parallel portfolio of Spacer configurations.
 
-    begins(x)                      =>  R(x)
-    R(x) and step(x, x')           =>  R(x')
-    R(x) and not goal(x)           =>  false
+The clauses are `init(x) => R(x)`, `R(x) and step(x, x') => R(x')` and `R(x) and not goal(x) =>
+false`.  Spacer's run time is very sensitive to its options, so several configurations race, each
+with its own thread and z3 context.  The first answer cancels the others.
 
-It finds a relation R, or that there is none, or nothing in the time that there is.  What it
-finds is fragile: a question that one set of options answers at once takes another for ever.  So
-several sets race, each in a thread and a z3 of its own, and the first answer stops the others.
-
-NOTE(spacer-is-not-trusted): an invariant of Spacer is a suggestion.  Whoever shows one has asked
-a fresh solver whether it is inductive, and takes a run for a claim's violation only when the class
-has replayed it.
+NOTE(spacer-is-not-trusted): Spacer's invariant is only a candidate.  Callers recheck its
+inductiveness in a fresh solver, and report a violation only after replaying the trace in CPython.
 
 Source: A. Komuravelli, A. Gurfinkel and S. Chaki, "SMT-based model checking for recursive
 programs", CAV 2014.
@@ -35,16 +30,16 @@ PORTFOLIO: Final[Mapping[str, Mapping[str, bool]]] = {
     "ground_pobs=false": {"spacer.ground_pobs": False},
     "global=true": {"spacer.global": True},
 }
-"""The sets of options that race, by what they are called."""
+"""The Spacer configurations that race, by name."""
 
 _LONGEST_WAIT_S: Final = 0.5
 _INTERRUPT_RETRY_S: Final = 0.05
-"""How long to wait for z3 to notice that it is interrupted, before it is told again."""
+"""How long to wait for z3 to react to an interrupt before repeating it."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Safe:
-    """A formula over `now` and the unknown constants, and the options that found it."""
+    """An invariant over the state and symbolic parameters, and the configuration that found it."""
 
     invariant: Formula
     options: str
@@ -52,7 +47,7 @@ class Safe:
 
 @dataclass(frozen=True, slots=True)
 class Unsafe:
-    """A run breaks the goal."""
+    """Spacer reports that a state violating the goal is reachable."""
 
     options: str
 
@@ -62,63 +57,62 @@ ChcResult: TypeAlias = Safe | Unsafe | Unknown
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Query:
-    """A question to the Horn engine: whether a state that the rules reach is a wrong one."""
+    """A CHC problem: whether the rules can reach a bad state."""
 
     reachable: Term
-    """The relation that is looked for."""
+    """The unknown relation."""
     arguments: tuple[Term, ...]
-    """What it is over, as constants."""
+    """The z3 constants that stand for the relation's arguments."""
     variables: tuple[Term, ...]
-    """All constants that rules are for every value of."""
+    """The constants over which the rules are universally quantified."""
     rules: tuple[tuple[Term, Term], ...]
-    """A head and a body each."""
+    """Pairs of head and body."""
     wrong: Term
 
 
 def query_for(rules: RuleSystem, goal: Goal) -> Query:
-    """Give the question whether a run breaks the goal."""
-    theory = rules.theory
-    system, unknowns = theory.system, tuple(theory.system.unknowns.values())
+    """Build the Horn clauses for the reachability of a violation of `goal`."""
+    context = rules.theory
+    system, unknowns = context.system, tuple(context.system.unknowns.values())
     arguments = (*unknowns, *rules.constants)
     reachable = z3.Function("reachable", *(each.sort() for each in arguments), z3.BoolSort())
-    # Saying what is known in every body makes short work of some questions.
-    here = conj(reachable(*arguments), theory.assumed, rules.known)
+    # Repeating the known invariants in every body speeds up some queries greatly.
+    premise = conj(reachable(*arguments), context.assumed, rules.known)
 
     def head(rule: Rule) -> Term:
         return reachable(*unknowns, *(term for _, term in rule.after))
 
-    begins = as_term(conj(theory.assumed, rules.start.enabled))
-    steps = [(head(each), as_term(conj(here, each.enabled))) for each in rules.steps]
-    wrong = conj(system.step, neg(goal.formula)) if goal.over_steps else neg(goal.formula)
+    init = as_term(conj(context.assumed, rules.start.enabled))
+    steps = [(head(each), as_term(conj(premise, each.enabled))) for each in rules.steps]
+    bad = conj(system.step, neg(goal.formula)) if goal.over_steps else neg(goal.formula)
     inputs = [each.term for step in (system.start, *system.transitions) for each in step.inputs]
     free = (*arguments, *system.primed, *inputs, system.chosen)
     return Query(
         reachable=reachable,
         arguments=arguments,
         variables=tuple({each.get_id(): each for each in free}.values()),
-        rules=((head(rules.start), begins), *steps),
-        wrong=as_term(conj(here, rules.shortened(wrong))),
+        rules=((head(rules.start), init), *steps),
+        wrong=as_term(conj(premise, rules.shortened(bad))),
     )
 
 
-def search(query: Query, clock: Deadline) -> ChcResult:
-    """Look for an invariant, or for a run, until the clock is over.
+def search(query: Query, deadline: Deadline) -> ChcResult:
+    """Solve the Horn clauses before the deadline.
 
-    Which set of options answers first depends on the machine, so another run may find another
-    invariant.
+    Which configuration answers first depends on timing, so the invariant is not deterministic.
     """
-    racers = [_PortfolioWorker(name, _translated(query, z3.Context())) for name in PORTFOLIO]
-    with ThreadPoolExecutor(len(racers)) as pool:
-        running = {pool.submit(_answer, each): each for each in racers}
+    workers = [_PortfolioWorker(name, _translated(query, z3.Context())) for name in PORTFOLIO]
+    with ThreadPoolExecutor(len(workers)) as pool:
+        running = {pool.submit(_answer, each): each for each in workers}
         try:
-            return _first(running, query, clock)
+            return _first(running, query, deadline)
         finally:
             stop(running)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _PortfolioWorker:
-    """A query in a z3 of its own, and what its options are called."""
+    """A copy of the query in its own z3 context, and the name of a configuration."""
 
     options: str
     query: Query
@@ -126,7 +120,7 @@ class _PortfolioWorker:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Answer:
-    """What z3 says; `invariant` is still in the z3 of the racer."""
+    """Spacer's raw answer; `invariant` is still in the worker's z3 context."""
 
     is_reached: bool = False
     invariant: Term | None = None
@@ -145,66 +139,66 @@ def _translated(query: Query, context: Term) -> Query:
     )
 
 
-def _answer(racer: _PortfolioWorker) -> _Answer:
-    """Ask the Horn engine; this runs in a thread of its own."""
-    query = racer.query
+def _answer(worker: _PortfolioWorker) -> _Answer:
+    """Run Spacer.  Called on a worker thread."""
+    query = worker.query
     engine = z3.Fixedpoint(ctx=query.reachable.ctx)
-    # Ctrl-C is for the thread that waits: z3 would take it for itself.
-    engine.set(engine="spacer", ctrl_c=False, **PORTFOLIO[racer.options])
+    # The main thread handles Ctrl-C; z3 would otherwise swallow it.
+    engine.set(engine="spacer", ctrl_c=False, **PORTFOLIO[worker.options])
     engine.register_relation(query.reachable)
     engine.declare_var(*query.variables)
     for head, body in query.rules:
         engine.rule(head, [body])
     try:
-        found = engine.query(query.wrong)
-        if found == z3.unsat:
+        result = engine.query(query.wrong)
+        if result == z3.unsat:
             return _Answer(invariant=_invariant(engine.get_answer(), query))
-        return _Answer(is_reached=found == z3.sat, says=str(engine.reason_unknown()))
+        return _Answer(is_reached=result == z3.sat, says=str(engine.reason_unknown()))
     except Z3Error as error:
         return _Answer(says=str(error))
 
 
 def _invariant(answer: Term, query: Query) -> Term | None:
-    """Give what the answer says of the relation, over its arguments; `None` if it is not there."""
-    waiting = [answer]
-    while waiting:
-        term = waiting.pop()
+    """Extract the relation's definition over `query.arguments`; `None` if it is missing."""
+    stack = [answer]
+    while stack:
+        term = stack.pop()
         if z3.is_quantifier(term):
-            waiting.append(term.body())
+            stack.append(term.body())
         elif z3.is_eq(term) and term.arg(0).decl().eq(query.reachable):
-            places = [z3.get_var_index(each) for each in term.arg(0).children()]
-            values = dict(zip(places, query.arguments, strict=True))
-            return z3.substitute_vars(term.arg(1), *(values[at] for at in range(len(values))))
+            indexes = [z3.get_var_index(each) for each in term.arg(0).children()]
+            values = dict(zip(indexes, query.arguments, strict=True))
+            return z3.substitute_vars(term.arg(1), *(values[index] for index in range(len(values))))
         else:
-            waiting.extend(term.children())
+            stack.extend(term.children())
     return None
 
 
 def _first(
-    running: Mapping[Future[_Answer], _PortfolioWorker], query: Query, clock: Deadline
+    running: Mapping[Future[_Answer], _PortfolioWorker], query: Query, deadline: Deadline
 ) -> ChcResult:
-    """Give the first answer that tells, or why none does."""
-    open_, says = set(running), ""
-    while open_:
-        if clock.is_over:
+    """Return the first conclusive answer, or why there is none."""
+    pending, message = set(running), ""
+    while pending:
+        if deadline.is_over:
             return Unknown(Reason.TIME, "")
-        seconds = min(clock.milliseconds / 1000, _LONGEST_WAIT_S)
-        done, open_ = wait(open_, seconds, FIRST_COMPLETED)
+        seconds = min(deadline.milliseconds / 1000, _LONGEST_WAIT_S)
+        done, pending = wait(pending, seconds, FIRST_COMPLETED)
         for each in done:
             answer, options = each.result(), running[each].options
             if answer.is_reached:
                 return Unsafe(options)
             if answer.invariant is not None:
                 return Safe(answer.invariant.translate(query.reachable.ctx), options)
-            says = answer.says
-    return Unknown(Reason.UNKNOWN, says)
+            message = answer.says
+    return Unknown(Reason.UNKNOWN, message)
 
 
 def stop(running: Mapping[Future[_Answer], _PortfolioWorker]) -> None:
-    """Interrupt all that still run, until they notice."""
-    open_ = set(running)
-    while open_:
-        for each in open_:
-            with suppress(Z3Error):  # the last error of the one that is interrupted
+    """Interrupt the remaining workers until they have all finished."""
+    pending = set(running)
+    while pending:
+        for each in pending:
+            with suppress(Z3Error):  # the interrupted context's last error
                 running[each].query.reachable.ctx.interrupt()
-        _, open_ = wait(open_, _INTERRUPT_RETRY_S)
+        _, pending = wait(pending, _INTERRUPT_RETRY_S)

@@ -26,40 +26,40 @@ from modelcheck.symbolic.values.flattening import keys
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SourceName:
-    """An expression of Python for a constant of z3.
+    """The Python expression for a z3 variable.
 
-    `there` are bits that must be true, or the expression raises.
+    The expression raises unless all of `presence_bits` are true.
     """
 
     term: Term
     text: str
     there: tuple[Term, ...] = ()
     members: tuple[str, ...] | None = None
-    """Of an enum: what each index stands for."""
+    """For an enum: the source of each member, by index."""
     all_values_of: str | None = None
-    """The expression of the dict that this is under a key of, where `sum` makes sense."""
+    """For an integer dict value: the source of the dict, for printing `sum(...)`."""
     negation: str | None = None
-    """Of a bit: its opposite, where that is not `not` and the text."""
+    """For a Boolean: the source of its negation, if that is not `not <text>`."""
 
 
 SourceNames = Mapping[int, SourceName]
-"""For each constant of z3, by its id, what it is called."""
+"""Source names by z3 term id."""
 
 
 def source_names(system: TransitionSystem) -> SourceNames:
-    """Give what the constants of a state, and the unknown ones, are called.
+    """Return the source names of the state variables and symbolic parameters.
 
-    Raises: `EncodingError` for a field that is not made of integers, Booleans and enums.
+    Raises: `EncodingError` unless every field consists of integers, Booleans and enums.
     """
-    said = [SourceName(term, name) for name, term in system.unknowns.items()]
+    sources = [SourceName(term, name) for name, term in system.unknowns.items()]
     terms = iter(system.now)
     for each, type_ in zip(system.normal.module.fields, system.types, strict=True):
-        said += _AccessPath(each.name, f"self.{each.name}", terms).said(type_)
-    return {each.term.get_id(): each for each in said}
+        sources += _AccessPath(each.name, f"self.{each.name}", terms).said(type_)
+    return {each.term.get_id(): each for each in sources}
 
 
 def is_counter_system(module: Module) -> bool:
-    """Tell whether every part of the state is an integer, Boolean or enum with a name."""
+    """Return whether the state consists only of nameable integers, Booleans and enums."""
     return all(_has_source_name(each.type) for each in module.fields)
 
 
@@ -68,11 +68,11 @@ def _has_source_name(type_: Type) -> bool:
         case BoolType() | IntType() | NoneType() | EnumType():
             return True
         case RecordType(fields=fields):
-            return all(_has_source_name(of) for _, of in fields)
+            return all(_has_source_name(inner_type) for _, inner_type in fields)
         case SetType(element):
             return _is_key(element)
-        case MapType(key, held):
-            return _is_key(key) and _has_source_name(held)
+        case MapType(key, value_type):
+            return _is_key(key) and _has_source_name(value_type)
         case _:
             return False
 
@@ -83,7 +83,7 @@ def _is_key(type_: Type) -> bool:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _AccessPath:
-    """A part of a field, what it is called, and the constants from there on."""
+    """The source expression for part of a field, and an iterator over the remaining variables."""
 
     field: str
     text: str
@@ -92,7 +92,7 @@ class _AccessPath:
     table: str | None = None
 
     def said(self, type_: Type) -> Iterator[SourceName]:
-        """Give what the constants of a value of this type are called, in their order."""
+        """Yield the source names of the leaves of `type_`, in flattening order."""
         match type_:
             case BoolType():
                 yield SourceName(next(self.terms), self.text, self.there)
@@ -105,38 +105,40 @@ class _AccessPath:
                 texts = tuple(f"{name}.{each}" for each in members)
                 yield SourceName(next(self.terms), self.text, self.there, texts)
             case RecordType(fields=fields):
-                for part, of in fields:
-                    yield from replace(self, text=f"{self.text}.{part}", table=None).said(of)
+                for part, inner_type in fields:
+                    yield from replace(self, text=f"{self.text}.{part}", table=None).said(
+                        inner_type
+                    )
             case SetType(element):
                 for key in keys(element):
                     yield self._membership(self._key(key, element))
-            case MapType(of, held):
-                for key in keys(of):
-                    yield from self._entry(self._key(key, of), held)
+            case MapType(inner_type, value_type):
+                for key in keys(inner_type):
+                    yield from self._entry(self._key(key, inner_type), value_type)
             case _:
-                why = f"values of {show_type(type_)}, which are not integers, Booleans and enums"
-                raise self._beyond(why)
+                reason = f"values of {show_type(type_)}, which are not integers, Booleans and enums"
+                raise self._beyond(reason)
 
-    def _entry(self, key: str, held: Type) -> Iterator[SourceName]:
-        is_there = self._membership(key)
-        yield is_there
-        there = (*self.there, is_there.term)
+    def _entry(self, key: str, value_type: Type) -> Iterator[SourceName]:
+        presence = self._membership(key)
+        yield presence
+        presence_bits = (*self.there, presence.term)
         text = f"{self.text}[{key}]"
-        yield from replace(self, text=text, there=there, table=self.text).said(held)
+        yield from replace(self, text=text, there=presence_bits, table=self.text).said(value_type)
 
     def _membership(self, key: str) -> SourceName:
         text, negation = f"{key} in {self.text}", f"{key} not in {self.text}"
         return SourceName(next(self.terms), text, self.there, negation=negation)
 
-    def _key(self, key: Value, of: Type) -> str:
+    def _key(self, key: Value, inner_type: Type) -> str:
         match key:
-            case Atom(type_name, name) if isinstance(of, EnumType):
+            case Atom(type_name, name) if isinstance(inner_type, EnumType):
                 return f"{type_name}.{name}"
             case bool() | int() | None:
                 return str(key)
             case _:
-                why = f"keys of {show_type(of)}, which have no names in the source"
-                raise self._beyond(why)
+                reason = f"keys of {show_type(inner_type)}, which have no names in the source"
+                raise self._beyond(reason)
 
-    def _beyond(self, why: str) -> EncodingError:
-        return EncodingError(f"the field `{self.field}` has {why}")
+    def _beyond(self, reason: str) -> EncodingError:
+        return EncodingError(f"the field `{self.field}` has {reason}")

@@ -1,6 +1,6 @@
 """Encode `happened` and `possible` (ENABLED in TLA+) as formulas over states.
 
-The arguments and choices of these steps are taken away: see `expand_exists`.
+Action arguments and choices are eliminated by `expand_exists`.
 """
 
 from __future__ import annotations
@@ -17,45 +17,45 @@ from modelcheck.symbolic.values.types import Symbolic
 
 @dataclass(frozen=True, eq=False)
 class ActionPredicates:
-    """The steps of a spec, as claims ask about them.
+    """Encodes the predicates about actions that claims may use.
 
-    Raises: `BeyondError` where these have too many arguments and choices to tell.  Below, too.
+    The methods raise `EncodingError` if there are too many arguments and choices to enumerate.
     """
 
     algebra: Algebra
     variables: tuple[Variable, ...]
     transitions: tuple[Transition, ...]
 
-    def happened(self, action: str | None, first: Sequence[Symbolic]) -> Formula:
-        """Give that a step of the action, with these first arguments, leads from `now` to `then`.
+    def happened(self, action: str | None, leading_args: Sequence[Symbolic]) -> Formula:
+        """Encode that the step is one of `action` whose arguments start with `leading_args`.
 
-        Without an action, any step does: there is one wherever this is asked.
+        If `action` is `None`, any step matches.
         """
         if action is None:
             return True
         return disj_all(
             expand_exists(
-                conj(fits, transition_formula(self.variables, each)),
+                conj(matches, transition_formula(self.variables, each)),
                 each.inputs,
                 self.algebra.numbers,
             )
-            for each, fits in self._of(action, first)
+            for each, matches in self._of(action, leading_args)
         )
 
-    def possible(self, action: str, first: Sequence[Symbolic], *, is_after: bool) -> Formula:
+    def possible(self, action: str, leading_args: Sequence[Symbolic], *, is_after: bool) -> Formula:
         """Give that such a step leads from `now`, or from `then`, to another state."""
-        found = disj_all(
+        enabled = disj_all(
             expand_exists(
-                conj(fits, each.enabled, self.changes(each)), each.inputs, self.algebra.numbers
+                conj(matches, each.enabled, self.changes(each)), each.inputs, self.algebra.numbers
             )
-            for each, fits in self._of(action, first)
+            for each, matches in self._of(action, leading_args)
         )
-        if isinstance(found, bool) or not is_after:
-            return found
-        return Substitution([(each.now, each.then) for each in self.variables])(found)
+        if isinstance(enabled, bool) or not is_after:
+            return enabled
+        return Substitution([(each.now, each.then) for each in self.variables])(enabled)
 
     def is_enabled(self, steps: Formula) -> Formula:
-        """Give that a step for which `steps` is true leads from `now` to another state."""
+        """Encode that some non-stuttering step from the current state satisfies `steps`."""
         return disj_all(
             expand_exists(
                 conj(each.enabled, self.changes(each), self._after(each, steps)),
@@ -66,23 +66,25 @@ class ActionPredicates:
         )
 
     def changes(self, transition: Transition) -> Formula:
-        """Give that a step of the transition from `now` changes something."""
+        """Encode that the transition changes the state."""
         after = zip(self.variables, transition.after, strict=True)
         return neg(conj_all(each.now == term for each, term in after if term is not None))
 
     def _after(self, transition: Transition, steps: Formula) -> Formula:
-        """Give what is said of the step to `then` as one of what the transition leads to."""
+        """Replace the primed variables in `steps` by the transition's updates."""
         if isinstance(steps, bool):
             return steps
         after = zip(self.variables, transition.after, strict=True)
         pairs = [(each.then, each.now if term is None else term) for each, term in after]
         return Substitution(pairs)(steps)
 
-    def _of(self, action: str, first: Sequence[Symbolic]) -> list[tuple[Transition, Formula]]:
-        """Give the transitions of an action, and that its first arguments are these."""
+    def _of(
+        self, action: str, leading_args: Sequence[Symbolic]
+    ) -> list[tuple[Transition, Formula]]:
+        """Return each transition of `action` with the condition that its arguments match."""
         own = (each for each in self.transitions if each.action == action)
         equal = self.algebra.equal
         return [
-            (each, conj_all(equal(*pair) for pair in zip(each.given, first, strict=False)))
+            (each, conj_all(equal(*pair) for pair in zip(each.given, leading_args, strict=False)))
             for each in own
         ]

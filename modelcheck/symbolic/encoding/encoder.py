@@ -73,10 +73,9 @@ from modelcheck.symbolic.values.flattening import (
 from modelcheck.symbolic.values.types import Symbolic, lift
 
 MAX_EXPANDED_BINDINGS: Final = 256
-"""An action with more bindings of its parameters is one formula for all of them."""
+"""An action with more parameter bindings becomes one transition with free parameters."""
 
 NO_SYMBOLIC_PARAMETERS: Final = SymbolicParameters((), (), ())
-"""Every constant has its value."""
 
 
 def encode_system(
@@ -87,24 +86,26 @@ def encode_system(
     most_bindings: int = 0,
     tick: CancellationCheck = never_cancel,
 ) -> TransitionSystem:
-    """Give a spec as formulas over `numbers`, for every value of the unknowns.
+    """Encode a spec, with `unknowns` as symbolic parameters.
 
-    An action with up to `most_bindings` bindings has a transition for each of them.
-    Raises: `EncodingError` and `TooWideError` for what no formula is made of; what `tick` raises.
+    An action with at most `max_bindings` parameter bindings gets one transition per binding.
+
+    Raises: `EncodingError` or `TooWideError` if it is not encodable; whatever `check_cancelled`
+    raises.
     """
-    maker = _Encoder(normal, numbers, unknowns, most_bindings, {}, tick)
-    return maker.system(map(maker.transitions_of, normal.actions), normal)
+    encoder = _Encoder(normal, numbers, unknowns, most_bindings, {}, tick)
+    return encoder.system(map(encoder.transitions_of, normal.actions), normal)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SpecialisedTransitions:
-    """The steps of a spec as formulas that are right in the states that its runs reach."""
+    """Encoded transitions that are valid only in reachable states."""
 
     _maker: _Encoder
     _transitions: tuple[tuple[Transition, ...], ...]
 
     def system(self, normal: NormalModule) -> TransitionSystem:
-        """Give the formulas of a spec that has these steps, whatever it claims.
+        """Combine these transitions with the claims of `normal`, which must have the same actions.
 
         Raises: as `encode_system` does.
         """
@@ -114,93 +115,104 @@ class SpecialisedTransitions:
 def encode_for_reachable_states(
     normal: NormalModule,
     numbers: IntEncoding,
-    most_bindings: int,
-    tick: CancellationCheck = never_cancel,
+    max_bindings: int,
+    check_cancelled: CancellationCheck = never_cancel,
 ) -> SpecialisedTransitions:
-    """Give the steps of a spec as formulas that are right in the states that its runs reach.
+    """Encode the transitions, specialised to the reachable states.
 
-    Leaves that no step changes from what they are at the start are known there, and what is
-    never enabled is left out.
-    Raises: as `encode_system` does, and what `tick` raises.
+    State variables that keep their initial value are constant-folded, and transitions that are
+    never enabled are dropped.
+
+    Raises: as `encode_system` does.
     """
-    maker = _Encoder(normal, numbers, NO_SYMBOLIC_PARAMETERS, most_bindings, {}, tick)
-    fixed = maker.known_at_start()
+    encoder = _Encoder(normal, numbers, NO_SYMBOLIC_PARAMETERS, max_bindings, {}, check_cancelled)
+    fixed = encoder.known_at_start()
     for state in sample_states(normal):
-        tick()
-        fixed = dict(fixed.items() & maker.places_of(state).items())
-    maker = maker.knowing(fixed)
-    made: dict[str, list[Transition]] = {}
-    waiting = deque(normal.actions)
-    while waiting:
-        step = waiting.popleft()
-        transitions = maker.transitions_of(step)
+        check_cancelled()
+        fixed = dict(fixed.items() & encoder.places_of(state).items())
+    encoder = encoder.knowing(fixed)
+    encoded: dict[str, list[Transition]] = {}
+    worklist = deque(normal.actions)
+    while worklist:
+        step = worklist.popleft()
+        transitions = encoder.transitions_of(step)
         changed = frozenset[int]().union(*(each.writes for each in transitions))
         if changed.isdisjoint(fixed):
-            made[step.name] = transitions
+            encoded[step.name] = transitions
             continue
-        # What was made before knew too much; the next actions may well change more.
-        fixed = {place: value for place, value in fixed.items() if place not in changed}
-        maker = maker.knowing(fixed)
-        waiting.extend(each for each in normal.actions if each.name in made)
-        waiting.append(step)
-        made.clear()
-    return SpecialisedTransitions(maker, tuple(tuple(made[each.name]) for each in normal.actions))
+        # A presumed constant is written, so the actions encoded so far must be redone.
+        fixed = {index: value for index, value in fixed.items() if index not in changed}
+        encoder = encoder.knowing(fixed)
+        worklist.extend(each for each in normal.actions if each.name in encoded)
+        worklist.append(step)
+        encoded.clear()
+    return SpecialisedTransitions(
+        encoder, tuple(tuple(encoded[each.name]) for each in normal.actions)
+    )
 
 
-def _algebra(normal: NormalModule, numbers: IntEncoding, tick: CancellationCheck) -> Algebra:
+def _algebra(
+    normal: NormalModule, numbers: IntEncoding, check_cancelled: CancellationCheck
+) -> Algebra:
     named = [each.type for each in normal.module.named]
     of_atoms = [each for each in named if isinstance(each, EnumType | SortType)]
-    return Algebra.over(numbers, of_atoms, tick)
+    return Algebra.over(numbers, of_atoms, check_cancelled)
 
 
 class _Encoder:
-    """Makes the formulas of one spec."""
+    """Encodes the state variables, transitions and claims of one spec."""
 
     def __init__(
         self,
         normal: NormalModule,
         numbers: IntEncoding,
         unknowns: SymbolicParameters,
-        most_bindings: int,
+        max_bindings: int,
         fixed: Mapping[int, bool | int],
-        tick: CancellationCheck = never_cancel,
+        check_cancelled: CancellationCheck = never_cancel,
     ) -> None:
         """Prepare to make the formulas; `fixed` has leaves that are known in every state."""
         self.normal = normal
         self.fixed = fixed
-        self.tick = tick
-        self.most_bindings = most_bindings
+        self.check_cancelled = check_cancelled
+        self.max_bindings = max_bindings
         self.module = normal.module
-        self.algebra = _algebra(normal, numbers, tick)
-        self.is_unknown = bool(unknowns.names)
+        self.algebra = _algebra(normal, numbers, check_cancelled)
+        self.has_parameters = bool(unknowns.names)
         self.unknowns = unknowns
         self.terms = self._unknown_terms()
         self.constants = self._constants()
         types = [each.type for each in self.module.fields]
-        self.types = tuple(erase_int_bounds(each) if self.is_unknown else each for each in types)
+        self.types = tuple(
+            erase_int_bounds(each) if self.has_parameters else each for each in types
+        )
         self.leaves = tuple(
             tuple(leaves(type_, each.name))
             for type_, each in zip(self.types, self.module.fields, strict=True)
         )
-        self.now, self.now_pieces = self._state("")
-        self.then, self.then_pieces = self._state("'")
+        self.now, self.current_leaves = self._state("")
+        self.then, self.primed_leaves = self._state("'")
         self.origins = Origins()
-        self.fields = self._fields(self.now_pieces)
+        self.fields = self._fields(self.current_leaves)
 
     def knowing(self, fixed: Mapping[int, bool | int]) -> _Encoder:
-        """Give a maker of the same spec that knows these leaves in every state."""
         return _Encoder(
-            self.normal, self.algebra.numbers, self.unknowns, self.most_bindings, fixed, self.tick
+            self.normal,
+            self.algebra.numbers,
+            self.unknowns,
+            self.max_bindings,
+            fixed,
+            self.check_cancelled,
         )
 
     def system(
         self, transitions: Iterable[Iterable[Transition]], normal: NormalModule
     ) -> TransitionSystem:
-        """Give the formulas of the spec, with those of its actions and what `normal` claims."""
+        """Assemble the transition system from `transitions` and the claims of `normal`."""
         flat = list(chain(*self.leaves))
         variables = tuple(map(Variable, flat, self.now, self.then))
         steps = tuple(chain.from_iterable(transitions))
-        asking = ActionPredicates(self.algebra, variables, steps)
+        oracle = ActionPredicates(self.algebra, variables, steps)
         return TransitionSystem(
             normal=normal,
             algebra=self.algebra,
@@ -210,7 +222,7 @@ class _Encoder:
             start=self._start(),
             transitions=steps,
             claims=tuple(
-                self._claim(each, claim, asking)
+                self._claim(each, claim, oracle)
                 for each, claim in zip(normal.claims, normal.module.claims, strict=True)
             ),
             unknowns=self.terms,
@@ -220,23 +232,26 @@ class _Encoder:
         )
 
     def known_at_start(self) -> dict[int, bool | int]:
-        """Give the leaves that have one value in all initial states."""
+        """Return the variables that have the same value in all initial states, by index."""
         start = self._start()
         values = [z3.simplify(term) for term in start.after if term is not None]
-        found: dict[int, bool | int] = {}
-        for place, (leaf, value) in enumerate(zip(chain(*self.leaves), values, strict=True)):
+        constants: dict[int, bool | int] = {}
+        for index, (leaf, value) in enumerate(zip(chain(*self.leaves), values, strict=True)):
             if isinstance(leaf, BoolLeaf) and (z3.is_true(value) or z3.is_false(value)):
-                found[place] = bool(z3.is_true(value))
+                constants[index] = bool(z3.is_true(value))
             elif isinstance(leaf, IntLeaf) and z3.is_bv_value(value) and leaf.low != leaf.high:
-                found[place] = self.algebra.numbers.read(value, leaf.low)
-        return found
+                constants[index] = self.algebra.numbers.read(value, leaf.low)
+        return constants
 
     def places_of(self, state: State) -> dict[int, bool | int]:
-        """Give what stands in the leaves of a state."""
+        """Flatten a concrete state to the values of its variables, by index."""
         pairs = zip(self.types, state, strict=True)
-        written = (flatten(type_, lift(value), self.algebra).pieces for type_, value in pairs)
-        pieces = enumerate(chain(*written))
-        return {at: each.term if isinstance(each, SymbolicInt) else each for at, each in pieces}
+        flattened = (flatten(type_, lift(value), self.algebra).pieces for type_, value in pairs)
+        leaf_values = enumerate(chain(*flattened))
+        return {
+            index: each.term if isinstance(each, SymbolicInt) else each
+            for index, each in leaf_values
+        }
 
     def _unknown_terms(self) -> dict[str, Term]:
         # A field may have the name of a constant; see NOTE(constants-by-name).
@@ -249,46 +264,45 @@ class _Encoder:
             name: SymbolicInt(term, None, None) for name, term in self.terms.items()
         }
         for name, expr in self.unknowns.definitions:
-            scope = SymbolicEnv(self.algebra, dict(constants), {}, SideConditions(""))
-            constants[name] = evaluate(expr, scope)
+            env = SymbolicEnv(self.algebra, dict(constants), {}, SideConditions(""))
+            constants[name] = evaluate(expr, env)
         return constants
 
-    def _state(self, mark: str) -> tuple[list[Term], list[LeafTerm]]:
+    def _state(self, suffix: str) -> tuple[list[Term], list[LeafTerm]]:
         terms: list[Term] = []
-        pieces: list[LeafTerm] = []
-        for place, leaf in enumerate(chain(*self.leaves)):
-            term, piece = self._constant(leaf, mark)
-            value = self.fixed.get(place)
+        leaf_values: list[LeafTerm] = []
+        for index, leaf in enumerate(chain(*self.leaves)):
+            term, leaf_value = self._constant(leaf, suffix)
+            value = self.fixed.get(index)
             if value is not None:
-                piece = bool(value) if isinstance(leaf, BoolLeaf) else concrete(value)
+                leaf_value = bool(value) if isinstance(leaf, BoolLeaf) else concrete(value)
             terms.append(term)
-            pieces.append(piece)
-        return terms, pieces
+            leaf_values.append(leaf_value)
+        return terms, leaf_values
 
-    def _constant(self, leaf: Leaf, mark: str = "") -> tuple[Term, LeafTerm]:
-        """Give a constant for a leaf, and the piece that it is."""
+    def _constant(self, leaf: Leaf, suffix: str = "") -> tuple[Term, LeafTerm]:
+        """Declare a z3 variable for `leaf`; return it and its symbolic value."""
         if isinstance(leaf, BoolLeaf):
-            term = z3.Bool(f"{leaf.name}{mark}")
+            term = z3.Bool(f"{leaf.name}{suffix}")
             return term, term
-        return self.algebra.numbers.variable(f"{leaf.name}{mark}", leaf.low, leaf.high)
+        return self.algebra.numbers.variable(f"{leaf.name}{suffix}", leaf.low, leaf.high)
 
-    def _fields(self, pieces: list[LeafTerm]) -> dict[str, Symbolic]:
-        remaining = iter(pieces)
+    def _fields(self, leaf_values: list[LeafTerm]) -> dict[str, Symbolic]:
+        remaining = iter(leaf_values)
         return {
             each.name: unflatten(type_, remaining, self.algebra, self.origins)
             for type_, each in zip(self.types, self.module.fields, strict=True)
         }
 
     def _domain(self) -> Formula:
-        """Give that the state is of its types, and written in the one way that there is."""
+        """Encode that the state is well typed and in canonical form."""
         after, fits = self._written(self.fields, {}, NO_ORIGINS)
         pairs = zip(self.now, after, strict=True)
         within = map(self._within, chain(*self.leaves), self.now)
-        alike = (now == term for now, term in pairs if term is not None)
-        return conj(fits, conj_all(within), conj_all(alike))
+        canonical = (now == term for now, term in pairs if term is not None)
+        return conj(fits, conj_all(within), conj_all(canonical))
 
     def _within(self, leaf: Leaf, term: Term) -> Formula:
-        """Give that a constant is a value of its leaf."""
         if isinstance(leaf, BoolLeaf):
             return True
         return self.algebra.numbers.within(term, leaf.low, leaf.high)
@@ -299,167 +313,184 @@ class _Encoder:
         """Give the leaves of a state, `None` for those of before, and that it is of its types."""
         after: list[Term | None] = []
         fits: list[Formula] = []
-        remaining = iter(zip(self.now, self.now_pieces, strict=True))
+        remaining = iter(zip(self.now, self.current_leaves, strict=True))
         for type_, each, parts in zip(self.types, self.module.fields, self.leaves, strict=True):
             terms = [next(remaining) for _ in parts]
-            if fields.get(each.name) is before.get(
-                each.name
-            ):  # `@init` may set none: it never ends
+            if fields.get(each.name) is before.get(each.name):  # a diverging `@init` sets no field
                 after += [None for _ in parts]
                 continue
-            written = flatten(type_, fields[each.name], self.algebra, origins)
-            fits.append(written.fits)
-            for (term, own), leaf, piece in zip(terms, parts, written.pieces, strict=True):
-                now = None if piece is own else self._term(leaf, piece)
+            flattened = flatten(type_, fields[each.name], self.algebra, origins)
+            fits.append(flattened.fits)
+            for (term, own), leaf, leaf_value in zip(terms, parts, flattened.pieces, strict=True):
+                now = None if leaf_value is own else self._term(leaf, leaf_value)
                 is_same = now is None or now.eq(term) or now.eq(self._term(leaf, own))
                 after.append(None if is_same else now)
         return tuple(after), conj_all(fits)
 
-    def _term(self, leaf: Leaf, piece: LeafTerm) -> Term:
-        """Give a piece as a constant of its leaf would be."""
+    def _term(self, leaf: Leaf, leaf_value: LeafTerm) -> Term:
+        """Convert a leaf value to a term of the same z3 sort as the leaf's variable."""
         if isinstance(leaf, BoolLeaf):
-            return as_term(piece)
-        if isinstance(piece, SymbolicInt):
-            return self.algebra.numbers.constant(piece, leaf.low, leaf.high)
+            return as_term(leaf_value)
+        if isinstance(leaf_value, SymbolicInt):
+            return self.algebra.numbers.constant(leaf_value, leaf.low, leaf.high)
         message = f"{leaf.name} is not a number"
         raise TypeError(message)
 
-    def _scope(self, notes: SideConditions, fields: Mapping[str, Symbolic]) -> SymbolicEnv:
-        return SymbolicEnv(self.algebra, self.constants, fields, notes)
+    def _scope(
+        self, side_conditions: SideConditions, fields: Mapping[str, Symbolic]
+    ) -> SymbolicEnv:
+        return SymbolicEnv(self.algebra, self.constants, fields, side_conditions)
 
     def _start(self) -> Transition:
-        notes = SideConditions(
+        side_conditions = SideConditions(
             "the start/"
-        )  # an action may be called so; see NOTE(constants-by-name)
-        made = self._step(None, self.normal.init, notes, self._scope(notes, {}), ())
-        own = zip(chain(*self.leaves), self.now_pieces, made.after, strict=True)
-        after = (self._term(leaf, piece) if term is None else term for leaf, piece, term in own)
-        return replace(made, after=tuple(after))
+        )  # cannot clash with an action; see NOTE(constants-by-name)
+        transition = self._step(
+            None, self.normal.init, side_conditions, self._scope(side_conditions, {}), ()
+        )
+        own = zip(chain(*self.leaves), self.current_leaves, transition.after, strict=True)
+        after = (
+            self._term(leaf, leaf_value) if term is None else term for leaf, leaf_value, term in own
+        )
+        return replace(transition, after=tuple(after))
 
     def transitions_of(self, step: GuardedCommand) -> list[Transition]:
-        """Give a transition for each binding, if they are not too many, or one for all."""
-        if prod(cardinality(each.type) for each in step.parameters) > self.most_bindings:
+        """Return one transition per parameter binding, or a single one if there are too many."""
+        if prod(cardinality(each.type) for each in step.parameters) > self.max_bindings:
             return [self._transition(step)]
         bindings = product(*(keys(each.type) for each in step.parameters))
-        made = [self._bound(step, values) for values in bindings]
-        return [each for each in made if not (each.enabled is False and each.raises is False)]
+        transitions = [self._bound(step, values) for values in bindings]
+        return [
+            each for each in transitions if not (each.enabled is False and each.raises is False)
+        ]
 
     def _bound(self, step: GuardedCommand, values: tuple[Value, ...]) -> Transition:
-        """Give the transition for these values of the parameters."""
-        self.tick()
-        notes = SideConditions(f"{step.name}/")
-        scope = self._scope(notes, self.fields)
-        given = tuple(map(lift, values))
-        for each, lifted in zip(step.parameters, given, strict=True):
+        self.check_cancelled()
+        side_conditions = SideConditions(f"{step.name}/")
+        env = self._scope(side_conditions, self.fields)
+        symbolic_args = tuple(map(lift, values))
+        for each, lifted in zip(step.parameters, symbolic_args, strict=True):
             if each.domain is not None:
-                container = evaluate(each.domain, scope)
-                scope = scope.assuming(self.algebra.contains(container, lifted))
-            scope = scope.with_local(each.name, lifted)
+                container = evaluate(each.domain, env)
+                env = env.assuming(self.algebra.contains(container, lifted))
+            env = env.with_local(each.name, lifted)
         names = (each.name for each in step.parameters)
-        made = self._step(step.name, step, notes, scope, ())
-        return replace(made, binding=tuple(zip(names, values, strict=True)), given=given)
+        transition = self._step(step.name, step, side_conditions, env, ())
+        return replace(
+            transition, binding=tuple(zip(names, values, strict=True)), given=symbolic_args
+        )
 
     def _transition(self, step: GuardedCommand) -> Transition:
-        """Give the transition for all bindings: what the parameters are is free."""
-        self.tick()
-        notes = SideConditions(f"{step.name}/")
-        scope = self._scope(notes, self.fields)
+        """Encode an action as one transition whose parameters are free inputs."""
+        self.check_cancelled()
+        side_conditions = SideConditions(f"{step.name}/")
+        env = self._scope(side_conditions, self.fields)
         arguments: list[tuple[str, Type, tuple[Term, ...]]] = []
-        given: list[Symbolic] = []
+        symbolic_args: list[Symbolic] = []
         for each in step.parameters:
-            found = leaves(each.type, f"{step.name}.{each.name}")
+            parameter_leaves = leaves(each.type, f"{step.name}.{each.name}")
             terms: list[Term] = []
-            pieces: list[LeafTerm] = []
-            for leaf in found:
-                term, piece = self._constant(leaf)
+            leaf_values: list[LeafTerm] = []
+            for leaf in parameter_leaves:
+                term, leaf_value = self._constant(leaf)
                 terms.append(term)
-                pieces.append(piece)
-                notes.inputs.append(Input(leaf, term))
-            value = unflatten(each.type, iter(pieces), self.algebra)
-            written = flatten(each.type, value, self.algebra)
-            alike = [
-                term == self._term(leaf, piece)
-                for term, leaf, piece in zip(terms, found, written.pieces, strict=True)
+                leaf_values.append(leaf_value)
+                side_conditions.inputs.append(Input(leaf, term))
+            value = unflatten(each.type, iter(leaf_values), self.algebra)
+            flattened = flatten(each.type, value, self.algebra)
+            canonical = [
+                term == self._term(leaf, leaf_value)
+                for term, leaf, leaf_value in zip(
+                    terms, parameter_leaves, flattened.pieces, strict=True
+                )
             ]
-            within = map(self._within, found, terms)
-            notes.limits.append(conj_all((*within, written.fits, *alike)))
+            within = map(self._within, parameter_leaves, terms)
+            side_conditions.limits.append(conj_all((*within, flattened.fits, *canonical)))
             arguments.append((each.name, each.type, tuple(terms)))
-            given.append(value)
+            symbolic_args.append(value)
             if each.domain is not None:
-                container = evaluate(each.domain, scope)
-                scope = scope.assuming(self.algebra.contains(container, value))
-            scope = scope.with_local(each.name, value)
-        made = self._step(step.name, step, notes, scope, tuple(arguments))
-        return replace(made, given=tuple(given))
+                container = evaluate(each.domain, env)
+                env = env.assuming(self.algebra.contains(container, value))
+            env = env.with_local(each.name, value)
+        transition = self._step(step.name, step, side_conditions, env, tuple(arguments))
+        return replace(transition, given=tuple(symbolic_args))
 
     def _step(
         self,
         action: str | None,
         step: GuardedCommand,
-        notes: SideConditions,
-        scope: SymbolicEnv,
+        side_conditions: SideConditions,
+        env: SymbolicEnv,
         arguments: tuple[tuple[str, Type, tuple[Term, ...]], ...],
     ) -> Transition:
         for clause in step.clauses:
             match clause:
                 case Bind(name, value):
-                    scope = scope.with_local(name, evaluate(value, scope))
+                    env = env.with_local(name, evaluate(value, env))
                 case Guard(test):
-                    scope = scope.assuming(evaluate_bool(test, scope))
+                    env = env.assuming(evaluate_bool(test, env))
                 case FailIf(test):
-                    scope.raises(evaluate_bool(test, scope))
-        changed = {name: evaluate(value, scope) for name, value in step.updates}
-        after, fits = self._written({**scope.fields, **changed}, scope.fields, self.origins)
-        limits = conj_all(notes.limits)
-        completes = conj(limits, scope.path, neg(notes.fault))
+                    env.raises(evaluate_bool(test, env))
+        changed = {name: evaluate(value, env) for name, value in step.updates}
+        after, fits = self._written({**env.fields, **changed}, env.fields, self.origins)
+        limits = conj_all(side_conditions.limits)
+        completes = conj(limits, env.path, neg(side_conditions.fault))
         return Transition(
             action=action,
             enabled=conj(completes, fits),
             after=after,
-            raises=disj(conj(limits, notes.fault), conj(completes, neg(fits))),
-            inputs=tuple(notes.inputs),
+            raises=disj(conj(limits, side_conditions.fault), conj(completes, neg(fits))),
+            inputs=tuple(side_conditions.inputs),
             arguments=arguments,
-            chosen=tuple(notes.chosen),
+            chosen=tuple(side_conditions.chosen),
         )
 
-    def _claim(self, normal: NormalClaim, claim: Claim, asking: ActionOracle) -> ClaimTerms:
+    def _claim(self, normal: NormalClaim, claim: Claim, oracle: ActionOracle) -> ClaimTerms:
         now = self.fields
-        fields, before = (self._fields(self.then_pieces), now) if claim.over_steps else (now, None)
+        fields, before = (
+            (self._fields(self.primed_leaves), now) if claim.over_steps else (now, None)
+        )
         instances: list[Instance] = []
         names = [each.name for each in normal.parameters]
         for values in product(*(enumerate_type(each.type) for each in normal.parameters)):
-            self.tick()
-            notes = SideConditions(f"{claim.name}/")
+            self.check_cancelled()
+            side_conditions = SideConditions(f"{claim.name}/")
             locals_ = {name: lift(value) for name, value in zip(names, values, strict=True)}
-            scope = SymbolicEnv(
-                self.algebra, self.constants, fields, notes, before, locals_, asking=asking
+            env = SymbolicEnv(
+                self.algebra,
+                self.constants,
+                fields,
+                side_conditions,
+                before,
+                locals_,
+                asking=oracle,
             )
-            holds = evaluate_bool(normal.condition, scope)
-            if notes.inputs:
+            holds = evaluate_bool(normal.condition, env)
+            if side_conditions.inputs:
                 message = f"a choice in the claim {claim.name}"
                 raise EncodingError(message)
             binding = tuple(zip(names, values, strict=True))
-            instances.append(Instance(binding, holds, notes.fault))
+            instances.append(Instance(binding, holds, side_conditions.fault))
         return ClaimTerms(claim, tuple(instances))
 
     def _whole(self) -> tuple[tuple[str, Formula], ...]:
         pairs = zip(self.module.fields, self.types, strict=True)
         return tuple(
-            found
+            invariant
             for each, type_ in pairs
-            for found in totality_invariants(type_, self.fields[each.name], each.name)
+            for invariant in totality_invariants(type_, self.fields[each.name], each.name)
         )
 
     def _bounded(self) -> tuple[tuple[str, Formula], ...]:
-        if not self.is_unknown:
+        if not self.has_parameters:
             return ()
-        written = dict(self.unknowns.bounds)
-        scope = SymbolicEnv(self.algebra, self.constants, {}, SideConditions(""))
-        found: list[tuple[str, Formula]] = []
+        declared_bounds = dict(self.unknowns.bounds)
+        env = SymbolicEnv(self.algebra, self.constants, {}, SideConditions(""))
+        invariants: list[tuple[str, Formula]] = []
         for each in self.module.fields:
             formula = bounds_invariant(
-                each.type, written.get(each.name), self.fields[each.name], scope
+                each.type, declared_bounds.get(each.name), self.fields[each.name], env
             )
             if formula is not True:
-                found.append((each.name, formula))
-        return tuple(found)
+                invariants.append((each.name, formula))
+        return tuple(invariants)

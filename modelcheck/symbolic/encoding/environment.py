@@ -16,7 +16,7 @@ from modelcheck.symbolic.values.types import Symbolic
 
 @dataclass(frozen=True, slots=True)
 class Input:
-    """A constant of z3 that a run is free to choose: for a leaf of a parameter, or a choice."""
+    """A free z3 variable of a transition: a leaf of an action parameter, or a choice."""
 
     leaf: Leaf
     term: Term
@@ -24,7 +24,7 @@ class Input:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class GuardedChoice:
-    """A choice that is made where `path` is true, and what is chosen."""
+    """A nondeterministic choice: its path condition and the chosen value."""
 
     path: Formula
     value: Symbolic
@@ -32,9 +32,9 @@ class GuardedChoice:
 
 @dataclass
 class SideConditions:
-    """What the evaluation of one body has met.
+    """What symbolic evaluation of one body accumulates.
 
-    `faults` say when CPython raises; `limits` are true of every choice that can be made.
+    `error_conditions` say when CPython would raise; `input_constraints` restrict the choices.
     """
 
     prefix: str
@@ -45,54 +45,55 @@ class SideConditions:
 
     @property
     def fault(self) -> Formula:
-        """Whether anything raises."""
+        """The condition under which evaluation raises."""
         return disj_all(self.faults)
 
-    def bit(self, wish: str) -> Formula:
-        """Give a formula that is free."""
-        name = f"{self.prefix}{wish}#{len(self.inputs)}"
+    def bit(self, name_hint: str) -> Formula:
+        """Declare a fresh Boolean input."""
+        name = f"{self.prefix}{name_hint}#{len(self.inputs)}"
         term = z3.Bool(name)
         self.inputs.append(Input(BoolLeaf(name), term))
         return term
 
 
 class ActionOracle(Protocol):
-    """Tells of the steps to and from a moment."""
+    """Encodes `happened` and `possible` for claims."""
 
-    def happened(self, action: str | None, first: Sequence[Symbolic], /) -> Formula:
-        """Give that a step of the action, with these first arguments, led here."""
+    def happened(self, action: str | None, leading_args: Sequence[Symbolic], /) -> Formula:
+        """Encode that the last step was `action` with these leading arguments."""
         ...
 
-    def possible(self, action: str, first: Sequence[Symbolic], /, *, is_after: bool) -> Formula:
-        """Give that one leads on to another state: `is_after` the step, or from before it."""
+    def possible(
+        self, action: str, leading_args: Sequence[Symbolic], /, *, is_after: bool
+    ) -> Formula:
+        """Encode that `action` is enabled in the post-state (`is_after`) or the pre-state."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class SymbolicEnv:
-    """A moment of an evaluation; it comes to pass where `path` is true."""
+    """An immutable evaluation environment, reached under the path condition `path`."""
 
     algebra: Algebra
     constants: Mapping[str, Symbolic]
-    """Those that are not known: the others have their values in the IR."""
+    """The symbolic constants; concrete ones have their values in the IR."""
     fields: Mapping[str, Symbolic]
     notes: SideConditions
     before: Mapping[str, Symbolic] | None = None
     locals: Mapping[str, Symbolic] = field(default_factory=dict[str, Symbolic])
     path: Formula = True
     asking: ActionOracle | None = None
-    """What tells of steps: claims may ask."""
+    """Available only while evaluating claims."""
 
     def assuming(self, test: Formula) -> SymbolicEnv:
-        """Give the moment where `test` is true as well."""
+        """Return the environment with `test` added to the path condition."""
         return self if test is True else self._at(self.locals, conj(self.path, test))
 
     def with_local(self, name: str, value: Symbolic) -> SymbolicEnv:
-        """Give the moment after `name = value`."""
         return self._at({**self.locals, name: value}, self.path)
 
     def with_locals(self, names: Sequence[str], values: Sequence[Symbolic]) -> SymbolicEnv:
-        """Give the moment after `names` got `values`, one each."""
+        """Return the environment with each of `names` bound to its value."""
         return self._at({**self.locals, **dict(zip(names, values, strict=True))}, self.path)
 
     def bound(self, targets: tuple[str, ...], element: Symbolic, *, unpack: bool) -> SymbolicEnv:
@@ -101,25 +102,25 @@ class SymbolicEnv:
             return self.with_local(targets[0], element)
         return self.with_locals(targets, part_values(element, self.algebra))
 
-    def _at(self, own: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
-        given = self.algebra, self.constants, self.fields, self.notes, self.before
-        return SymbolicEnv(*given, own, path, self.asking)
+    def _at(self, local_values: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
+        shared = self.algebra, self.constants, self.fields, self.notes, self.before
+        return SymbolicEnv(*shared, local_values, path, self.asking)
 
     def raises(self, test: Formula) -> None:
-        """Note that CPython raises here where `test` is true."""
+        """Record that CPython raises on this path if `test` is true."""
         fault = conj(self.path, test)
         if fault is not False:
             self.notes.faults.append(fault)
 
     def limit(self, test: Formula) -> None:
-        """Note that a choice made here is one for which `test` is true."""
+        """Record that a choice made on this path satisfies `test`."""
         limit = disj(neg(self.path), self.notes.fault, test)
         if limit is not True:
             self.notes.limits.append(limit)
 
-    def fresh_int(self, wish: str, low: int | None, high: int | None) -> SymbolicInt:
-        """Give a number that is free within its bounds."""
-        name = f"{self.notes.prefix}{wish}#{len(self.notes.inputs)}"
+    def fresh_int(self, name_hint: str, low: int | None, high: int | None) -> SymbolicInt:
+        """Declare a fresh integer input within the bounds."""
+        name = f"{self.notes.prefix}{name_hint}#{len(self.notes.inputs)}"
         term, number = self.algebra.numbers.variable(name, low, high)
         self.notes.limits.append(self.algebra.numbers.within(term, low, high))
         self.notes.inputs.append(Input(IntLeaf(name, low, high), term))

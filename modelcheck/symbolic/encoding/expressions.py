@@ -1,7 +1,7 @@
 """Symbolic evaluation of IR expressions under path conditions, unrolling loops.
 
-Follows `semantics.evaluate` case by case.  Both branches of a condition are evaluated, each
-under its path; a loop is unrolled over all that it might run over.
+Mirrors `semantics.evaluate` case by case.  Both branches of a conditional are evaluated, each under
+its path condition, and a loop is unrolled over every element that it might visit.
 """
 
 from __future__ import annotations
@@ -103,270 +103,266 @@ from modelcheck.symbolic.values.types import (
 )
 
 Entry: TypeAlias = tuple[Formula, Symbolic, Symbolic]
-"""Whether there is something in a map, its key, and what is under that."""
+"""A map entry: its presence condition, key and value."""
 
 
-def evaluate(expr: Expr, scope: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a case per node
-    """Give the value of `expr` in `scope`; what raises and is chosen goes to its notes.
+def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a case per node
+    """Evaluate `expr` symbolically, recording errors and choices in the side conditions.
 
-    Requires: `expr` is well typed, and of a normal form.
-    Raises: `EncodingError` for what no formula is made of.
+    Requires: `expr` is well typed and in normal form.
+    Raises: `EncodingError` if it is not encodable.
     """
-    algebra = scope.algebra
+    algebra = env.algebra
     algebra.tick()
     numbers = algebra.numbers
-    # Python tries one case after the other: those of most expressions come first.  What a nested
-    # function shares, Python makes anew in every call: there is none here.
+    # Hot path: cases are tried in order, so the commonest come first.  There are no closures, since
+    # Python would allocate their cells on every call.
     match expr:
         case Local(name):
-            return scope.locals[name]
+            return env.locals[name]
         case Compare(op, left, right):
-            return Truth(
-                operators.compare(op, evaluate(left, scope), evaluate(right, scope), scope)
-            )
+            return Truth(operators.compare(op, evaluate(left, env), evaluate(right, env), env))
         case Attribute(operand, name):
             return _unwrap_partial(
-                collections.attribute(evaluate(operand, scope), name, algebra), expr, scope
+                collections.attribute(evaluate(operand, env), name, algebra), expr, env
             )
         case Narrow(operand, type_):
-            return operators.narrow(evaluate(operand, scope), type_, scope)
+            return operators.narrow(evaluate(operand, env), type_, env)
         case And(operands):
-            return Truth(_and(operands, scope))
+            return Truth(_and(operands, env))
         case FieldRead(name, old):
-            return ((scope.before or {}) if old else scope.fields)[name]
+            return ((env.before or {}) if old else env.fields)[name]
         case IsInstance(operand, kinds):
-            return Truth(operators.is_instance(evaluate(operand, scope), kinds))
+            return Truth(operators.is_instance(evaluate(operand, env), kinds))
         case Literal(value):
             return lift(value)
         case Lookup(operand, key) | Index(operand, key):
-            held = evaluate(operand, scope)
-            return _unwrap_partial(
-                collections.lookup(held, evaluate(key, scope), algebra), expr, scope
-            )
+            held = evaluate(operand, env)
+            return _unwrap_partial(collections.lookup(held, evaluate(key, env), algebra), expr, env)
         case Constant(name, value):
-            return scope.constants[name] if name in scope.constants else lift(value)
-        case Domain(of):
-            return Stream(tuple((True, lift(each)) for each in enumerate_type(of)))
+            return env.constants[name] if name in env.constants else lift(value)
+        case Domain(domain_type):
+            return Stream(tuple((True, lift(each)) for each in enumerate_type(domain_type)))
         case MakeRecord(values, type_):
             names = tuple(name for name, _ in type_.fields)
-            return Struct(type_.name, names, _all(values, scope))
+            return Struct(type_.name, names, _all(values, env))
         case Not(operand):
-            return Truth(neg(evaluate_bool(operand, scope)))
+            return Truth(neg(evaluate_bool(operand, env)))
         case Or(operands):
-            return Truth(_or(operands, scope))
+            return Truth(_or(operands, env))
         case Conditional(test, then, otherwise):
-            return _conditional(evaluate_bool(test, scope), then, otherwise, scope)
+            return _conditional(evaluate_bool(test, env), then, otherwise, env)
         case Membership(element, container):
-            return Truth(_membership(element, container, scope))
+            return Truth(_membership(element, container, env))
         case CoverageProbe(operand):
-            return evaluate(operand, scope)
+            return evaluate(operand, env)
         case Arith(op, left, right):
-            return operators.arith(op, evaluate_int(left, scope), evaluate_int(right, scope), scope)
+            return operators.arith(op, evaluate_int(left, env), evaluate_int(right, env), env)
         case Negate(operand):
-            return numbers.minus(concrete(0), evaluate_int(operand, scope))
+            return numbers.minus(concrete(0), evaluate_int(operand, env))
         case SetBinary(op, left, right):
-            return collections.set_operation(op, evaluate(left, scope), evaluate(right, scope))
+            return collections.set_operation(op, evaluate(left, env), evaluate(right, env))
         case BagBinary(op, left, right):
-            mine, theirs = evaluate(left, scope), evaluate(right, scope)
-            return collections.bag_operation(op, mine, theirs, algebra)
+            left_value, right_value = evaluate(left, env), evaluate(right, env)
+            return collections.bag_operation(op, left_value, right_value, algebra)
         case Merge(left, right):
-            mine, theirs = evaluate(left, scope), evaluate(right, scope)
-            return collections.merge_maps(mine, theirs, algebra)
+            left_value, right_value = evaluate(left, env), evaluate(right, env)
+            return collections.merge_maps(left_value, right_value, algebra)
         case Concat(left, right):
-            mine, theirs = evaluate(left, scope), evaluate(right, scope)
-            return lists.concatenated(mine, theirs, algebra)
+            left_value, right_value = evaluate(left, env), evaluate(right, env)
+            return lists.concatenated(left_value, right_value, algebra)
         case Size(operand):
-            return algebra.size(evaluate(operand, scope))
+            return algebra.size(evaluate(operand, env))
         case Total(operand):
-            bag = evaluate(operand, scope)
+            bag = evaluate(operand, env)
             if not isinstance(bag, Counts):
                 raise EncodingError(f"the total of {kind(bag)[0]}")  # noqa: EM102, TRY003  # short
             return total(numbers, list(bag.of.values()))
         case GetOr(operand, key, default):
-            held, under = evaluate(operand, scope), evaluate(key, scope)
-            return collections.get(held, under, evaluate(default, scope), algebra)
+            held, key_value = evaluate(operand, env), evaluate(key, env)
+            return collections.get(held, key_value, evaluate(default, env), algebra)
         case Slice(operand, start, stop):
-            held = evaluate(operand, scope)
-            low = None if start is None else evaluate_int(start, scope)
+            held = evaluate(operand, env)
+            low = None if start is None else evaluate_int(start, env)
             return lists.sliced(
-                held, low, None if stop is None else evaluate_int(stop, scope), algebra
+                held, low, None if stop is None else evaluate_int(stop, env), algebra
             )
         case CountOf(operand, element):
-            held = evaluate(operand, scope)
-            return collections.count_of(held, evaluate(element, scope), algebra)
+            held = evaluate(operand, env)
+            return collections.count_of(held, evaluate(element, env), algebra)
         case IndexOf(operand, element):
-            held = evaluate(operand, scope)
-            return _unwrap_partial(
-                lists.index_of(held, evaluate(element, scope), algebra), expr, scope
-            )
+            held = evaluate(operand, env)
+            return _unwrap_partial(lists.index_of(held, evaluate(element, env), algebra), expr, env)
         case SetLiteral(elements):
-            return collections.set_of([(True, each) for each in _all(elements, scope)], algebra)
+            return collections.set_of([(True, each) for each in _all(elements, env)], algebra)
         case ListLiteral(elements):
-            return SymbolicList({len(elements): (True, _all(elements, scope))})
+            return SymbolicList({len(elements): (True, _all(elements, env))})
         case MakeTuple(elements):
-            return Parts(_all(elements, scope))
+            return Parts(_all(elements, env))
         case MapLiteral(items):
-            return collections.make_map(_pairs(items, scope), algebra)
+            return collections.make_map(_pairs(items, env), algebra)
         case SetComprehension(element, generators):
-            return collections.set_of(_collected(element, generators, scope), algebra)
+            return collections.set_of(_collected(element, generators, env), algebra)
         case ListComprehension(element, generators, type_):
-            given = _collected(element, generators, scope)
+            evaluated = _collected(element, generators, env)
             return (
-                Stream(tuple(given))
+                Stream(tuple(evaluated))
                 if isinstance(type_, IterableType)
-                else lists.make_list(given, algebra)
+                else lists.make_list(evaluated, algebra)
             )
         case MapComprehension():
-            return collections.make_map(_entries(expr, scope), algebra)
+            return collections.make_map(_entries(expr, env), algebra)
         case Quantified(quantifier, body, generators):
-            return Truth(_quantified(quantifier, body, generators, scope))
+            return Truth(_quantified(quantifier, body, generators, env))
         case Sum(operand):
-            return operators.sum_of(iterated(operand, scope), scope)
+            return operators.sum_of(iterated(operand, env), env)
         case MinMax():
-            return _extreme(expr, scope)
+            return _extreme(expr, env)
         case UniqueElement():
-            return _the(expr, scope)
+            return _the(expr, env)
         case Keys(operand):
-            return Stream(algebra.elements(evaluate(operand, scope)))
+            return Stream(algebra.elements(evaluate(operand, env)))
         case MapValues(operand):
-            return Stream(tuple(collections.as_map(evaluate(operand, scope)).of.values()))
+            return Stream(tuple(collections.as_map(evaluate(operand, env)).of.values()))
         case Items(operand):
-            entered = collections.as_map(evaluate(operand, scope)).of.items()
-            return Stream(tuple((there, Parts((lift(k), held))) for k, (there, held) in entered))
+            entries = collections.as_map(evaluate(operand, env)).of.items()
+            return Stream(
+                tuple((present, Parts((lift(k), container))) for k, (present, container) in entries)
+            )
         case Range(start, stop, step):
             return operators.range_of(
-                evaluate_int(start, scope),
-                evaluate_int(stop, scope),
-                evaluate_int(step, scope),
-                scope,
+                evaluate_int(start, env),
+                evaluate_int(stop, env),
+                evaluate_int(step, env),
+                env,
             )
         case Sorted(operand, descending):
-            unordered = list(algebra.elements(iterated(operand, scope)))
+            unordered = list(algebra.elements(iterated(operand, env)))
             return lists.sort_list(unordered, algebra, descending=descending)
         case Reversed(operand):
-            return lists.reverse_list(evaluate(operand, scope))
+            return lists.reverse_list(evaluate(operand, env))
         case Convert(operand, type_):
-            return collections.converted(evaluate(operand, scope), type_, algebra)
+            return collections.converted(evaluate(operand, env), type_, algebra)
         case Store(operand, key, value):
-            held, under = evaluate(operand, scope), evaluate(key, scope)
+            held, key_value = evaluate(operand, env), evaluate(key, env)
             return _unwrap_partial(
-                collections.store(held, under, evaluate(value, scope), algebra), expr, scope
+                collections.store(held, key_value, evaluate(value, env), algebra), expr, env
             )
         case Removed(operand, key):
-            held = evaluate(operand, scope)
+            held = evaluate(operand, env)
             return _unwrap_partial(
-                collections.removed(held, evaluate(key, scope), algebra), expr, scope
+                collections.removed(held, evaluate(key, env), algebra), expr, env
             )
         case OneOf(options_):
-            chosen = _choose(options_, expr.type, scope)
-            scope.notes.chosen.append(GuardedChoice(scope.path, chosen))
+            chosen = _choose(options_, expr.type, env)
+            env.notes.chosen.append(GuardedChoice(env.path, chosen))
             return chosen
         case Subsets(operand, minimum, maximum):
-            members = algebra.elements(iterated(operand, scope))
-            least = evaluate_int(minimum, scope)
-            most = None if maximum is None else evaluate_int(maximum, scope)
-            return collections.subsets(members, least, most, algebra)
+            members = algebra.elements(iterated(operand, env))
+            min_size = evaluate_int(minimum, env)
+            max_size = None if maximum is None else evaluate_int(maximum, env)
+            return collections.subsets(members, min_size, max_size, algebra)
         case Let(name, value, body):
-            return evaluate(body, scope.with_local(name, evaluate(value, scope)))
+            return evaluate(body, env.with_local(name, evaluate(value, env)))
         case Fold():
-            return _fold(expr, scope)
+            return _fold(expr, env)
         case TupleItem(operand, index):
-            return collections.unpack(evaluate(operand, scope), algebra)[index]
+            return collections.unpack(evaluate(operand, env), algebra)[index]
         case Happened(action, arguments):
-            given = tuple(evaluate(each, scope) for each in arguments)
-            return Truth(_action_predicates(scope).happened(action, given))
+            evaluated = tuple(evaluate(each, env) for each in arguments)
+            return Truth(_action_predicates(env).happened(action, evaluated))
         case Possible(action, arguments, old):
-            given = tuple(evaluate(each, scope) for each in arguments)
-            is_after = scope.before is not None and not old
-            return Truth(_action_predicates(scope).possible(action, given, is_after=is_after))
+            evaluated = tuple(evaluate(each, env) for each in arguments)
+            is_after = env.before is not None and not old
+            return Truth(_action_predicates(env).possible(action, evaluated, is_after=is_after))
         case Call(function):
-            message = f"the helper {function.name}, which is not unfolded"
+            message = f"the helper {function.name}, which is not inlined"
             raise EncodingError(message)
         case _:
             assert_never(expr)
 
 
-def _unwrap_partial(result: PartialValue, expr: Expr, scope: SymbolicEnv) -> Symbolic:
-    """Give the value of `expr`, and note where there is none."""
-    scope.raises(result.fault)
+def _unwrap_partial(result: PartialValue, expr: Expr, env: SymbolicEnv) -> Symbolic:
+    """Record the error condition of a partial operation and return its value."""
+    env.raises(result.fault)
     return some_value(expr.type) if result.fault is True else result.value
 
 
-def _action_predicates(scope: SymbolicEnv) -> ActionOracle:
-    if scope.asking is None:
-        message = "a question about steps where there are none"
+def _action_predicates(env: SymbolicEnv) -> ActionOracle:
+    if env.asking is None:
+        message = "`happened` or `possible` outside a claim"
         raise EncodingError(message)
-    return scope.asking
+    return env.asking
 
 
-def evaluate_bool(expr: Expr, scope: SymbolicEnv) -> Formula:
-    """Give the value of a boolean `expr`."""
-    return scope.algebra.truth(evaluate(expr, scope))
+def evaluate_bool(expr: Expr, env: SymbolicEnv) -> Formula:
+    """Evaluate a Boolean expression to a formula."""
+    return env.algebra.truth(evaluate(expr, env))
 
 
-def evaluate_int(expr: Expr, scope: SymbolicEnv) -> SymbolicInt:
-    """Give the value of an integer `expr`."""
-    return scope.algebra.number(evaluate(expr, scope))
+def evaluate_int(expr: Expr, env: SymbolicEnv) -> SymbolicInt:
+    """Evaluate an integer expression."""
+    return env.algebra.number(evaluate(expr, env))
 
 
-def iterated(expr: Expr, scope: SymbolicEnv) -> Symbolic:
-    """Give a value that has the elements of `expr`, in order: of `list(messages)`, `messages`."""
+def iterated(expr: Expr, env: SymbolicEnv) -> Symbolic:
+    """Evaluate an expression that is only iterated over, skipping `list(...)` conversions."""
     while isinstance(expr, Convert) and isinstance(expr.type, ListType):
         expr = expr.operand
-    return evaluate(expr, scope)
+    return evaluate(expr, env)
 
 
-def _all(exprs: tuple[Expr, ...], scope: SymbolicEnv) -> tuple[Symbolic, ...]:
-    return tuple(evaluate(each, scope) for each in exprs)
+def _all(exprs: tuple[Expr, ...], env: SymbolicEnv) -> tuple[Symbolic, ...]:
+    return tuple(evaluate(each, env) for each in exprs)
 
 
-def _pairs(items: tuple[tuple[Expr, Expr], ...], scope: SymbolicEnv) -> list[Entry]:
-    return [(True, evaluate(key, scope), evaluate(value, scope)) for key, value in items]
+def _pairs(items: tuple[tuple[Expr, Expr], ...], env: SymbolicEnv) -> list[Entry]:
+    return [(True, evaluate(key, env), evaluate(value, env)) for key, value in items]
 
 
 # Conditions
 
 
-def _and(operands: tuple[Expr, ...], scope: SymbolicEnv) -> Formula:
+def _and(operands: tuple[Expr, ...], env: SymbolicEnv) -> Formula:
     result: Formula = True
     for each in operands:
-        result = conj(result, evaluate_bool(each, scope.assuming(result)))
+        result = conj(result, evaluate_bool(each, env.assuming(result)))
         if result is False:
             break
     return result
 
 
-def _or(operands: tuple[Expr, ...], scope: SymbolicEnv) -> Formula:
+def _or(operands: tuple[Expr, ...], env: SymbolicEnv) -> Formula:
     result: Formula = False
     for each in operands:
-        result = disj(result, evaluate_bool(each, scope.assuming(neg(result))))
+        result = disj(result, evaluate_bool(each, env.assuming(neg(result))))
         if result is True:
             break
     return result
 
 
-def _conditional(test: Formula, then: Expr, otherwise: Expr, scope: SymbolicEnv) -> Symbolic:
+def _conditional(test: Formula, then: Expr, otherwise: Expr, env: SymbolicEnv) -> Symbolic:
     if isinstance(test, bool):
-        return evaluate(then if test else otherwise, scope)
-    first = evaluate(then, scope.assuming(test))
-    return scope.algebra.ite(test, first, evaluate(otherwise, scope.assuming(neg(test))))
+        return evaluate(then if test else otherwise, env)
+    first = evaluate(then, env.assuming(test))
+    return env.algebra.ite(test, first, evaluate(otherwise, env.assuming(neg(test))))
 
 
-def _membership(element: Expr, container: Expr, scope: SymbolicEnv) -> Formula:
-    wanted = evaluate(element, scope)
+def _membership(element: Expr, container: Expr, env: SymbolicEnv) -> Formula:
+    wanted = evaluate(element, env)
     if isinstance(container, SetLiteral | ListLiteral):
-        # Not made a set of: its elements may be numbers without bounds.
-        values = _all(container.elements, scope)
-        return disj_all(scope.algebra.equal(each, wanted) for each in values)
+        # Do not build a set: the elements may be unbounded integers.
+        values = _all(container.elements, env)
+        return disj_all(env.algebra.equal(each, wanted) for each in values)
     if isinstance(container, ListComprehension) and isinstance(container.type, IterableType):
-        going = _ContinueFlag()
+        continues = _ContinueFlag()
         result: Formula = False
-        for each in _rounds(container.generators, scope, going):
+        for each in _rounds(container.generators, env, continues):
             value = evaluate(container.element, each.scope)
-            result = disj(result, conj(each.given, scope.algebra.equal(value, wanted)))
-            going.on = neg(result)
+            result = disj(result, conj(each.given, env.algebra.equal(value, wanted)))
+            continues.on = neg(result)
         return result
-    return scope.algebra.contains(evaluate(container, scope), wanted)
+    return env.algebra.contains(evaluate(container, env), wanted)
 
 
 # Iteration
@@ -374,178 +370,176 @@ def _membership(element: Expr, container: Expr, scope: SymbolicEnv) -> Formula:
 
 @dataclass
 class _ContinueFlag:
-    """Whether whoever asks for the rounds of a comprehension asks for another one."""
+    """The condition under which the consumer of a lazy comprehension requests another element."""
 
     on: Formula = True
 
 
 @dataclass(frozen=True, slots=True)
 class _Iteration:
-    """A round of a comprehension, and whether there is one."""
+    """One iteration of a comprehension, and the condition under which it runs."""
 
     given: Formula
     scope: SymbolicEnv
 
 
 def _rounds(
-    generators: tuple[Generator, ...], scope: SymbolicEnv, going: _ContinueFlag | None = None
+    generators: tuple[Generator, ...], env: SymbolicEnv, continues: _ContinueFlag | None = None
 ) -> Iterator[_Iteration]:
-    """Give the rounds of a comprehension; the first iterable is evaluated at once."""
-    elements = scope.algebra.elements(iterated(generators[0].iterable, scope))
-    return _of_elements(elements, generators, scope, going or _ContinueFlag())
+    """Unroll a comprehension lazily; as in Python, the first iterable is evaluated eagerly."""
+    elements = env.algebra.elements(iterated(generators[0].iterable, env))
+    return _of_elements(elements, generators, env, continues or _ContinueFlag())
 
 
 def _of_elements(
     elements: tuple[tuple[Formula, Symbolic], ...],
     generators: tuple[Generator, ...],
-    scope: SymbolicEnv,
-    going: _ContinueFlag,
+    env: SymbolicEnv,
+    continues: _ContinueFlag,
 ) -> Iterator[_Iteration]:
     first, *others = generators
-    for there, element in elements:
-        if there is False or going.on is False:
+    for present, element in elements:
+        if present is False or continues.on is False:
             continue
-        inner = scope.assuming(conj(there, going.on)).bound(
+        inner = env.assuming(conj(present, continues.on)).bound(
             first.targets, element, unpack=first.unpack
         )
-        given = _and(first.conditions, inner) if first.conditions else True
-        if conj(there, given) is False:
+        guard = _and(first.conditions, inner) if first.conditions else True
+        if conj(present, guard) is False:
             continue
-        inner = inner.assuming(given)
+        inner = inner.assuming(guard)
         if not others:
-            yield _Iteration(conj(there, given), inner)
+            yield _Iteration(conj(present, guard), inner)
             continue
-        for each in _rounds(tuple(others), inner, going):
-            yield _Iteration(conj(there, given, each.given), each.scope)
+        for each in _rounds(tuple(others), inner, continues):
+            yield _Iteration(conj(present, guard, each.given), each.scope)
 
 
 def _collected(
-    element: Expr, generators: tuple[Generator, ...], scope: SymbolicEnv
+    element: Expr, generators: tuple[Generator, ...], env: SymbolicEnv
 ) -> list[tuple[Formula, Symbolic]]:
-    rounds = _rounds(generators, scope)
-    return [(each.given, evaluate(element, each.scope)) for each in rounds]
+    iterations = _rounds(generators, env)
+    return [(each.given, evaluate(element, each.scope)) for each in iterations]
 
 
-def _entries(expr: MapComprehension, scope: SymbolicEnv) -> list[Entry]:
-    rounds = _rounds(expr.generators, scope)
+def _entries(expr: MapComprehension, env: SymbolicEnv) -> list[Entry]:
+    iterations = _rounds(expr.generators, env)
     return [
         (each.given, evaluate(expr.key, each.scope), evaluate(expr.value, each.scope))
-        for each in rounds
+        for each in iterations
     ]
 
 
 def _quantified(
-    quantifier: Quantifier, body: Expr, generators: tuple[Generator, ...], scope: SymbolicEnv
+    quantifier: Quantifier, body: Expr, generators: tuple[Generator, ...], env: SymbolicEnv
 ) -> Formula:
-    going = _ContinueFlag()
+    continues = _ContinueFlag()
     decided: list[Formula] = []
-    for each in _rounds(generators, scope, going):
+    for each in _rounds(generators, env, continues):
         holds = evaluate_bool(body, each.scope)
         ends = conj(each.given, neg(holds) if quantifier is Quantifier.ALL else holds)
         decided.append(ends)
-        going.on = conj(going.on, neg(ends))
+        continues.on = conj(continues.on, neg(ends))
         if ends is True:
             break
     ended = disj_all(decided)
     return neg(ended) if quantifier is Quantifier.ALL else ended
 
 
-def _extreme(expr: MinMax, scope: SymbolicEnv) -> Symbolic:
-    algebra = scope.algebra
-    items = algebra.elements(iterated(expr.operand, scope))
-    default = None if expr.default is None else evaluate(expr.default, scope)
+def _extreme(expr: MinMax, env: SymbolicEnv) -> Symbolic:
+    algebra = env.algebra
+    items = algebra.elements(iterated(expr.operand, env))
+    default = None if expr.default is None else evaluate(expr.default, env)
     best: Symbolic | None = None
-    any_: Formula = False
-    for given, each in items:
-        if given is False:
+    is_nonempty: Formula = False
+    for guard, each in items:
+        if guard is False:
             continue
         if best is None:
-            best, any_ = each, given
+            best, is_nonempty = each, guard
             continue
         pair = (each, best) if expr.extremum is Extremum.MIN else (best, each)
-        ahead = algebra.less(*pair, or_equal=False)
-        best = algebra.ite(conj(given, disj(neg(any_), ahead)), each, best)
-        any_ = disj(any_, given)
-    return operators.unwrap_or(best, any_, default, scope, expr.type)
+        is_better = algebra.less(*pair, or_equal=False)
+        best = algebra.ite(conj(guard, disj(neg(is_nonempty), is_better)), each, best)
+        is_nonempty = disj(is_nonempty, guard)
+    return operators.unwrap_or(best, is_nonempty, default, env, expr.type)
 
 
-def _the(expr: UniqueElement, scope: SymbolicEnv) -> Symbolic:
-    algebra = scope.algebra
-    items = [
-        each for each in algebra.elements(iterated(expr.operand, scope)) if each[0] is not False
-    ]
-    default = None if expr.default is None else evaluate(expr.default, scope)
-    several = disj_all(
-        conj(one, other, neg(algebra.equal(mine, theirs)))
-        for at, (one, mine) in enumerate(items)
-        for other, theirs in items[at + 1 :]
+def _the(expr: UniqueElement, env: SymbolicEnv) -> Symbolic:
+    algebra = env.algebra
+    items = [each for each in algebra.elements(iterated(expr.operand, env)) if each[0] is not False]
+    default = None if expr.default is None else evaluate(expr.default, env)
+    is_ambiguous = disj_all(
+        conj(guard, other_guard, neg(algebra.equal(first, second)))
+        for index, (guard, first) in enumerate(items)
+        for other_guard, second in items[index + 1 :]
     )
-    scope.raises(several)
-    there = disj_all(given for given, _ in items)
+    env.raises(is_ambiguous)
+    exists = disj_all(present for present, _ in items)
     value = algebra.first(items[:-1], items[-1][1]) if items else None
-    return operators.unwrap_or(value, there, default, scope.assuming(neg(several)), expr.type)
+    return operators.unwrap_or(value, exists, default, env.assuming(neg(is_ambiguous)), expr.type)
 
 
-def _fold(expr: Fold, scope: SymbolicEnv) -> Symbolic:
-    algebra = scope.algebra
-    reached = _all(expr.initial, scope)
-    asked = _ContinueFlag(_goes_on(expr, reached, going=True, scope=scope))
-    for given, element in _fold_elements(expr.iterable, scope, asked):
-        turns = conj(asked.on, given)
-        if turns is False:
+def _fold(expr: Fold, env: SymbolicEnv) -> Symbolic:
+    algebra = env.algebra
+    accumulators = _all(expr.initial, env)
+    continues = _ContinueFlag(_goes_on(expr, accumulators, going=True, scope=env))
+    for guard, element in _fold_elements(expr.iterable, env, continues):
+        runs = conj(continues.on, guard)
+        if runs is False:
             continue
-        turn = scope.assuming(turns).with_locals(expr.names, reached)
-        after = evaluate(expr.step, turn.bound(expr.targets, element, unpack=expr.unpack))
-        reached = collections.unpack(algebra.ite(turns, after, Parts(reached)), algebra)
-        asked.on = _goes_on(expr, reached, going=asked.on, scope=scope)
-    return Parts(reached)
+        body_env = env.assuming(runs).with_locals(expr.names, accumulators)
+        after = evaluate(expr.step, body_env.bound(expr.targets, element, unpack=expr.unpack))
+        accumulators = collections.unpack(algebra.ite(runs, after, Parts(accumulators)), algebra)
+        continues.on = _goes_on(expr, accumulators, going=continues.on, scope=env)
+    return Parts(accumulators)
 
 
 def _goes_on(
-    expr: Fold, reached: tuple[Symbolic, ...], *, going: Formula, scope: SymbolicEnv
+    expr: Fold, accumulators: tuple[Symbolic, ...], *, going: Formula, scope: SymbolicEnv
 ) -> Formula:
-    """Give whether the loop asks for another element."""
+    """Encode that the loop requests another element."""
     if expr.until is None:
         return going
-    moment = scope.assuming(going).with_locals(expr.names, reached)
-    return conj(going, neg(evaluate_bool(expr.until, moment)))
+    loop_env = scope.assuming(going).with_locals(expr.names, accumulators)
+    return conj(going, neg(evaluate_bool(expr.until, loop_env)))
 
 
 def _fold_elements(
-    iterable: Expr, scope: SymbolicEnv, asked: _ContinueFlag
+    iterable: Expr, env: SymbolicEnv, continues: _ContinueFlag
 ) -> Iterator[tuple[Formula, Symbolic]]:
-    """Give the elements of a loop; those of a generator are evaluated as they are asked for."""
+    """Yield a loop's guarded elements; a generator expression is evaluated lazily."""
     if isinstance(iterable, ListComprehension) and isinstance(iterable.type, IterableType):
-        for each in _rounds(iterable.generators, scope, asked):
+        for each in _rounds(iterable.generators, env, continues):
             yield each.given, evaluate(iterable.element, each.scope)
         return
-    yield from scope.algebra.elements(iterated(iterable, scope))
+    yield from env.algebra.elements(iterated(iterable, env))
 
 
 # Choices
 
 
-def _choose(expr: Expr, type_: Type, scope: SymbolicEnv) -> Symbolic:
-    """Give one of the options, which are of this type, free within them."""
+def _choose(expr: Expr, type_: Type, env: SymbolicEnv) -> Symbolic:
+    """Encode a nondeterministic choice among the elements of `expr`, which have type `type_`."""
     if isinstance(expr, Subsets):
-        return _choose_subset(expr, scope)
-    algebra = scope.algebra
-    value = iterated(expr, scope)
+        return _choose_subset(expr, env)
+    algebra = env.algebra
+    value = iterated(expr, env)
     if isinstance(value, Interval):
-        chosen = scope.fresh_int("choice", value.start.low, _below(value.stop.high))
-        scope.limit(algebra.contains(value, chosen))
+        chosen = env.fresh_int("choice", value.start.low, _below(value.stop.high))
+        env.limit(algebra.contains(value, chosen))
         return chosen
-    items = [(given, each) for given, each in algebra.elements(value) if given is not False]
+    items = [(guard, each) for guard, each in algebra.elements(value) if guard is not False]
     if not items:
-        scope.limit(test=False)
+        env.limit(test=False)
         return some_value(type_)
     if len(items) == 1:
-        scope.limit(items[0][0])
+        env.limit(items[0][0])
         return items[0][1]
-    place = scope.fresh_int("choice", 0, len(items) - 1)
-    tests = [algebra.numbers.equal(place, concrete(at)) for at in range(len(items))]
+    selector = env.fresh_int("choice", 0, len(items) - 1)
+    tests = [algebra.numbers.equal(selector, concrete(index)) for index in range(len(items))]
     pairs = zip(tests, items, strict=True)
-    scope.limit(disj_all(conj(test, given) for test, (given, _) in pairs))
+    env.limit(disj_all(conj(test, guard) for test, (guard, _) in pairs))
     cases = [(test, each) for test, (_, each) in zip(tests, items, strict=True)]
     return algebra.first(cases[:-1], cases[-1][1])
 
@@ -554,17 +548,17 @@ def _below(high: int | None) -> int | None:
     return None if high is None else high - 1
 
 
-def _choose_subset(expr: Subsets, scope: SymbolicEnv) -> Symbolic:
-    """Give a subset: whether each member is in it is free."""
-    algebra = scope.algebra
-    operand = evaluate(expr.operand, scope)
-    least = evaluate_int(expr.minimum, scope)
-    most = None if expr.maximum is None else evaluate_int(expr.maximum, scope)
+def _choose_subset(expr: Subsets, env: SymbolicEnv) -> Symbolic:
+    """Encode the choice of a subset, with one fresh Boolean per member."""
+    algebra = env.algebra
+    operand = evaluate(expr.operand, env)
+    min_size = evaluate_int(expr.minimum, env)
+    max_size = None if expr.maximum is None else evaluate_int(expr.maximum, env)
     members = collections.set_of(list(algebra.elements(operand)), algebra)
-    chosen = {key: scope.notes.bit("member") for key in members.of}
-    scope.limit(conj_all(disj(neg(bit), members.of[key]) for key, bit in chosen.items()))
+    chosen = {key: env.notes.bit("member") for key in members.of}
+    env.limit(conj_all(disj(neg(bit), members.of[key]) for key, bit in chosen.items()))
     size = algebra.size(SymbolicSet(chosen))
-    scope.limit(neg(algebra.numbers.less(size, least)))
-    if most is not None:
-        scope.limit(neg(algebra.numbers.less(most, size)))
+    env.limit(neg(algebra.numbers.less(size, min_size)))
+    if max_size is not None:
+        env.limit(neg(algebra.numbers.less(max_size, size)))
     return SymbolicSet(chosen)

@@ -44,17 +44,17 @@ from modelcheck.symbolic.values.types import (
 )
 
 
-def sum_of(value: Symbolic, scope: SymbolicEnv) -> SymbolicInt:
-    """Give the sum of what a value gives when it is iterated."""
-    algebra, zero = scope.algebra, concrete(0)
+def sum_of(value: Symbolic, env: SymbolicEnv) -> SymbolicInt:
+    """Encode `sum(value)`."""
+    algebra, zero = env.algebra, concrete(0)
     items = algebra.elements(value)
-    each = [algebra.numbers.either(given, algebra.number(item), zero) for given, item in items]
-    return total(algebra.numbers, each)
+    summands = [algebra.numbers.either(guard, algebra.number(item), zero) for guard, item in items]
+    return total(algebra.numbers, summands)
 
 
-def compare(op: Relation, left: Symbolic, right: Symbolic, scope: SymbolicEnv) -> Formula:
-    """Give `left op right`."""
-    algebra = scope.algebra
+def compare(op: Relation, left: Symbolic, right: Symbolic, env: SymbolicEnv) -> Formula:
+    """Encode `left op right`."""
+    algebra = env.algebra
     match op:
         case Relation.EQ:
             return algebra.equal(left, right)
@@ -73,7 +73,7 @@ def compare(op: Relation, left: Symbolic, right: Symbolic, scope: SymbolicEnv) -
 
 
 def is_instance(value: Symbolic, kinds: tuple[Type, ...]) -> Formula:
-    """Give whether the value is of one of the kinds."""
+    """Encode `isinstance(value, kinds)`."""
     return disj_all(
         guard
         for guard, each in guarded_alternatives(value)
@@ -82,7 +82,7 @@ def is_instance(value: Symbolic, kinds: tuple[Type, ...]) -> Formula:
 
 
 def has_kind(value: Symbolic, type_: Type) -> bool:
-    """Tell whether a value of one kind is of the type, without looking inside."""
+    """Return whether a non-union value has the type tag of `type_`; contents are not checked."""
     match type_:
         case BoolType():
             return isinstance(value, Truth)
@@ -112,19 +112,21 @@ def has_kind(value: Symbolic, type_: Type) -> bool:
             assert_never(type_)
 
 
-def narrow(value: Symbolic, type_: Type, scope: SymbolicEnv) -> Symbolic:
-    """Give the value as what its context knows it to be."""
-    of = [(guard, each) for guard, each in guarded_alternatives(value) if has_kind(each, type_)]
-    if not of:
-        # Where it is known to be `None` instead, nothing comes of this: any value will do.
+def narrow(value: Symbolic, type_: Type, env: SymbolicEnv) -> Symbolic:
+    """Restrict a union value to its members of type `type_`."""
+    matching = [
+        (guard, each) for guard, each in guarded_alternatives(value) if has_kind(each, type_)
+    ]
+    if not matching:
+        # A `None` here is on an infeasible path, so any value will do.
         return some_value(type_) if isinstance(value, Nothing) else value
-    *others, (_, last) = of
-    return scope.algebra.first(others, last)
+    *others, (_, last) = matching
+    return env.algebra.first(others, last)
 
 
-def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, scope: SymbolicEnv) -> SymbolicInt:
-    """Give `left op right` of numbers; a division by zero is noted."""
-    numbers = scope.algebra.numbers
+def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, env: SymbolicEnv) -> SymbolicInt:
+    """Encode integer `left op right`, recording division by zero as an error."""
+    numbers = env.algebra.numbers
     match op:
         case ArithOp.ADD:
             return numbers.plus(left, right)
@@ -133,7 +135,7 @@ def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, scope: SymbolicEnv
         case ArithOp.MUL:
             return numbers.times(left, right)
         case ArithOp.FLOORDIV | ArithOp.MOD:
-            scope.raises(numbers.equal(right, concrete(0)))
+            env.raises(numbers.equal(right, concrete(0)))
             divide = numbers.floordiv if op is ArithOp.FLOORDIV else numbers.mod
             return divide(left, right)
         case _:
@@ -142,34 +144,34 @@ def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, scope: SymbolicEnv
 
 def unwrap_or(
     value: Symbolic | None,
-    there: Formula,
+    present: Formula,
     default: Symbolic | None,
-    scope: SymbolicEnv,
+    env: SymbolicEnv,
     type_: Type,
 ) -> Symbolic:
-    """Give the value where there is one, and else the default; without one, that is noted."""
+    """Return `value` if `present`, else `default`; with no default, absence is an error."""
     if default is None:
-        scope.raises(neg(there))
+        env.raises(neg(present))
         return some_value(type_) if value is None else value
-    return default if value is None else scope.algebra.ite(there, value, default)
+    return default if value is None else env.algebra.ite(present, value, default)
 
 
 def range_of(
-    start: SymbolicInt, stop: SymbolicInt, step: SymbolicInt, scope: SymbolicEnv
+    start: SymbolicInt, stop: SymbolicInt, step: SymbolicInt, env: SymbolicEnv
 ) -> Symbolic:
-    """Give `range(start, stop, step)`; a step of 0 is noted."""
-    algebra = scope.algebra
-    scope.raises(algebra.numbers.equal(step, concrete(0)))
+    """Encode `range(start, stop, step)`, recording a zero step as an error."""
+    algebra = env.algebra
+    env.raises(algebra.numbers.equal(step, concrete(0)))
     if step.known == 1:
         if start.known is not None and stop.known is not None:
             return Stream(tuple((True, concrete(n)) for n in range(start.known, stop.known)))
         return Interval(start, stop)
-    ways = [
+    ranges = [
         (conj(first, last, stride), range(low, high, by))
         for first, low in case_split(start, algebra)
         for last, high in case_split(stop, algebra)
         for stride, by in case_split(step, algebra)
         if isinstance(low, int) and isinstance(high, int) and isinstance(by, int) and by
     ]
-    items = [(given, concrete(n)) for given, numbers in ways for n in numbers]
-    return Stream(tuple((given, each) for given, each in items if given is not False))
+    items = [(guard, concrete(n)) for guard, numbers in ranges for n in numbers]
+    return Stream(tuple((guard, each) for guard, each in items if guard is not False))

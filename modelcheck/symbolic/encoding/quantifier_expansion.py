@@ -20,52 +20,52 @@ from modelcheck.symbolic.values.algebra import EncodingError
 from modelcheck.symbolic.values.flattening import BoolLeaf
 
 MAX_ASSIGNMENTS: Final = 4096
-"""In how many ways the constants that matter may be chosen."""
+"""The limit on assignments to the inputs that occur in a formula."""
 
 
 def expand_exists(formula: Formula, inputs: tuple[Input, ...], numbers: IntEncoding) -> Formula:
-    """Give that the formula is true for some values of the inputs.
+    """Encode `exists inputs. formula` as a disjunction over all assignments.
 
-    Raises: `EncodingError` where these are too many, or have no bounds.
+    Raises: `EncodingError` if there are too many, or an input is unbounded.
     """
     if isinstance(formula, bool):
         return formula
     used = free_constant_ids(formula)
-    chosen = [each for each in inputs if each.term.get_id() in used]
-    if not chosen:
+    relevant = [item for item in inputs if item.term.get_id() in used]
+    if not relevant:
         return formula
-    values = [domain_of(each, numbers) for each in chosen]
+    values = [domain_of(item, numbers) for item in relevant]
     if prod(map(len, values)) > MAX_ASSIGNMENTS:
         message = "a step with so many arguments and choices"
         raise EncodingError(message)
-    ways: list[Formula] = []
-    for each in product(*values):
-        pairs = [(one.term, value) for one, value in zip(chosen, each, strict=True)]
-        ways.append(fold_constant(_simplified(z3.substitute(formula, *pairs))))
-    return disj_all(ways)
+    disjuncts: list[Formula] = []
+    for item in product(*values):
+        pairs = [(variable.term, value) for variable, value in zip(relevant, item, strict=True)]
+        disjuncts.append(fold_constant(_simplified(z3.substitute(formula, *pairs))))
+    return disj_all(disjuncts)
 
 
 def _simplified(term: Term) -> Term:
-    """Give an equal term that is simpler, whatever was made before it: certificates compare text.
+    """Simplify without sorting operands, which z3 orders by creation time.
 
-    z3 sorts by when a term was made.
+    Certificates are compared as text, so the result must not depend on earlier terms.
     """
     return z3.simplify(term, sort_disjunctions=False, bv_sort_ac=False)
 
 
-def domain_of(each: Input, numbers: IntEncoding) -> list[Term]:
-    """Give every value of an input; raises `EncodingError` where it has no bounds."""
-    leaf = each.leaf
+def domain_of(variable: Input, numbers: IntEncoding) -> list[Term]:
+    """Return every value of an input; raise `EncodingError` if it is unbounded."""
+    leaf = variable.leaf
     if isinstance(leaf, BoolLeaf):
-        return [z3.BoolVal(False), z3.BoolVal(True)]  # z3 takes no names
+        return [z3.BoolVal(False), z3.BoolVal(True)]  # `z3.BoolVal` is positional
     if leaf.low is None or leaf.high is None:
         message = f"all values of {leaf.name}"
         raise EncodingError(message)
-    figures = range(leaf.low, leaf.high + 1)
-    return [numbers.constant(concrete(value), leaf.low, leaf.high) for value in figures]
+    integers = range(leaf.low, leaf.high + 1)
+    return [numbers.constant(concrete(value), leaf.low, leaf.high) for value in integers]
 
 
 def free_constant_ids(*terms: Formula) -> set[int]:
-    """Give the ids of the constants in terms, or in formulas that may be decided."""
-    made = [each for each in terms if not isinstance(each, bool)]
-    return {each.get_id() for each in subterms_with_op({z3.Z3_OP_UNINTERPRETED}, made)}
+    """Return the ids of the uninterpreted constants in `terms`."""
+    symbolic = [each for each in terms if not isinstance(each, bool)]
+    return {each.get_id() for each in subterms_with_op({z3.Z3_OP_UNINTERPRETED}, symbolic)}

@@ -5,8 +5,8 @@
     ; step toggle           (define-fun |step toggle| () Bool ...)
     ; claim stays_on        (define-fun |claim stays_on| () Bool ...)
 
-The constants of the state before a step have the names of its parts, those after it a prime
-behind them; what a step is free to choose stands before it.
+State variables are named after the leaves of the fields, and primed in the next state.  Each
+step's inputs are declared before its definition.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from modelcheck.symbolic.smt.terms import Formula, Term, as_term
 
 
 def show_system(system: TransitionSystem) -> str:
-    """Give the formulas of a system, each in a section of its own."""
+    """Format a system as SMT-LIB 2, with one section per formula."""
     return "\n".join(_lines(system))
 
 

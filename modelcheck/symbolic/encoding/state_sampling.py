@@ -18,29 +18,29 @@ from modelcheck.semantics.trace import State, Step
 _WALKS: Final = 6
 _MAX_WALK_LENGTH: Final = 24
 _MAX_SUCCESSORS: Final = 16
-"""How many steps of an action are looked at: choices may make any number of them."""
+"""The number of successors taken per action; choices can produce arbitrarily many."""
 
 
 def sample_states(normal: NormalModule) -> Iterator[State]:
-    """Give states of a few random runs, always the same ones; none twice in a row."""
-    random = Random(0)  # noqa: S311  # no secret: it only saves work
+    """Yield the states of a few deterministic random walks, without stuttering."""
+    random = Random(0)  # noqa: S311  # not for security
     starts = _states(normal_initial_states(normal))
-    alone = [replace(normal, actions=(each,)) for each in normal.actions]
+    single_action_specs = [replace(normal, actions=(each,)) for each in normal.actions]
     for _ in range(_WALKS if starts else 0):
         state = random.choice(starts)
         for _ in range(_MAX_WALK_LENGTH):
             yield state
-            # What other actions do is not found out once one of them leads on.
-            ways = (
-                [each for each in _states(normal_successors(one, state)) if each != state]
-                for one in random.sample(alone, len(alone))
+            # Lazy: the first enabled action wins, and the others are not evaluated.
+            successors_by_action = (
+                [each for each in _states(normal_successors(spec, state)) if each != state]
+                for spec in random.sample(single_action_specs, len(single_action_specs))
             )
-            after = next(filter(None, ways), None)
-            if after is None:
+            successors = next(filter(None, successors_by_action), None)
+            if successors is None:
                 break
-            state = random.choice(after)
+            state = random.choice(successors)
 
 
 def _states(steps: Iterator[Step]) -> list[State]:
-    found = islice(steps, _MAX_SUCCESSORS)
-    return [each.state for each in found if each.state is not None and each.error is None]
+    first_steps = islice(steps, _MAX_SUCCESSORS)
+    return [each.state for each in first_steps if each.state is not None and each.error is None]

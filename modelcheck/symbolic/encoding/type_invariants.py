@@ -1,7 +1,7 @@
 """Implicit type invariants: symbolic integer bounds and totality of maps.
 
-In a state of a run such a dict is whole; to an induction, which begins in any state, nobody
-has said so.
+Induction starts from an arbitrary state, so it needs these as lemmas even where they are evident in
+every reachable state.
 """
 
 from __future__ import annotations
@@ -22,49 +22,49 @@ from modelcheck.symbolic.values.types import Struct, Symbolic, SymbolicMap
 
 
 def erase_int_bounds(type_: Type) -> Type:
-    """Give the type of a field without the bounds of the integers in it.
-
-    Those of keys stay: they say which keys there are.
-    """
+    """Return `type_` without integer bounds, except on keys, where they define the domain."""
     match type_:
         case IntType():
             return INT
         case MapType(value=value):
             return replace(type_, value=erase_int_bounds(value))
         case RecordType(fields=fields):
-            return replace(type_, fields=tuple((name, erase_int_bounds(of)) for name, of in fields))
+            return replace(
+                type_,
+                fields=tuple((name, erase_int_bounds(inner_type)) for name, inner_type in fields),
+            )
         case _:
             return type_
 
 
 def bounds_invariant(
-    type_: Type, written: Bounds | None, value: Symbolic, scope: SymbolicEnv
+    type_: Type, declared: Bounds | None, value: Symbolic, env: SymbolicEnv
 ) -> Formula:
-    """Give that the integers in a value keep their bounds: those written, else the type's."""
-    numbers = scope.algebra.numbers
+    """Encode that the integers in `value` are within `declared`, or else their type's bounds."""
+    numbers = env.algebra.numbers
     match type_, value:
         case IntType(low, high), SymbolicInt():
-            if isinstance(written, IntBounds):
-                least = None if written.low is None else evaluate_int(written.low, scope)
-                most = None if written.high is None else evaluate_int(written.high, scope)
+            if isinstance(declared, IntBounds):
+                lower = None if declared.low is None else evaluate_int(declared.low, env)
+                upper = None if declared.high is None else evaluate_int(declared.high, env)
             else:
-                least = None if low is None else concrete(low)
-                most = None if high is None else concrete(high)
+                lower = None if low is None else concrete(low)
+                upper = None if high is None else concrete(high)
             return conj(
-                True if least is None else at_most(numbers, least, value),
-                True if most is None else at_most(numbers, value, most),
+                True if lower is None else at_most(numbers, lower, value),
+                True if upper is None else at_most(numbers, value, upper),
             )
-        case MapType(value=of), SymbolicMap(entries):
-            inner = written.of if isinstance(written, MapBounds) else None
+        case MapType(value=inner_type), SymbolicMap(entries):
+            inner = declared.of if isinstance(declared, MapBounds) else None
             return conj_all(
-                disj(neg(there), bounds_invariant(of, inner, each, scope))
-                for there, each in entries.values()
+                disj(neg(present), bounds_invariant(inner_type, inner, each, env))
+                for present, each in entries.values()
             )
         case RecordType(fields=fields), Struct(parts=parts):
-            named = dict(written.fields) if isinstance(written, RecordBounds) else {}
+            named = dict(declared.fields) if isinstance(declared, RecordBounds) else {}
             return conj_all(
-                bounds_invariant(of, named.get(name), part, scope)
-                for (name, of), part in zip(fields, parts, strict=True)
+                bounds_invariant(inner_type, named.get(name), part, env)
+                for (name, inner_type), part in zip(fields, parts, strict=True)
             )
         case _:
             if _has_integers(type_):
@@ -78,19 +78,19 @@ def _has_integers(type_: Type) -> bool:
 
 
 def totality_invariants(type_: Type, value: Symbolic, name: str) -> Iterator[tuple[str, Formula]]:
-    """Give, for each level of dicts in a field, that all of them have every key."""
+    """Yield, for each level of dicts in a field, the invariant that every key is present."""
     level: list[tuple[Formula, Symbolic]] = [(True, value)]
     while isinstance(type_, MapType):
-        tables = [(guard, each) for guard, each in level if isinstance(each, SymbolicMap)]
-        every = keys(type_.key)
-        whole = conj_all(
+        maps = [(guard, each) for guard, each in level if isinstance(each, SymbolicMap)]
+        all_keys = keys(type_.key)
+        is_total = conj_all(
             disj(
                 neg(guard),
-                conj_all(table.of[key][0] if key in table.of else False for key in every),
+                conj_all(table.of[key][0] if key in table.of else False for key in all_keys),
             )
-            for guard, table in tables
+            for guard, table in maps
         )
-        if whole is not True:
-            yield f"{TOTALITY_LEMMA_PREFIX}{name}", whole
-        level = [table.of[key] for _, table in tables for key in every if key in table.of]
+        if is_total is not True:
+            yield f"{TOTALITY_LEMMA_PREFIX}{name}", is_total
+        level = [table.of[key] for _, table in maps for key in all_keys if key in table.of]
         type_, name = type_.value, f"{name}[..]"

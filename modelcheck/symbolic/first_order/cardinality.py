@@ -17,65 +17,70 @@ _NONE: Final = 0
 _ONE: Final = 1
 
 
-def cardinality(of: SetPredicate | Stream, scope: FirstOrderEnv) -> int | Term:
-    """Give how many elements there are."""
-    world = scope.world
-    if isinstance(of, Stream):
-        if any(each.bound or each.given is not True for each in of.rounds):
+def cardinality(members: SetPredicate | Stream, env: FirstOrderEnv) -> int | Term:
+    """Encode the number of elements of a set or stream."""
+    signature = env.world
+    if isinstance(members, Stream):
+        if any(each.bound or each.given is not True for each in members.rounds):
             raise EncodingError("the length of a list")  # noqa: EM101, TRY003  # short
-        return len(of.rounds)
-    listed = list(world.each(of.of))
-    if not any(each.bound for each in listed):
-        there = [conj(each.given, of.has(each.value)) for each in listed]
-        open_ = [z3.If(each, 1, 0) for each in there if not isinstance(each, bool)]
-        return sum(open_, sum(each is True for each in there))
-    if not isinstance(of.of, SortType):
-        if scope.guesses:
-            return scope.fresh_term(z3.IntSort())
-        raise EncodingError("how many records there are in a set")  # noqa: EM101, TRY003  # short
-    if of.has(listed[0].value) is True:
-        return world.size(of.of.name)
-    return _cardinality_term(of, scope)
+        return len(members.rounds)
+    elements = list(signature.each(members.of))
+    if not any(each.bound for each in elements):
+        memberships = [conj(each.given, members.has(each.value)) for each in elements]
+        indicators = [z3.If(each, 1, 0) for each in memberships if not isinstance(each, bool)]
+        return sum(indicators, sum(each is True for each in memberships))
+    if not isinstance(members.of, SortType):
+        if env.guesses:
+            return env.fresh_term(z3.IntSort())
+        raise EncodingError("the size of a set of records")  # noqa: EM101, TRY003  # short
+    if members.has(elements[0].value) is True:
+        return signature.size(members.of.name)
+    return _cardinality_term(members, env)
 
 
 def compare_cardinality(
-    op: Relation, operand: Callable[[], SetPredicate | Stream], other: Expr, world: Signature
+    op: Relation, operand: Callable[[], SetPredicate | Stream], other: Expr, signature: Signature
 ) -> Formula | None:
-    """Give `len(operand) op other` without a number, where that can be said; else `None`."""
+    """Encode `len(operand) op other` with quantifiers alone, or return `None` if impossible."""
     match other:
         case Literal(value=bool()):
             return None
-        case Literal(value=int(most)):
+        case Literal(value=int(bound)):
             pass
-        case Size(Domain(SortType(name))) if name in world.open:
-            return _compare_with_universe(op, operand(), name, world)
+        case Size(Domain(SortType(name))) if name in signature.open:
+            return _compare_with_universe(op, operand(), name, signature)
         case _:
             return None
-    of = operand() if (op, most) in _SMALL_CARDINALITY_ENCODINGS else None
+    members = operand() if (op, bound) in _SMALL_CARDINALITY_ENCODINGS else None
     return (
-        _SMALL_CARDINALITY_ENCODINGS[op, most](of, world) if isinstance(of, SetPredicate) else None
+        _SMALL_CARDINALITY_ENCODINGS[op, bound](members, signature)
+        if isinstance(members, SetPredicate)
+        else None
     )
 
 
-def _is_empty(of: SetPredicate, world: Signature) -> Formula:
-    return world.all_of((of.of,), lambda e: neg(of.has(e)))
+def _is_empty(members: SetPredicate, signature: Signature) -> Formula:
+    return signature.all_of((members.of,), lambda e: neg(members.has(e)))
 
 
-def _has_some(of: SetPredicate, world: Signature) -> Formula:
-    return neg(_is_empty(of, world))
+def _has_some(members: SetPredicate, signature: Signature) -> Formula:
+    return neg(_is_empty(members, signature))
 
 
-def _has_one_at_most(of: SetPredicate, world: Signature) -> Formula:
-    return world.all_of(
-        (of.of,),
+def _has_one_at_most(members: SetPredicate, signature: Signature) -> Formula:
+    return signature.all_of(
+        (members.of,),
         lambda e: implies(
-            of.has(e), world.all_of((of.of,), lambda x: implies(of.has(x), world.equal(e, x)))
+            members.has(e),
+            signature.all_of(
+                (members.of,), lambda x: implies(members.has(x), signature.equal(e, x))
+            ),
         ),
     )
 
 
-def _has_several(of: SetPredicate, world: Signature) -> Formula:
-    return neg(_has_one_at_most(of, world))
+def _has_several(members: SetPredicate, signature: Signature) -> Formula:
+    return neg(_has_one_at_most(members, signature))
 
 
 _SMALL_CARDINALITY_ENCODINGS: Final[
@@ -92,37 +97,41 @@ _SMALL_CARDINALITY_ENCODINGS: Final[
     (Relation.GT, _ONE): _has_several,
     (Relation.GE, 2): _has_several,
 }
-"""What a comparison with a number says of the members."""
+"""Quantified encodings of `len(s) op n`, by `(op, n)`."""
 
 
 def _compare_with_universe(
-    op: Relation, of: SetPredicate | Stream, name: str, world: Signature
+    op: Relation, members: SetPredicate | Stream, name: str, signature: Signature
 ) -> Formula | None:
-    """Give how the size of a set of elements compares with that of their sort."""
-    if not (isinstance(of, SetPredicate) and isinstance(of.of, SortType) and of.of.name == name):
+    """Encode the comparison of a set's cardinality with that of its whole sort."""
+    if not (
+        isinstance(members, SetPredicate)
+        and isinstance(members.of, SortType)
+        and members.of.name == name
+    ):
         return None
-    every = world.all_of((of.of,), of.has)
+    is_full = signature.all_of((members.of,), members.has)
     match op:
         case Relation.EQ | Relation.GE:
-            return every
+            return is_full
         case Relation.NE | Relation.LT:
-            return neg(every)
+            return neg(is_full)
         case Relation.LE:
             return True
         case Relation.GT:
             return False
 
 
-def _cardinality_term(of: SetPredicate, scope: FirstOrderEnv) -> Term:
-    """Give the number of a set: the same for sets that are described in the same words."""
-    world = scope.world
-    (element,) = world.standard(of.of)
-    said = of.has(element.value)
-    over = [each for each in (*scope.free, *scope.bound) if occurs(each, said)]
-    places = tuple(z3.Const(f"place {at}", each.sort()) for at, each in enumerate(over))
-    into = Substitution(tuple(zip(over, places, strict=True)))
-    general = said if isinstance(said, bool) else into(said)
-    sorts = tuple(str(each.sort()) for each in (element.bound[0], *places))
-    name = world.named_for(sorts, general)
-    scope.notes.counted[name] = CardinalityDefinition(name, places, element.bound[0], general)
-    return applied(name, tuple(over), z3.IntSort())
+def _cardinality_term(members: SetPredicate, env: FirstOrderEnv) -> Term:
+    """Return an uninterpreted size term, shared by sets with the same defining formula."""
+    signature = env.world
+    (element,) = signature.standard(members.of)
+    membership = members.has(element.value)
+    arguments = [each for each in (*env.free, *env.bound) if occurs(each, membership)]
+    formals = tuple(z3.Const(f"place {index}", each.sort()) for index, each in enumerate(arguments))
+    to_formals = Substitution(tuple(zip(arguments, formals, strict=True)))
+    general = membership if isinstance(membership, bool) else to_formals(membership)
+    sorts = tuple(str(each.sort()) for each in (element.bound[0], *formals))
+    name = signature.named_for(sorts, general)
+    env.notes.counted[name] = CardinalityDefinition(name, formals, element.bound[0], general)
+    return applied(name, tuple(arguments), z3.IntSort())

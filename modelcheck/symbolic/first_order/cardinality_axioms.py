@@ -1,12 +1,12 @@
 """Lazily instantiate the cardinality axioms, such as quorum overlap, that a model breaks.
 
-z3 knows nothing of sizes but that they are integers.  So it may give a world in which 3 of 5
-processes are in A, 3 in B, and none in both.  Then it is told that here A and B have a member in
-common, and looks for another world.
+To z3, cardinalities are uninterpreted integers.  It may return a model in which 3 of 5 processes
+are in A, 3 in B, and none in both.  We then assert the violated instance (A and B intersect) and
+solve again.  The schemas are:
 
-    |A| > |B|                 A has a member that B has not, and two if |A| > |B| + 1
-    |A| = |B|, B has another  so has A
-    |A| + |B| > all           they have a member in common, and if > all + |C|, one outside of C
+    |A| > |B|                 A - B is nonempty, and has two members if |A| > |B| + 1
+    |A| = |B|, |B - A| > 0    A - B is nonempty
+    |A| + |B| > all           A and B intersect; outside C if the sum exceeds all + |C|
     |A| + |B| < all           there is an element outside of both
     |A| > |B| + |C|           A has a member outside of both
 """
@@ -37,47 +37,55 @@ from modelcheck.symbolic.smt.terms import (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class CountedSet:
-    """A set of elements, and the term that is its size."""
+    """A set of sort elements, with the term for its cardinality."""
 
     size: Term
     sort: Term
     name: str
     of: tuple[Term, ...]
     definition: Formula
-    """Says which elements are members."""
+    """The axiom that defines the membership predicate."""
 
     def has(self, element: Term) -> Term:
-        """Give whether an element is a member."""
+        """Encode that `element` is a member."""
         return applied(f"in {self.name}", (*self.of, element), z3.BoolSort())
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Law:
-    """A law about particular sets and elements, and the general axioms that imply it."""
+    """A ground axiom instance, and the general axioms that imply it."""
 
     formula: Formula
     axioms: tuple[CardinalityAxiom, ...]
 
 
 def is_cardinality(term: Term) -> bool:
-    """Tell whether a term is the size of a set."""
+    """Return whether `term` is the size term of a set."""
     return bool(z3.is_int(term)) and z3.is_app(term) and term.decl().name().startswith(SIZE)
 
 
-def set_of_cardinality(counted: Mapping[str, CardinalityDefinition], term: Term) -> CountedSet:
-    """Give the set that a term is the size of."""
-    of, terms = counted[term.decl().name()], tuple(term.children())
-    pairs = tuple(zip(of.places, terms, strict=True))
-    has = applied(f"in {of.name}", (*terms, of.element), z3.BoolSort())
-    said = of.said if isinstance(of.said, bool) else Substitution(pairs)(of.said)
+def set_of_cardinality(definitions: Mapping[str, CardinalityDefinition], term: Term) -> CountedSet:
+    """Return the set whose cardinality is `term`."""
+    definition, terms = definitions[term.decl().name()], tuple(term.children())
+    pairs = tuple(zip(definition.places, terms, strict=True))
+    has = applied(f"in {definition.name}", (*terms, definition.element), z3.BoolSort())
+    membership = (
+        definition.said
+        if isinstance(definition.said, bool)
+        else Substitution(pairs)(definition.said)
+    )
     return CountedSet(
-        term, of.element.sort(), of.name, terms, forall((of.element,), True, has == said)
+        term,
+        definition.element.sort(),
+        definition.name,
+        terms,
+        forall((definition.element,), True, has == membership),
     )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _SetInModel:
-    """A set as a world has it: its size there, and its members among the elements."""
+    """A set's size and named members in a candidate model."""
 
     set: CountedSet
     size: int
@@ -85,51 +93,62 @@ class _SetInModel:
 
 
 def violated_axioms(
-    sets: Sequence[CountedSet], elements: Mapping[str, Sequence[Term]], model: Term, first: int
+    sets: Sequence[CountedSet],
+    elements: Mapping[str, Sequence[Term]],
+    model: Term,
+    first_schema: int,
 ) -> list[Law]:
-    """Give some of the laws that a world breaks, as it is said of these sets.
+    """Return some axiom instances over `sets` that `model` violates.
 
-    `first` says which kind of laws is looked for first: where a search goes depends on that.
+    `first_schema` selects the schema that is tried first, which diversifies restarts.
     """
-    found: list[Law] = []
+    violated: list[Law] = []
     for name in elements:
-        here: dict[str, Term] = {}
+        element_terms: dict[str, Term] = {}
         for each in elements.get(name, ()):
-            here.setdefault(str(model.eval(each, model_completion=True)), each)
-        seen: dict[tuple[int, frozenset[str]], _SetInModel] = {}
+            element_terms.setdefault(str(model.eval(each, model_completion=True)), each)
+        model_sets: dict[tuple[int, frozenset[str]], _SetInModel] = {}
         for each in sets:
             if str(each.sort) == name:
-                held = frozenset(at for at, e in here.items() if is_true_in(model, each.has(e)))
+                members = frozenset(
+                    at for at, e in element_terms.items() if is_true_in(model, each.has(e))
+                )
                 size = model.eval(each.size, model_completion=True).as_long()
-                seen.setdefault((size, held), _SetInModel(each, size, held))
+                model_sets.setdefault((size, members), _SetInModel(each, size, members))
         size = size_of(name)
-        all_ = model.eval(size, model_completion=True).as_long()
-        found += _of_elements(list(seen.values()), here, elements[name], size, all_)
-        kinds = (*_KINDS[first % len(_KINDS) :], *_KINDS[: first % len(_KINDS)])
-        world = _SortModel(list(seen.values()), here, size, all_)
-        # One at a time: what it brings about may keep the others.
-        laws = (law for kind in kinds for law in kind(world))
-        found = found or [law for law in [next(laws, None)] if law is not None]
-    return found
+        universe_size = model.eval(size, model_completion=True).as_long()
+        violated += _of_elements(
+            list(model_sets.values()), element_terms, elements[name], size, universe_size
+        )
+        schemas = (*_KINDS[first_schema % len(_KINDS) :], *_KINDS[: first_schema % len(_KINDS)])
+        sort_model = _SortModel(list(model_sets.values()), element_terms, size, universe_size)
+        # One at a time: adding it may also repair the others.
+        instances = (instance for schema in schemas for instance in schema(sort_model))
+        violated = violated or [
+            instance for instance in [next(instances, None)] if instance is not None
+        ]
+    return violated
 
 
 def _of_elements(
-    seen: Sequence[_SetInModel],
-    here: Mapping[str, Term],
+    model_sets: Sequence[_SetInModel],
+    element_terms: Mapping[str, Term],
     terms: Sequence[Term],
     size: Term,
-    all_: int,
+    universe_size: int,
 ) -> Iterator[Law]:
-    """Give the laws of counting one by one."""
+    """Yield violated instances of: a set is at least as large as its distinct named members."""
 
     def axioms(inside: tuple[str, ...], outside: tuple[str, ...]) -> tuple[CardinalityAxiom, ...]:
         sort, counts = str(terms[0].sort()), range(len(terms) + 1)
         return tuple(CardinalityAxiom("distinct", sort, inside, outside, n) for n in counts)
 
-    if len(here) > all_:
+    if len(element_terms) > universe_size:
         yield Law(size >= _number(terms, [True] * len(terms)), axioms((), ()))
-    for each in seen:
-        if each.size < len(each.members) or all_ - each.size < len(here) - len(each.members):
+    for each in model_sets:
+        if each.size < len(each.members) or universe_size - each.size < len(element_terms) - len(
+            each.members
+        ):
             members = [each.set.has(term) for term in terms]
             others, name = [neg(has) for has in members], (each.set.name,)
             yield Law(each.set.size >= _number(terms, members), axioms(name, ()))
@@ -137,9 +156,9 @@ def _of_elements(
 
 
 def _number(terms: Sequence[Term], tests: Sequence[Formula]) -> Term:
-    """Give how many elements there are among terms, some of which may be the same, with a test."""
+    """Encode the number of distinct values among the `terms` whose test is true."""
     ones = (
-        conj(test, *(term != other for other in terms[:at]))
+        conj(test, *(term != right for right in terms[:at]))
         for at, (term, test) in enumerate(zip(terms, tests, strict=True))
     )
     return z3.Sum([z3.If(as_term(each), 1, 0) for each in ones])
@@ -151,7 +170,7 @@ def _differ(terms: Sequence[Term]) -> Formula:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _SortModel:
-    """The sets of a sort as a world has them, and the terms that its elements have there."""
+    """A candidate model restricted to one sort: its sets and a term for each element."""
 
     seen: Sequence[_SetInModel]
     here: Mapping[str, Term]
@@ -159,58 +178,57 @@ class _SortModel:
     all: int
 
     def named(self, members: frozenset[str]) -> list[Term]:
-        """Give terms for some elements."""
         return [self.here[at] for at in sorted(members)]
 
 
-def _of_one(world: _SortModel) -> Iterator[Law]:
-    """Give the laws of sets that have members, or lack some, of which none has a name."""
-    for each in world.seen:
+def _of_one(sort_model: _SortModel) -> Iterator[Law]:
+    """Yield witness axioms for nonempty sets, or complements, with no named element."""
+    for each in sort_model.seen:
         if each.size > 0 and not each.members:
             yield _law(each.set.size > 0, [], [each.set], [])
-        if each.size < world.all and each.members == frozenset(world.here):
-            yield _law(each.set.size < world.size, [], [], [each.set])
+        if each.size < sort_model.all and each.members == frozenset(sort_model.here):
+            yield _law(each.set.size < sort_model.size, [], [], [each.set])
 
 
-def _pigeonhole_axioms(world: _SortModel) -> Iterator[Law]:
-    """Give the laws of sets that have more, or fewer, members together than there are elements."""
-    size = world.size
-    for one, other in combinations(world.seen, 2):
-        a, b = one.set, other.set
-        both = one.members & other.members
-        neither = frozenset(world.here) - one.members - other.members
-        if one.size + other.size > world.all + len(both):
-            given = a.size + b.size > size + len(both)
-            yield _law(given, world.named(both), [a, b], [])
-        if one.size + other.size + len(neither) < world.all:
-            given = a.size + b.size + len(neither) < size
-            yield _law(given, world.named(neither), [], [a, b])
+def _pigeonhole_axioms(sort_model: _SortModel) -> Iterator[Law]:
+    """Yield axioms for two sets that must overlap, or must leave an element uncovered."""
+    size = sort_model.size
+    for left, right in combinations(sort_model.seen, 2):
+        a, b = left.set, right.set
+        both = left.members & right.members
+        neither = frozenset(sort_model.here) - left.members - right.members
+        if left.size + right.size > sort_model.all + len(both):
+            premise = a.size + b.size > size + len(both)
+            yield _law(premise, sort_model.named(both), [a, b], [])
+        if left.size + right.size + len(neither) < sort_model.all:
+            premise = a.size + b.size + len(neither) < size
+            yield _law(premise, sort_model.named(neither), [], [a, b])
 
 
-def _of_larger(world: _SortModel) -> Iterator[Law]:
-    """Give the laws of sets of which one is larger than the other, or as large."""
-    for one, other in permutations(world.seen, 2):
-        a, b = one.set, other.set
-        only, others = one.members - other.members, other.members - one.members
-        if one.size > other.size + len(only):
-            yield _law(a.size > b.size + len(only), world.named(only), [a], [b])
-        elif one.size >= other.size and len(others) > len(only):
-            # Of as many as B has and A has not, A has at least as many that B has not.
-            more = world.named(others)
-            given = conj(_differ(more), conj_all(conj(b.has(e), neg(a.has(e))) for e in more))
-            given = conj(a.size >= b.size, given)
-            yield _law(given, world.named(only), [a], [b], "exchange")
+def _of_larger(sort_model: _SortModel) -> Iterator[Law]:
+    """Yield axioms for two sets of which one is at least as large as the other."""
+    for left, right in permutations(sort_model.seen, 2):
+        a, b = left.set, right.set
+        only, others = left.members - right.members, right.members - left.members
+        if left.size > right.size + len(only):
+            yield _law(a.size > b.size + len(only), sort_model.named(only), [a], [b])
+        elif left.size >= right.size and len(others) > len(only):
+            # If |A| >= |B|, then |A - B| >= |B - A|.
+            more = sort_model.named(others)
+            premise = conj(_differ(more), conj_all(conj(b.has(e), neg(a.has(e))) for e in more))
+            premise = conj(a.size >= b.size, premise)
+            yield _law(premise, sort_model.named(only), [a], [b], "exchange")
 
 
-def _of_three(world: _SortModel) -> Iterator[Law]:
-    """Give the laws of three sets."""
-    for one, other, third in permutations(world.seen, 3):
-        a, b, c = one.set, other.set, third.set
-        both, only = one.members & other.members, one.members - other.members - third.members
-        if one.size + other.size > world.all + third.size and both <= third.members:
-            given = a.size + b.size > world.size + c.size
-            yield _law(given, [], [a, b], [c])
-        if one.size > other.size + third.size and not only:
+def _of_three(sort_model: _SortModel) -> Iterator[Law]:
+    """Yield the axioms that relate three sets."""
+    for left, right, third in permutations(sort_model.seen, 3):
+        a, b, c = left.set, right.set, third.set
+        both, only = left.members & right.members, left.members - right.members - third.members
+        if left.size + right.size > sort_model.all + third.size and both <= third.members:
+            premise = a.size + b.size > sort_model.size + c.size
+            yield _law(premise, [], [a, b], [c])
+        if left.size > right.size + third.size and not only:
             yield _law(a.size > b.size + c.size, [], [a], [b, c])
 
 
@@ -218,27 +236,27 @@ _KINDS: Final = (_pigeonhole_axioms, _of_larger, _of_three, _of_one)
 
 
 def _law(
-    given: Formula,
+    premise: Formula,
     besides: Sequence[Term],
     in_: Sequence[CountedSet],
     out: Sequence[CountedSet],
     schema: str = "bonferroni",
 ) -> Law:
-    """Return the law that `given` implies `_another`."""
+    """Return the axiom instance that `premise` implies `_exists_other_element`."""
     inside, outside = (tuple(each.name for each in sets) for sets in (in_, out))
     axiom = CardinalityAxiom(schema, str((*in_, *out)[0].sort), inside, outside, len(besides) + 1)
-    return Law(implies(given, _another(besides, in_, out)), (axiom,))
+    return Law(implies(premise, _another(besides, in_, out)), (axiom,))
 
 
 def _another(
     besides: Sequence[Term], in_: Sequence[CountedSet], out: Sequence[CountedSet]
 ) -> Formula:
-    """Give that there is an element in some sets and out of others, besides those named."""
+    """Encode that an element other than `besides` is in all of `in_` and none of `out`."""
     sort = (*in_, *out)[0].sort
-    found = z3.FreshConst(sort, str(sort).lower())
+    witness = z3.FreshConst(sort, str(sort).lower())
     return exists(
-        (found,),
-        *(each.has(found) for each in in_),
-        *(neg(each.has(found)) for each in out),
-        *(found != each for each in besides),
+        (witness,),
+        *(each.has(witness) for each in in_),
+        *(neg(each.has(witness)) for each in out),
+        *(witness != each for each in besides),
     )

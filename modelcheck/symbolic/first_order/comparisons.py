@@ -28,47 +28,47 @@ _SWAPPED_RELATION: Final = {
 
 
 def swap_relation(op: Relation) -> Relation:
-    """Give the relation between the same two things, the other first."""
+    """Return the relation with its operands swapped."""
     return _SWAPPED_RELATION[op]
 
 
-def compare(op: Relation, left: Value, right: Value, world: Signature) -> Formula:
-    """Give `left op right`."""
+def compare(op: Relation, left: Value, right: Value, signature: Signature) -> Formula:
+    """Encode `left op right`."""
     match op:
         case Relation.EQ:
-            return world.equal(left, right)
+            return signature.equal(left, right)
         case Relation.NE:
-            return neg(world.equal(left, right))
+            return neg(signature.equal(left, right))
         case Relation.LT:
-            return _less(left, right, world)
+            return _less(left, right, signature)
         case Relation.LE:
-            return _at_most(left, right, world)
+            return _at_most(left, right, signature)
         case Relation.GT:
-            return _less(right, left, world)
+            return _less(right, left, signature)
         case Relation.GE:
-            return _at_most(right, left, world)
+            return _at_most(right, left, signature)
 
 
-def _less(left: Value, right: Value, world: Signature) -> Formula:
+def _less(left: Value, right: Value, signature: Signature) -> Formula:
     if isinstance(left, SetPredicate):
-        return conj(_at_most(left, right, world), neg(world.equal(left, right)))
-    return world.less(left, right)
+        return conj(_at_most(left, right, signature), neg(signature.equal(left, right)))
+    return signature.less(left, right)
 
 
-def _at_most(left: Value, right: Value, world: Signature) -> Formula:
+def _at_most(left: Value, right: Value, signature: Signature) -> Formula:
     if isinstance(left, SetPredicate) and isinstance(right, SetPredicate):
-        return world.all_of((left.of,), lambda e: guarded_by(left.has(e), right.has(e)))
-    return disj(world.less(left, right), world.equal(left, right))
+        return signature.all_of((left.of,), lambda e: guarded_by(left.has(e), right.has(e)))
+    return disj(signature.less(left, right), signature.equal(left, right))
 
 
 def is_instance(value: Value, kinds: tuple[Type, ...]) -> Formula:
-    """Give whether the value is of one of the kinds."""
+    """Encode `isinstance(value, kinds)`."""
     return disj_all(
         guard for guard, each in options(value) if any(has_kind(each, type_) for type_ in kinds)
     )
 
 
 def narrow(value: Value, type_: Type) -> Value:
-    """Give the value as what its context knows it to be."""
-    found = [(guard, each) for guard, each in options(value) if has_kind(each, type_)]
-    return cases(found) if found else value
+    """Restrict a union value to its members of type `type_`."""
+    matching = [(guard, each) for guard, each in options(value) if has_kind(each, type_)]
+    return cases(matching) if matching else value

@@ -13,9 +13,9 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 @dataclass(frozen=True, slots=True, eq=False)
 class CardinalityDefinition:
-    """A set of elements whose size has a `name`, for all values of the constants `places`.
+    """The definition of the size function `name`, over the parameters `formals`.
 
-    `said` tells whether `element` is a member.
+    It counts the values of `element` that satisfy `membership`.
     """
 
     name: str
@@ -26,10 +26,10 @@ class CardinalityDefinition:
 
 @dataclass(eq=False)
 class SideConditions:
-    """What the evaluation of one body has met; each formula is closed.
+    """What evaluation of one body accumulates; each formula is closed.
 
-    `faults` say when CPython raises.  `limits` are guards: a step exists only if they hold.
-    `definitions` are side axioms for auxiliary terms.  They are asserted even where a fault
+    `error_conditions` say when CPython raises.  `guards` must hold for the step to exist.
+    `definitions` are side axioms for auxiliary terms.  They are asserted even where an error
     occurs, so they must be satisfiable in every state: a contradiction would prove everything.
     """
 
@@ -37,24 +37,24 @@ class SideConditions:
     limits: list[Formula] = field(default_factory=list[Formula])
     definitions: list[Formula] = field(default_factory=list[Formula])
     possible: list[Formula] = field(default_factory=list[Formula])
-    """For each choice, that there is something to choose."""
+    """For each choice, the condition that it has an option."""
     counted: dict[str, CardinalityDefinition] = field(
         default_factory=dict[str, CardinalityDefinition]
     )
 
     @property
     def fault(self) -> Formula:
-        """Whether anything raises."""
+        """The condition under which evaluation raises."""
         return disj_all(self.faults)
 
 
 @dataclass(frozen=True, slots=True)
 class FirstOrderEnv:
-    """A moment of an evaluation, for all values of the constants `bound`, where `path` is true."""
+    """An immutable environment under the binders `bound` and the path condition `path`."""
 
     world: Signature
     constants: Mapping[str, Value]
-    """Those that are not known: the others have their values in the IR."""
+    """The symbolic constants; concrete ones have their values in the IR."""
     fields: Mapping[str, Value]
     notes: SideConditions
     before: Mapping[str, Value] | None = None
@@ -62,28 +62,28 @@ class FirstOrderEnv:
     path: Formula = True
     bound: tuple[Term, ...] = ()
     free: tuple[Term, ...] = ()
-    """The constants that an action's parameters are."""
+    """The z3 constants for the action's parameters."""
     guesses: bool = False
-    """Whether truths and numbers that no formula gives may be any: then only faults are asked."""
+    """Whether unencodable Booleans and integers may be arbitrary; sound only for error checks."""
     limits_before_loop: tuple[Formula, ...] | None = None
     """The guards noted before the outermost enclosing comprehension; `None` outside of one."""
     is_lazy: bool = False
     """Whether this is inside a generator expression, whose consumer may stop early."""
 
     def fresh_term(self, sort: Term) -> Term:
-        """Give a term of which nothing is known, another one for all values of `bound`."""
+        """Return a fresh uninterpreted function applied to the bound variables."""
         return applied(self.world.unique("anything"), self.bound, sort)
 
     def assuming(self, test: Formula) -> FirstOrderEnv:
-        """Give the moment where `test` is true as well."""
+        """Return the environment with `test` added to the path condition."""
         return self if test is True else replace(self, path=conj(self.path, test))
 
     def within(self, bound: Sequence[Term]) -> FirstOrderEnv:
-        """Give the moment for all values of further constants."""
+        """Return the environment under further bound variables."""
         return replace(self, bound=(*self.bound, *bound)) if bound else self
 
     def in_loop(self, *, is_lazy: bool) -> FirstOrderEnv:
-        """Return the scope of a comprehension's iterations, which run in an unknown order."""
+        """Return the environment of a comprehension's iterations, whose order is unknown."""
         return replace(self, limits_before_loop=self._passed, is_lazy=self.is_lazy or is_lazy)
 
     @property
@@ -93,30 +93,29 @@ class FirstOrderEnv:
         return tuple(self.notes.limits) if before is None else before
 
     def with_local(self, name: str, value: Value) -> FirstOrderEnv:
-        """Give the moment after `name = value`."""
         return replace(self, locals={**self.locals, name: value})
 
     def with_locals(self, names: Sequence[str], values: Sequence[Value]) -> FirstOrderEnv:
-        """Give the moment after `names` got `values`, one each."""
+        """Return the environment with each of `names` bound to its value."""
         return replace(self, locals={**self.locals, **dict(zip(names, values, strict=True))})
 
     def assigned(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> FirstOrderEnv:
-        """Give the moment after `targets` got the element, taken apart if `unpack`."""
+        """Return the environment with `targets` bound to `element`, unpacked if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
         if element is UNDEFINED:
             return self.with_locals(targets, [UNDEFINED] * len(targets))
         if not isinstance(element, Struct):
-            raise EncodingError("taking apart one of several records")  # noqa: EM101, TRY003  # short
+            raise EncodingError("unpacking a union of records")  # noqa: EM101, TRY003  # short
         return self.with_locals(targets, element.parts)
 
     def raises(self, test: Formula) -> None:
-        """Note that CPython raises here where `test` is true."""
-        # A choice without options averts the fault only if it is certainly made first.
+        """Record that CPython raises on this path if `test` is true."""
+        # A choice without options averts the error only if it is certainly made first.
         self.notes.faults.append(conj(*self._passed, exists(self.bound, self.path, test)))
 
     def chooses(self, test: Formula, possible: Formula) -> None:
-        """Note that a choice made here satisfies `test`, and that there is no step otherwise.
+        """Record that a choice made here satisfies `test`, and that there is no step otherwise.
 
         Requires: where `possible` holds, some value of the choice satisfies `test`.
         """
@@ -128,7 +127,7 @@ class FirstOrderEnv:
             self.notes.limits.append(forall(self.bound, self.path, test))
 
     def define(self, test: Formula) -> None:
-        """Note a side axiom, which some value of a fresh term must satisfy in every state."""
+        """Record a side axiom, which some value of a fresh term must satisfy in every state."""
         self.notes.definitions.append(forall(self.bound, True, test))
 
 

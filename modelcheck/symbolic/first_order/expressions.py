@@ -1,7 +1,6 @@
 """Translate IR expressions to first-order logic over uninterpreted sorts.
 
-Follows `semantics.evaluate` case by case.  What the other engines do for one element after the
-other is said here of all of them at once.
+Mirrors `semantics.evaluate` case by case, with quantifiers where the other engines iterate.
 """
 
 from __future__ import annotations
@@ -107,183 +106,189 @@ from modelcheck.symbolic.values.algebra import EncodingError
 _EMPTY: Final = SetPredicate(NeverType(), lambda _: False)
 
 
-def evaluate(expr: Expr, scope: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a case per node
-    """Give the value of `expr` in `scope`; what raises and is chosen goes to its notes.
+def evaluate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a case per node
+    """Translate `expr`, recording errors and choices in the side conditions of `env`.
 
-    Requires: `expr` is well typed, and of a normal form.
-    Raises: `EncodingError` for what no formula is made of.
+    Requires: `expr` is well typed and in normal form.
+    Raises: `EncodingError` if it is not encodable.
     """
-    world = scope.world
+    signature = env.world
     match expr:
         case Literal(value, type_):
-            return world.lift(value, type_)
+            return signature.lift(value, type_)
         case Constant(name, value, type_):
-            return scope.constants[name] if name in scope.constants else world.lift(value, type_)
+            return env.constants[name] if name in env.constants else signature.lift(value, type_)
         case FieldRead(name, old):
-            return ((scope.before or {}) if old else scope.fields)[name]
+            return ((env.before or {}) if old else env.fields)[name]
         case Local(name):
-            return scope.locals[name]
-        case Domain(of):
-            return SetPredicate(of, lambda e: has_type(e, of))
+            return env.locals[name]
+        case Domain(source):
+            return SetPredicate(source, lambda e: has_type(e, source))
         case MakeRecord(values, type_):
             names = tuple(name for name, _ in type_.fields)
-            return Struct(type_.name, names, _all(values, scope))
+            return Struct(type_.name, names, _all(values, env))
         case MakeTuple(items):
-            return _tuple(_all(items, scope))
+            return _tuple(_all(items, env))
         case Attribute(operand, name):
-            return _part(evaluate(operand, scope), name)
+            return _part(evaluate(operand, env), name)
         case TupleItem(operand, index):
-            return _part(evaluate(operand, scope), str(index))
+            return _part(evaluate(operand, env), str(index))
         case Not(operand):
-            return Truth(neg(evaluate_bool(operand, scope)))
+            return Truth(neg(evaluate_bool(operand, env)))
         case And(operands):
-            return Truth(_and(operands, scope))
+            return Truth(_and(operands, env))
         case Or(operands):
-            return Truth(_or(operands, scope))
+            return Truth(_or(operands, env))
         case Conditional(test, then, otherwise):
-            decided = evaluate_bool(test, scope)
-            if isinstance(decided, bool):
-                return evaluate(then if decided else otherwise, scope)
-            chosen = evaluate(then, scope.assuming(decided))
-            return ite_value(decided, chosen, evaluate(otherwise, scope.assuming(neg(decided))))
+            condition = evaluate_bool(test, env)
+            if isinstance(condition, bool):
+                return evaluate(then if condition else otherwise, env)
+            chosen = evaluate(then, env.assuming(condition))
+            return ite_value(condition, chosen, evaluate(otherwise, env.assuming(neg(condition))))
         case Compare(op, left, right):
-            return Truth(_compare(op, left, right, scope))
+            return Truth(_compare(op, left, right, env))
         case Membership(element, container):
-            wanted = evaluate(element, scope)
-            return Truth(contains(iterated(container, scope), wanted, world))
+            wanted = evaluate(element, env)
+            return Truth(contains(iterated(container, env), wanted, signature))
         case IsInstance(operand, kinds):
-            return Truth(comparisons.is_instance(evaluate(operand, scope), kinds))
+            return Truth(comparisons.is_instance(evaluate(operand, env), kinds))
         case CoverageProbe(operand):
-            return evaluate(operand, scope)
+            return evaluate(operand, env)
         case Narrow(operand, type_):
-            return comparisons.narrow(evaluate(operand, scope), type_)
+            return comparisons.narrow(evaluate(operand, env), type_)
         case Arith(op, left, right):
-            return _arith(op, number(left, scope), number(right, scope))
+            return _arith(op, number(left, env), number(right, env))
         case Negate(operand):
-            return Number(-number(operand, scope))
+            return Number(-number(operand, env))
         case SetBinary(op, left, right):
-            return _set_operation(op, evaluate_set(left, scope), evaluate_set(right, scope))
+            return _set_operation(op, evaluate_set(left, env), evaluate_set(right, env))
         case Size(operand):
-            return Number(cardinality.cardinality(iterated(operand, scope), scope))
+            return Number(cardinality.cardinality(iterated(operand, env), env))
         case Sum(
             ListComprehension(Literal(value=1), (Generator(targets=(name,), unpack=False) as each,))
         ):
-            return Number(_number_of(each, name, scope))
+            return Number(_number_of(each, name, env))
         case Lookup(operand, key):
-            held, under = evaluate_map(operand, scope), evaluate(key, scope)
-            scope.raises(neg(held.has(under)))
-            return held.at(under)
+            collection, key_value = evaluate_map(operand, env), evaluate(key, env)
+            env.raises(neg(collection.has(key_value)))
+            return collection.at(key_value)
         case GetOr(operand, key, default):
-            held, under = evaluate_map(operand, scope), evaluate(key, scope)
-            return ite_value(held.has(under), held.at(under), evaluate(default, scope))
-        case SetLiteral(elements, type_):
-            return world.set_of(_all(elements, scope), type_.element)
-        case ListLiteral(elements):
-            return Stream(
-                tuple(QuantifiedElement((), True, each) for each in _all(elements, scope))
+            collection, key_value = evaluate_map(operand, env), evaluate(key, env)
+            return ite_value(
+                collection.has(key_value), collection.at(key_value), evaluate(default, env)
             )
+        case SetLiteral(elements, type_):
+            return signature.set_of(_all(elements, env), type_.element)
+        case ListLiteral(elements):
+            return Stream(tuple(QuantifiedElement((), True, each) for each in _all(elements, env)))
         case MapLiteral(items, type_):
-            listed = [(evaluate(key, scope), evaluate(value, scope)) for key, value in items]
-            return world.table_of(listed, type_.key)
+            listed = [(evaluate(key, env), evaluate(value, env)) for key, value in items]
+            return signature.table_of(listed, type_.key)
         case SetComprehension(element, generators, type_):
-            rounds = _elements(element, _turns(generators, scope))
-            return _gathered(rounds, type_.element, world)
+            iterations = _elements(element, _turns(generators, env))
+            return _gathered(iterations, type_.element, signature)
         case ListComprehension(element, generators):
             is_lazy = isinstance(expr.type, IterableType)
-            return Stream(_elements(element, _turns(generators, scope, is_lazy=is_lazy)))
+            return Stream(_elements(element, _turns(generators, env, is_lazy=is_lazy)))
         case MapComprehension(key, value, generators, type_):
-            return _map_of(key, value, generators, type_, scope)
+            return _map_of(key, value, generators, type_, env)
         case Quantified(quantifier, body, generators):
-            return Truth(_quantified(quantifier, body, generators, scope))
+            return Truth(_quantified(quantifier, body, generators, env))
         case MinMax(extremum, operand, default):
-            return _extreme(expr, extremum, operand, default, scope)
+            return _extreme(expr, extremum, operand, default, env)
         case UniqueElement(operand, default):
-            of = iterated(operand, scope)
-            rounds = each_of(of, world)
-            several = disj_all(
-                exists((*one.bound, *other.bound), one.given, other.given, neg(is_same))
-                for one in rounds
-                for other in (renamed(each, world) for each in rounds)
-                for is_same in [world.equal(one.value, other.value)]
+            source = iterated(operand, env)
+            iterations = each_of(source, signature)
+            is_ambiguous = disj_all(
+                exists((*first.bound, *second.bound), first.given, second.given, neg(is_same))
+                for first in iterations
+                for second in (renamed(each, signature) for each in iterations)
+                for is_same in [signature.equal(first.value, second.value)]
             )
-            scope.raises(several)
-            return _definite_description(expr, of, default, scope, None)
+            env.raises(is_ambiguous)
+            return _definite_description(expr, source, default, env, None)
         case Keys(operand):
-            held = evaluate_map(operand, scope)
-            return SetPredicate(held.key, held.has)
+            collection = evaluate_map(operand, env)
+            return SetPredicate(collection.key, collection.has)
         case MapValues(operand):
-            held = evaluate_map(operand, scope)
-            return Stream(
-                tuple(
-                    QuantifiedElement(
-                        each.bound, conj(each.given, held.has(each.value)), held.at(each.value)
-                    )
-                    for each in world.each(held.key)
-                )
-            )
-        case Items(operand):
-            held = evaluate_map(operand, scope)
+            collection = evaluate_map(operand, env)
             return Stream(
                 tuple(
                     QuantifiedElement(
                         each.bound,
-                        conj(each.given, held.has(each.value)),
-                        _tuple((each.value, held.at(each.value))),
+                        conj(each.given, collection.has(each.value)),
+                        collection.at(each.value),
                     )
-                    for each in world.each(held.key)
+                    for each in signature.each(collection.key)
+                )
+            )
+        case Items(operand):
+            collection = evaluate_map(operand, env)
+            return Stream(
+                tuple(
+                    QuantifiedElement(
+                        each.bound,
+                        conj(each.given, collection.has(each.value)),
+                        _tuple((each.value, collection.at(each.value))),
+                    )
+                    for each in signature.each(collection.key)
                 )
             )
         case Range(start, stop, Literal(value=1)):
-            low, high = number(start, scope), number(stop, scope)
-            term = world.fresh(z3.IntSort(), "number")
+            low, high = number(start, env), number(stop, env)
+            term = signature.fresh(z3.IntSort(), "number")
             return Stream(
                 (QuantifiedElement((term,), conj(term >= low, term < high), Number(term)),)
             )
         case Convert(operand, SetType(element)):
-            return _as_set(iterated(operand, scope), element, world)
+            return _as_set(iterated(operand, env), element, signature)
         case Convert(operand, MapType()):
-            return evaluate_map(operand, scope)
+            return evaluate_map(operand, env)
         case Store(operand, key, value, MapType()):
-            held, under = evaluate_map(operand, scope), evaluate(key, scope)
+            collection, key_value = evaluate_map(operand, env), evaluate(key, env)
             return _updated(
-                held,
-                under,
-                evaluate(value, scope),
-                interval_join(held.key, widen_bounds(key.type, [under])),
-                world,
+                collection,
+                key_value,
+                evaluate(value, env),
+                interval_join(collection.key, widen_bounds(key.type, [key_value])),
+                signature,
             )
         case Merge(left, right):
-            mine, theirs = evaluate_map(left, scope), evaluate_map(right, scope)
+            left_map, right_map = evaluate_map(left, env), evaluate_map(right, env)
             return MapFunction(
-                interval_join(mine.key, theirs.key),
-                lambda k: disj(mine.has(k), theirs.has(k)),
-                lambda k: ite_value(theirs.has(k), theirs.at(k), mine.at(k)),
+                interval_join(left_map.key, right_map.key),
+                lambda k: disj(left_map.has(k), right_map.has(k)),
+                lambda k: ite_value(right_map.has(k), right_map.at(k), left_map.at(k)),
             )
         case Removed(operand, key, SetType()):
-            held, gone = evaluate_set(operand, scope), evaluate(key, scope)
-            scope.raises(neg(held.has(gone)))
-            return SetPredicate(held.of, lambda e: conj(held.has(e), neg(world.equal(e, gone))))
+            collection, removed = evaluate_set(operand, env), evaluate(key, env)
+            env.raises(neg(collection.has(removed)))
+            return SetPredicate(
+                collection.of, lambda e: conj(collection.has(e), neg(signature.equal(e, removed)))
+            )
         case Removed(operand, key, MapType()):
-            mine, under = evaluate_map(operand, scope), evaluate(key, scope)
-            scope.raises(neg(mine.has(under)))
-            has = mine.has
+            left_map, key_value = evaluate_map(operand, env), evaluate(key, env)
+            env.raises(neg(left_map.has(key_value)))
+            has = left_map.has
             return MapFunction(
-                mine.key, lambda k: conj(has(k), neg(world.equal(k, under))), mine.at
+                left_map.key,
+                lambda k: conj(has(k), neg(signature.equal(k, key_value))),
+                left_map.at,
             )
         case OneOf(options_, type_):
-            return _one_of(options_, type_, scope)
-        case Happened(_, arguments) | Possible(_, arguments) if scope.guesses:
-            _all(arguments, scope)
-            return Truth(scope.fresh_term(z3.BoolSort()))
+            return _one_of(options_, type_, env)
+        case Happened(_, arguments) | Possible(_, arguments) if env.guesses:
+            _all(arguments, env)
+            return Truth(env.fresh_term(z3.BoolSort()))
         case Let(name, value, body):
-            return evaluate(body, scope.with_local(name, evaluate(value, scope)))
+            return evaluate(body, env.with_local(name, evaluate(value, env)))
         case _:
             raise EncodingError(f"`{show_expr(expr)}`")  # noqa: EM102  # short
 
 
-def evaluate_bool(expr: Expr, scope: FirstOrderEnv) -> Formula:
-    """Give what a Boolean expression says."""
-    value = evaluate(expr, scope)
+def evaluate_bool(expr: Expr, env: FirstOrderEnv) -> Formula:
+    """Translate a Boolean expression to a formula."""
+    value = evaluate(expr, env)
     if value is UNDEFINED:
         return False
     if not isinstance(value, Truth):
@@ -291,9 +296,9 @@ def evaluate_bool(expr: Expr, scope: FirstOrderEnv) -> Formula:
     return value.formula
 
 
-def number(expr: Expr, scope: FirstOrderEnv) -> Term:
-    """Give the integer that an expression is: Python's where it is known."""
-    value = evaluate(expr, scope)
+def number(expr: Expr, env: FirstOrderEnv) -> Term:
+    """Translate an integer expression; a constant becomes a Python `int`."""
+    value = evaluate(expr, env)
     if value is UNDEFINED:
         return 0
     if not isinstance(value, Number):
@@ -301,9 +306,9 @@ def number(expr: Expr, scope: FirstOrderEnv) -> Term:
     return value.value
 
 
-def evaluate_set(expr: Expr, scope: FirstOrderEnv) -> SetPredicate:
-    """Give the set that an expression is."""
-    value = evaluate(expr, scope)
+def evaluate_set(expr: Expr, env: FirstOrderEnv) -> SetPredicate:
+    """Translate a set expression to its membership predicate."""
+    value = evaluate(expr, env)
     if value is UNDEFINED:
         return _EMPTY
     if not isinstance(value, SetPredicate):
@@ -311,9 +316,9 @@ def evaluate_set(expr: Expr, scope: FirstOrderEnv) -> SetPredicate:
     return value
 
 
-def evaluate_map(expr: Expr, scope: FirstOrderEnv) -> MapFunction:
-    """Give the dict that an expression is."""
-    value = evaluate(expr, scope)
+def evaluate_map(expr: Expr, env: FirstOrderEnv) -> MapFunction:
+    """Translate a dict expression to its domain predicate and value function."""
+    value = evaluate(expr, env)
     if value is UNDEFINED:
         return MapFunction(_EMPTY.of, _EMPTY.has, lambda _: UNDEFINED)
     if not isinstance(value, MapFunction):
@@ -324,11 +329,11 @@ def evaluate_map(expr: Expr, scope: FirstOrderEnv) -> MapFunction:
 Iterated: TypeAlias = "SetPredicate | Stream"
 
 
-def iterated(expr: Expr, scope: FirstOrderEnv) -> Iterated:
-    """Give what an expression gives when it is iterated."""
-    match evaluate(expr, scope):
-        case SetPredicate() | Stream() as found:
-            return found
+def iterated(expr: Expr, env: FirstOrderEnv) -> Iterated:
+    """Translate an expression that is iterated over; a dict yields its keys."""
+    match evaluate(expr, env):
+        case SetPredicate() | Stream() as iterable:
+            return iterable
         case MapFunction(key, has):
             return SetPredicate(key, has)
         case value if value is UNDEFINED:
@@ -337,40 +342,40 @@ def iterated(expr: Expr, scope: FirstOrderEnv) -> Iterated:
             raise EncodingError(f"the elements of `{show_expr(expr)}`")  # noqa: EM102, TRY003  # short
 
 
-def each_of(of: Iterated, world: Signature) -> tuple[QuantifiedElement, ...]:
-    """Give the elements of what is iterated."""
-    if isinstance(of, Stream):
-        return tuple(renamed(each, world) for each in of.rounds)
+def each_of(iterable: Iterated, signature: Signature) -> tuple[QuantifiedElement, ...]:
+    """Return the elements of `iterable`, each with fresh bound variables."""
+    if isinstance(iterable, Stream):
+        return tuple(renamed(each, signature) for each in iterable.rounds)
     return tuple(
-        QuantifiedElement(each.bound, conj(each.given, of.has(each.value)), each.value)
-        for each in world.each(of.of)
+        QuantifiedElement(each.bound, conj(each.given, iterable.has(each.value)), each.value)
+        for each in signature.each(iterable.of)
     )
 
 
-def renamed(round_: QuantifiedElement, world: Signature) -> QuantifiedElement:
-    """Give the round with constants that nothing else has."""
-    if not round_.bound:
-        return round_
-    fresh = tuple(world.fresh(each.sort(), "each") for each in round_.bound)
-    into = Substitution(tuple(zip(round_.bound, fresh, strict=True)))
-    given = round_.given
+def renamed(element: QuantifiedElement, signature: Signature) -> QuantifiedElement:
+    """Alpha-rename the bound variables of `element`."""
+    if not element.bound:
+        return element
+    fresh = tuple(signature.fresh(each.sort(), "each") for each in element.bound)
+    into = Substitution(tuple(zip(element.bound, fresh, strict=True)))
+    guard = element.given
     return QuantifiedElement(
-        fresh, given if isinstance(given, bool) else into(given), substitute(round_.value, into)
+        fresh, guard if isinstance(guard, bool) else into(guard), substitute(element.value, into)
     )
 
 
-def contains(of: Iterated, wanted: Value, world: Signature) -> Formula:
-    """Give whether a value is among the elements."""
-    if isinstance(of, SetPredicate):
-        return of.has(wanted)
+def contains(iterable: Iterated, wanted: Value, signature: Signature) -> Formula:
+    """Encode `wanted in iterable`."""
+    if isinstance(iterable, SetPredicate):
+        return iterable.has(wanted)
     return disj_all(
-        exists(each.bound, each.given, world.equal(each.value, wanted))
-        for each in each_of(of, world)
+        exists(each.bound, each.given, signature.equal(each.value, wanted))
+        for each in each_of(iterable, signature)
     )
 
 
-def _all(expressions: Sequence[Expr], scope: FirstOrderEnv) -> tuple[Value, ...]:
-    return tuple(evaluate(each, scope) for each in expressions)
+def _all(expressions: Sequence[Expr], env: FirstOrderEnv) -> tuple[Value, ...]:
+    return tuple(evaluate(each, env) for each in expressions)
 
 
 def _tuple(items: tuple[Value, ...]) -> Struct:
@@ -378,7 +383,7 @@ def _tuple(items: tuple[Value, ...]) -> Struct:
 
 
 def _part(value: Value, name: str) -> Value:
-    """Give a part of a record; cases that are not records are left out."""
+    """Project a record field, dropping the union members that lack it."""
     return cases(
         (guard, each.parts[each.names.index(name)])
         for guard, each in options(value)
@@ -386,30 +391,33 @@ def _part(value: Value, name: str) -> Value:
     )
 
 
-def _and(operands: Sequence[Expr], scope: FirstOrderEnv) -> Formula:
-    found: Formula = True
+def _and(operands: Sequence[Expr], env: FirstOrderEnv) -> Formula:
+    result: Formula = True
     for each in operands:
-        found = conj(found, evaluate_bool(each, scope.assuming(found)))
-    return found
+        result = conj(result, evaluate_bool(each, env.assuming(result)))
+    return result
 
 
-def _or(operands: Sequence[Expr], scope: FirstOrderEnv) -> Formula:
-    found: Formula = False
+def _or(operands: Sequence[Expr], env: FirstOrderEnv) -> Formula:
+    result: Formula = False
     for each in operands:
-        found = disj(found, evaluate_bool(each, scope.assuming(neg(found))))
-    return found
+        result = disj(result, evaluate_bool(each, env.assuming(neg(result))))
+    return result
 
 
-def _compare(op: Relation, left: Expr, right: Expr, scope: FirstOrderEnv) -> Formula:
-    for relation, one, other in ((op, left, right), (comparisons.swap_relation(op), right, left)):
-        if isinstance(one, Size):
-            operand = one.operand
-            told = cardinality.compare_cardinality(
-                relation, lambda of=operand: iterated(of, scope), other, scope.world
+def _compare(op: Relation, left: Expr, right: Expr, env: FirstOrderEnv) -> Formula:
+    for relation, size_side, other in (
+        (op, left, right),
+        (comparisons.swap_relation(op), right, left),
+    ):
+        if isinstance(size_side, Size):
+            operand = size_side.operand
+            encoded = cardinality.compare_cardinality(
+                relation, lambda iterable=operand: iterated(iterable, env), other, env.world
             )
-            if told is not None:
-                return told
-    return comparisons.compare(op, evaluate(left, scope), evaluate(right, scope), scope.world)
+            if encoded is not None:
+                return encoded
+    return comparisons.compare(op, evaluate(left, env), evaluate(right, env), env.world)
 
 
 def _arith(op: ArithOp, left: Term, right: Term) -> Value:
@@ -425,29 +433,29 @@ def _arith(op: ArithOp, left: Term, right: Term) -> Value:
                 return Number(left // right if op is ArithOp.FLOORDIV else left % right)
             return Number(left / right if op is ArithOp.FLOORDIV else left % right)
         case _:
-            raise EncodingError("a product or quotient of unknown numbers")  # noqa: EM101, TRY003  # short
+            raise EncodingError("non-linear arithmetic")  # noqa: EM101, TRY003  # short
 
 
 def _set_operation(op: SetOp, left: SetPredicate, right: SetPredicate) -> Value:
-    mine, theirs = left.has, right.has
+    in_left, in_right = left.has, right.has
     match op:
         case SetOp.UNION:
             return SetPredicate(
-                interval_join(left.of, right.of), lambda e: disj(mine(e), theirs(e))
+                interval_join(left.of, right.of), lambda e: disj(in_left(e), in_right(e))
             )
         case SetOp.INTERSECTION:
-            return SetPredicate(left.of, lambda e: conj(mine(e), theirs(e)))
+            return SetPredicate(left.of, lambda e: conj(in_left(e), in_right(e)))
         case SetOp.DIFFERENCE:
-            return SetPredicate(left.of, lambda e: conj(mine(e), neg(theirs(e))))
+            return SetPredicate(left.of, lambda e: conj(in_left(e), neg(in_right(e))))
         case SetOp.SYMMETRIC:
             return SetPredicate(
-                interval_join(left.of, right.of), lambda e: neg(iff(mine(e), theirs(e)))
+                interval_join(left.of, right.of), lambda e: neg(iff(in_left(e), in_right(e)))
             )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _QuantifiedBody:
-    """The body of a comprehension, for all values of the constants `bound` where it is `given`."""
+    """A comprehension body: its bound variables, guard and environment."""
 
     bound: tuple[Term, ...]
     given: Formula
@@ -455,194 +463,206 @@ class _QuantifiedBody:
 
 
 def _turns(
-    generators: Sequence[Generator], scope: FirstOrderEnv, *, is_lazy: bool = False
+    generators: Sequence[Generator], env: FirstOrderEnv, *, is_lazy: bool = False
 ) -> list[_QuantifiedBody]:
     first, *others = generators
-    of = iterated(first.iterable, scope)  # as in CPython, at once even in a generator expression
-    turns = _longer(_QuantifiedBody((), True, scope.in_loop(is_lazy=is_lazy)), first, of)
+    iterable = iterated(first.iterable, env)  # eager, as in CPython's generator expressions
+    bodies = _longer(_QuantifiedBody((), True, env.in_loop(is_lazy=is_lazy)), first, iterable)
     for each in others:
-        turns = [
+        bodies = [
             longer
-            for turn in turns
-            for longer in _longer(turn, each, iterated(each.iterable, turn.scope))
+            for body in bodies
+            for longer in _longer(body, each, iterated(each.iterable, body.scope))
         ]
-    return turns
+    return bodies
 
 
-def _longer(turn: _QuantifiedBody, generator: Generator, of: Iterated) -> list[_QuantifiedBody]:
-    found: list[_QuantifiedBody] = []
-    for each in each_of(of, turn.scope.world):
-        scope = turn.scope.within(each.bound).assuming(each.given)
-        scope = scope.assigned(generator.targets, each.value, unpack=generator.unpack)
-        given = conj(turn.given, each.given)
+def _longer(
+    body: _QuantifiedBody, generator: Generator, iterable: Iterated
+) -> list[_QuantifiedBody]:
+    bodies: list[_QuantifiedBody] = []
+    for each in each_of(iterable, body.scope.world):
+        env = body.scope.within(each.bound).assuming(each.given)
+        env = env.assigned(generator.targets, each.value, unpack=generator.unpack)
+        guard = conj(body.given, each.given)
         for condition in generator.conditions:
-            test = evaluate_bool(condition, scope)
-            scope, given = scope.assuming(test), conj(given, test)
-        if given is not False:
-            found.append(_QuantifiedBody((*turn.bound, *each.bound), given, scope))
-    return found
+            test = evaluate_bool(condition, env)
+            env, guard = env.assuming(test), conj(guard, test)
+        if guard is not False:
+            bodies.append(_QuantifiedBody((*body.bound, *each.bound), guard, env))
+    return bodies
 
 
-def _elements(element: Expr, turns: Sequence[_QuantifiedBody]) -> tuple[QuantifiedElement, ...]:
+def _elements(element: Expr, bodies: Sequence[_QuantifiedBody]) -> tuple[QuantifiedElement, ...]:
     return tuple(
-        QuantifiedElement(each.bound, each.given, evaluate(element, each.scope)) for each in turns
+        QuantifiedElement(each.bound, each.given, evaluate(element, each.scope)) for each in bodies
     )
 
 
-def _number_of(generator: Generator, name: str, scope: FirstOrderEnv) -> Term:
-    """Give how often a generator of elements goes round: `sum(1 for p in Process if ...)`."""
-    of = iterated(generator.iterable, scope)
-    if not isinstance(of, SetPredicate):
-        raise EncodingError("how many there are of what is not a set")  # noqa: EM101, TRY003  # short
-    turns = _turns((generator,), scope)
-    rounds = tuple(
-        QuantifiedElement(each.bound, each.given, each.scope.locals[name]) for each in turns
+def _number_of(generator: Generator, name: str, env: FirstOrderEnv) -> Term:
+    """Translate `sum(1 for p in Process if ...)` to a set cardinality."""
+    iterable = iterated(generator.iterable, env)
+    if not isinstance(iterable, SetPredicate):
+        raise EncodingError("a count over something other than a set")  # noqa: EM101, TRY003  # short
+    bodies = _turns((generator,), env)
+    iterations = tuple(
+        QuantifiedElement(each.bound, each.given, each.scope.locals[name]) for each in bodies
     )
-    return cardinality.cardinality(_gathered(rounds, of.of, scope.world), scope)
+    return cardinality.cardinality(_gathered(iterations, iterable.of, env.world), env)
 
 
-def _gathered(rounds: tuple[QuantifiedElement, ...], of: Type, world: Signature) -> SetPredicate:
-    of = widen_bounds(of, [each.value for each in rounds])
-    return SetPredicate(of, lambda e: contains(Stream(rounds), e, world))
+def _gathered(
+    iterations: tuple[QuantifiedElement, ...], element_type: Type, signature: Signature
+) -> SetPredicate:
+    element_type = widen_bounds(element_type, [each.value for each in iterations])
+    return SetPredicate(element_type, lambda e: contains(Stream(iterations), e, signature))
 
 
-def _as_set(of: Iterated, element: Type, world: Signature) -> SetPredicate:
-    return of if isinstance(of, SetPredicate) else _gathered(of.rounds, element, world)
+def _as_set(iterable: Iterated, element: Type, signature: Signature) -> SetPredicate:
+    return (
+        iterable
+        if isinstance(iterable, SetPredicate)
+        else _gathered(iterable.rounds, element, signature)
+    )
 
 
 def _quantified(
-    quantifier: Quantifier, body: Expr, generators: Sequence[Generator], scope: FirstOrderEnv
+    quantifier: Quantifier, body: Expr, generators: Sequence[Generator], env: FirstOrderEnv
 ) -> Formula:
-    found = [
-        (each, evaluate_bool(body, each.scope)) for each in _turns(generators, scope, is_lazy=True)
+    bodies = [
+        (each, evaluate_bool(body, each.scope)) for each in _turns(generators, env, is_lazy=True)
     ]
     if quantifier is Quantifier.ALL:
-        return conj_all(forall(each.bound, each.given, test) for each, test in found)
-    return disj_all(exists(each.bound, each.given, test) for each, test in found)
+        return conj_all(forall(each.bound, each.given, test) for each, test in bodies)
+    return disj_all(exists(each.bound, each.given, test) for each, test in bodies)
 
 
 def _map_of(
-    key: Expr, value: Expr, generators: Sequence[Generator], type_: MapType, scope: FirstOrderEnv
+    key: Expr, value: Expr, generators: Sequence[Generator], type_: MapType, env: FirstOrderEnv
 ) -> MapFunction:
-    """Give a dict comprehension whose keys tell which round each is of."""
-    rounds = [
+    """Translate a dict comprehension in which each key determines its iteration."""
+    iterations = [
         (each, evaluate(key, each.scope), evaluate(value, each.scope))
-        for each in _turns(generators, scope)
+        for each in _turns(generators, env)
     ]
 
-    keys = [named for _, named, _ in rounds]
-    if any(scope.world.equal(*both) is not False for both in combinations(keys, 2)):
-        raise EncodingError("a dict one of whose keys may come twice")  # noqa: EM101, TRY003  # short
+    keys = [key_pattern for _, key_pattern, _ in iterations]
+    if any(env.world.equal(*both) is not False for both in combinations(keys, 2)):
+        raise EncodingError("a dict comprehension with possibly duplicate keys")  # noqa: EM101, TRY003  # short
 
-    def under(wanted: Value) -> list[tuple[Formula, Value]]:
-        found: list[tuple[Formula, Value]] = []
-        for turn, named, held in rounds:
-            for is_it, into in match_pattern(named, turn.bound, wanted):
-                instead = Substitution(into)
-                given = turn.given if isinstance(turn.given, bool) else instead(turn.given)
-                found.append((conj(is_it, given), substitute(held, instead)))
-        return found
+    def lookup_cases(wanted: Value) -> list[tuple[Formula, Value]]:
+        matches: list[tuple[Formula, Value]] = []
+        for body, key_pattern, entry_value in iterations:
+            for is_match, pairs in match_pattern(key_pattern, body.bound, wanted):
+                substitution = Substitution(pairs)
+                guard = body.given if isinstance(body.given, bool) else substitution(body.given)
+                matches.append((conj(is_match, guard), substitute(entry_value, substitution)))
+        return matches
 
     return MapFunction(
         widen_bounds(type_.key, keys),
-        lambda k: disj_all(guard for guard, _ in under(k)),
-        lambda k: cases(under(k)),
+        lambda k: disj_all(guard for guard, _ in lookup_cases(k)),
+        lambda k: cases(lookup_cases(k)),
     )
 
 
 def _updated(
-    held: MapFunction, under: Value, value: Value, key: Type, world: Signature
+    mapping: MapFunction, new_key: Value, value: Value, key_type: Type, signature: Signature
 ) -> MapFunction:
     return MapFunction(
-        key,
-        lambda k: disj(held.has(k), world.equal(k, under)),
-        lambda k: ite_value(world.equal(k, under), value, held.at(k)),
+        key_type,
+        lambda k: disj(mapping.has(k), signature.equal(k, new_key)),
+        lambda k: ite_value(signature.equal(k, new_key), value, mapping.at(k)),
     )
 
 
-def _one_of(options_: Expr, type_: Type, scope: FirstOrderEnv) -> Value:
-    """Give a choice: a value of which no more is known than that it is among the options."""
+def _one_of(options_: Expr, type_: Type, env: FirstOrderEnv) -> Value:
+    """Encode a choice as a fresh value constrained to be among the options."""
     if isinstance(options_, Subsets) and isinstance(type_, SetType):
-        return _subset(options_, type_.element, scope)
-    found, is_option, there = _arbitrary(iterated(options_, scope), type_, "choice", scope)
-    scope.chooses(is_option, there)
-    return found
+        return _subset(options_, type_.element, env)
+    result, is_option, is_nonempty = _arbitrary(iterated(options_, env), type_, "choice", env)
+    env.chooses(is_option, is_nonempty)
+    return result
 
 
-def _subset(subsets: Subsets, element: Type, scope: FirstOrderEnv) -> SetPredicate:
-    """Return a choice among subsets: the intersection of the set with a fresh predicate."""
-    world = scope.world
-    of = _as_set(iterated(subsets.operand, scope), element, world)
-    fresh = world.predicate(of.of, world.unique("choice"), scope.bound)
-    found = SetPredicate(of.of, lambda e: conj(of.has(e), fresh.has(e)))
-    least, size = number(subsets.minimum, scope), 0
-    is_any = isinstance(least, int) and least <= 0 and subsets.maximum is None
+def _subset(subsets: Subsets, element: Type, env: FirstOrderEnv) -> SetPredicate:
+    """Encode the choice of a subset as the intersection of the set with a fresh predicate."""
+    signature = env.world
+    superset = _as_set(iterated(subsets.operand, env), element, signature)
+    fresh = signature.predicate(superset.of, signature.unique("choice"), env.bound)
+    subset = SetPredicate(superset.of, lambda e: conj(superset.has(e), fresh.has(e)))
+    min_size, size = number(subsets.minimum, env), 0
+    is_any = isinstance(min_size, int) and min_size <= 0 and subsets.maximum is None
     if not is_any:
-        size = cardinality.cardinality(found, scope)
-    most = None if subsets.maximum is None else number(subsets.maximum, scope)
-    enough = is_any or cardinality.cardinality(of, scope) >= least
-    scope.chooses(
-        conj(size >= least, most is None or size <= most),
-        conj(enough, most is None or conj(most >= least, most >= 0)),
+        size = cardinality.cardinality(subset, env)
+    max_size = None if subsets.maximum is None else number(subsets.maximum, env)
+    is_large_enough = is_any or cardinality.cardinality(superset, env) >= min_size
+    env.chooses(
+        conj(size >= min_size, max_size is None or size <= max_size),
+        conj(is_large_enough, max_size is None or conj(max_size >= min_size, max_size >= 0)),
     )
-    return found
+    return subset
 
 
 def _arbitrary(
-    of: Iterated, type_: Type, wish: str, scope: FirstOrderEnv
+    iterable: Iterated, type_: Type, name_hint: str, env: FirstOrderEnv
 ) -> tuple[Value, Formula, Formula]:
-    """Return a fresh value, that it is an element, and that any element exists.
+    """Return a fresh value, the formula that it is an element, and that one exists.
 
-    Some value satisfies the first formula wherever the second holds, also after a fault.
+    Some value satisfies the first formula wherever the second holds, even after an error.
     """
-    world = scope.world
-    name, rounds = world.unique(wish), each_of(of, world)
-    there = disj_all(exists(each.bound, each.given) for each in rounds)
-    if isinstance(of, SetPredicate) and rounds:
-        found = world.symbol(type_, name, scope.bound)  # fewer terms than `pick` needs
-        return found, of.has(found), there
-    return (*world.pick(rounds, name, scope.bound), there)
+    signature = env.world
+    name, iterations = signature.unique(name_hint), each_of(iterable, signature)
+    is_nonempty = disj_all(exists(each.bound, each.given) for each in iterations)
+    if isinstance(iterable, SetPredicate) and iterations:
+        result = signature.symbol(type_, name, env.bound)  # fewer terms than `pick` needs
+        return result, iterable.has(result), is_nonempty
+    return (*signature.pick(iterations, name, env.bound), is_nonempty)
 
 
 def _extreme(
-    expr: Expr, extremum: Extremum, operand: Expr, default: Expr | None, scope: FirstOrderEnv
+    expr: Expr, extremum: Extremum, operand: Expr, default: Expr | None, env: FirstOrderEnv
 ) -> Value:
-    world, of = scope.world, iterated(operand, scope)
-    rounds = each_of(of, world)
+    signature, iterable = env.world, iterated(operand, env)
+    iterations = each_of(iterable, signature)
     is_least = extremum is Extremum.MIN
-    if rounds and all(not each.bound and each.given is True for each in rounds):
+    if iterations and all(not each.bound and each.given is True for each in iterations):
         if default is not None:
-            evaluate(default, scope)  # it may raise, although it is not used
-        (best, *rest) = (each.value for each in rounds)
+            evaluate(default, env)  # it may raise, although it is not used
+        (best, *rest) = (each.value for each in iterations)
         for each in rest:
-            ahead = world.less(each, best) if is_least else world.less(best, each)
-            best = ite_value(ahead, each, best)
+            is_better = signature.less(each, best) if is_least else signature.less(best, each)
+            best = ite_value(is_better, each, best)
         return best
-    return _definite_description(expr, of, default, scope, is_least)
+    return _definite_description(expr, iterable, default, env, is_least)
 
 
 def _definite_description(
     expr: Expr,
-    of: Iterated,
+    iterable: Iterated,
     default: Expr | None,
-    scope: FirstOrderEnv,
-    is_least: bool | None,  # `None`: it is the only one
+    env: FirstOrderEnv,
+    is_least: bool | None,  # `None` for the unique element
 ) -> Value:
-    """Give one of the elements: the least, the greatest, or the only one."""
-    world = scope.world
-    found, among, there = _arbitrary(of, expr.type, "the", scope)
-    first: Formula = True
+    """Encode the least, greatest or unique element as a fresh term with a defining axiom."""
+    signature = env.world
+    witness, is_element, is_nonempty = _arbitrary(iterable, expr.type, "the", env)
+    is_extreme: Formula = True
     if is_least is not None:
-        first = conj_all(
+        is_extreme = conj_all(
             forall(
                 each.bound,
                 each.given,
-                neg(world.less(each.value, found) if is_least else world.less(found, each.value)),
+                neg(
+                    signature.less(each.value, witness)
+                    if is_least
+                    else signature.less(witness, each.value)
+                ),
             )
-            for each in each_of(of, world)
+            for each in each_of(iterable, signature)
         )
-    scope.define(guarded_by(there, conj(among, first)))
+    env.define(guarded_by(is_nonempty, conj(is_element, is_extreme)))
     if default is None:
-        scope.raises(neg(there))
-        return found
-    return ite_value(there, found, evaluate(default, scope))
+        env.raises(neg(is_nonempty))
+        return witness
+    return ite_value(is_nonempty, witness, evaluate(default, env))

@@ -27,9 +27,9 @@ _DOMAIN: Final = "the types of the fields"
 
 @dataclass(frozen=True, slots=True)
 class ProvedForAllSizes:
-    """It holds at every size; `lemmas` and `assumptions` are what that rests on.
+    """The claim holds at every size, by a proof that uses `lemmas` and `assumptions`.
 
-    `hints` has what the proof of each query used, by the name of the query.
+    `hints` records what each query's proof used, by query name.
     """
 
     lemmas: frozenset[str]
@@ -39,7 +39,7 @@ class ProvedForAllSizes:
 
 @dataclass(frozen=True, slots=True)
 class NotInductive:
-    """A step may break it, at these sizes of sorts; no run need reach that."""
+    """There is a counterexample to induction at these sort sizes; it may be unreachable."""
 
     sizes: Mapping[str, int]
 
@@ -53,9 +53,9 @@ class _Core:
 
 
 _RESTART_SCHEDULE: Final = (30, 30, 40, 50, 60, 60, 90, 90, 200)
-"""How long each search may take: one that goes astray is begun anew, another way."""
+"""The iteration limit of each attempt; a search that diverges restarts in another order."""
 _SHORT: Final = (45, 45, 45, 45)
-"""How long it may take to look at all ways in which a claim may be broken."""
+"""The restart schedule for a whole query, before it is split into cases."""
 _CONSISTENCY_ROUNDS: Final = 10
 
 Outcome: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
@@ -63,7 +63,7 @@ Outcome: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
 
 @dataclass(eq=False)
 class InductionProver:
-    """The proofs of one spec."""
+    """Proves the claims of one spec by mutual induction."""
 
     conditions: Conditions
     clock: Deadline
@@ -71,7 +71,7 @@ class InductionProver:
     cores: dict[str, dict[Query, _Core]] = field(default_factory=dict[str, "dict[Query, _Core]"])
     """For each claim, the queries that are discharged."""
     way: int = 0
-    """How the last search went about it: the next one begins the same way."""
+    """The attempt number of the last search, which the next one starts from."""
     failures: dict[str, NotInductive | Unknown] = field(
         default_factory=dict[str, "NotInductive | Unknown"]
     )
@@ -79,7 +79,7 @@ class InductionProver:
     def outcomes(self) -> Mapping[str, Outcome]:
         """Return the outcome of every invariant and step invariant, and of `evaluation`.
 
-        Raises: `StoppedError`; `KeyboardInterrupt`.
+        Raises: `CancelledError`; `KeyboardInterrupt`.
         """
         conditions = self.conditions
         self.cores = {name: {} for name in conditions.queries}
@@ -109,13 +109,13 @@ class InductionProver:
 
     @cached_property
     def _hypotheses(self) -> Mapping[str, NnfFormula]:
-        """All that is assumed in the pre-state until an invariant fails."""
+        """The induction hypotheses, including invariants that later fail."""
         conditions, read = self.conditions, self.reader.read
         invariants = {name: read(each) for name, each in conditions.invariants.items()}
         return {_DOMAIN: read(conditions.domain), **self._assumed, **invariants}
 
     def _prove_invariants(self) -> None:
-        """Find the largest set of invariants that are inductive together."""
+        """Compute the largest mutually inductive set of invariants."""
         pending = [*self.conditions.invariants]
         while pending:
             name = pending.pop(0)
@@ -147,10 +147,10 @@ class InductionProver:
         return self._solve(query, query.failure, _RESTART_SCHEDULE)
 
     def _solve_claim(self, query: Query) -> _Core | NotInductive | Unknown:
-        """Solve a query whole, and case by case if that takes long."""
-        whole = self._solve(query, query.failure, _SHORT)
-        if not isinstance(whole, Unknown):
-            return whole
+        """Solve a query directly, falling back to case splitting."""
+        unsplit = self._solve(query, query.failure, _SHORT)
+        if not isinstance(unsplit, Unknown):
+            return unsplit
         union = _Core(frozenset())
         for case in split_cases(query.failure):
             result = self._solve(query, case, _RESTART_SCHEDULE)
@@ -160,40 +160,42 @@ class InductionProver:
         return union
 
     def _solve(
-        self, query: Query, failure: Formula, rounds: Sequence[int]
+        self, query: Query, failure: Formula, schedule: Sequence[int]
     ) -> _Core | NotInductive | Unknown:
-        """Search for a model of the failure, with a restart after each number of `rounds`."""
-        known = self._hypotheses if query.has_pre_state else self._assumed
-        known = {name: each for name, each in known.items() if name not in self.failures}
+        """Search for a model of `failure`, restarting after each limit in `schedule`."""
+        hypotheses = self._hypotheses if query.has_pre_state else self._assumed
+        hypotheses = {name: each for name, each in hypotheses.items() if name not in self.failures}
         formulas = (*query.premise, failure)
-        found = self._search(formulas, known, self.way)
-        answer = found.answer(rounds[0])
-        for most in rounds[1:]:
+        finder = self._search(formulas, hypotheses, self.way)
+        answer = finder.answer(schedule[0])
+        for limit in schedule[1:]:
             if not isinstance(answer, Unknown) or answer.reason is not Reason.UNKNOWN:
                 break
             self.way += 1
-            found = self._search(formulas, known, self.way)
-            answer = found.answer(most)
+            finder = self._search(formulas, hypotheses, self.way)
+            answer = finder.answer(limit)
         if isinstance(answer, Unsat):
-            return _Core(found.rests - {_DOMAIN}, frozenset(found.axioms))
-        return answer if isinstance(answer, Unknown) else NotInductive(_sizes(found, answer))
+            return _Core(finder.rests - {_DOMAIN}, frozenset(finder.axioms))
+        return answer if isinstance(answer, Unknown) else NotInductive(_sizes(finder, answer))
 
     def _search(
-        self, formulas: Sequence[Formula], known: Mapping[str, NnfFormula], way: int
+        self, formulas: Sequence[Formula], hypotheses: Mapping[str, NnfFormula], attempt: int
     ) -> ModelFinder:
         conditions = self.conditions
         formulas = (*conditions.sort_axioms, *formulas)
-        return make_model_finder(formulas, known, conditions.counted, self.reader, self.clock, way)
+        return make_model_finder(
+            formulas, hypotheses, conditions.counted, self.reader, self.clock, attempt
+        )
 
     def _proved(self, name: str) -> ProvedForAllSizes:
-        """Gather all that a proof rests on."""
+        """Collect the lemmas and assumptions that a proof uses, transitively."""
         conditions = self.conditions
-        every: set[str] = set()
-        open_ = [name]
-        while open_:
-            for core in self.cores.get(open_.pop(), {}).values():
-                open_ += core.names - every
-                every |= core.names
+        used: set[str] = set()
+        worklist = [name]
+        while worklist:
+            for core in self.cores.get(worklist.pop(), {}).values():
+                worklist += core.names - used
+                used |= core.names
         hints: dict[str, Hints] = {}
         for query in conditions.queries[name]:
             core = self.cores[name][query]  # no proof is reported with a query left out
@@ -201,10 +203,10 @@ class InductionProver:
             hints[query.name] = Hints(lemmas, tuple(sorted(core.axioms)))
         assumed = {*conditions.assumptions}
         return ProvedForAllSizes(
-            frozenset(every - assumed - {name}), frozenset(every & assumed), hints
+            frozenset(used - assumed - {name}), frozenset(used & assumed), hints
         )
 
 
-def _sizes(found: ModelFinder, answer: Sat) -> Mapping[str, int]:
-    """Give the sizes that sorts have in a world."""
-    return {name: found.size(name, answer.model) for name in found.elements}
+def _sizes(finder: ModelFinder, answer: Sat) -> Mapping[str, int]:
+    """Return the size of each sort in the model."""
+    return {name: finder.size(name, answer.model) for name in finder.elements}

@@ -12,7 +12,7 @@ from modelcheck.symbolic.smt.terms import Formula, Substitution, Term, disj, neg
 
 @dataclass(frozen=True, slots=True, eq=False)
 class QuantifierFree:
-    """A formula without quantifiers, and the terms in it that are elements or sizes of sets."""
+    """A quantifier-free formula, with its subterms that are sort elements or cardinalities."""
 
     formula: Formula
     elements: tuple[Term, ...]
@@ -20,7 +20,7 @@ class QuantifierFree:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Junction:
-    """All of the parts, or one of them."""
+    """A conjunction or a disjunction."""
 
     parts: tuple[NnfFormula, ...]
     all: bool
@@ -28,9 +28,9 @@ class Junction:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Quantified:
-    """The body for all values of the constants `bound`, or for some.
+    """A universal or existential formula with z3 constants as binders.
 
-    `written` is the formula, or its negation, as z3 has it.
+    `z3_formula` is the original quantifier, which may have the opposite polarity.
     """
 
     bound: tuple[Term, ...]
@@ -45,7 +45,7 @@ Pairs: TypeAlias = tuple[tuple[Term, Term], ...]
 
 @dataclass(eq=False)
 class NnfConverter:
-    """Reads z3's formulas: negations are moved inwards, and bound variables get names."""
+    """Pushes negations inwards and replaces de Bruijn indexes by fresh constants."""
 
     _bound: dict[int, Term] = field(default_factory=dict[int, "Term"])
     _quantified: dict[int, tuple[Term, bool]] = field(
@@ -53,12 +53,12 @@ class NnfConverter:
     )
 
     def read(self, formula: Formula, *, positive: bool = True) -> NnfFormula:
-        """Give a formula, or its negation, as parts."""
+        """Convert `formula`, or its negation, to negation normal form."""
         if isinstance(formula, bool) or not self._has_quantifier(formula):
-            found = formula if positive else neg(formula)
-            met = () if isinstance(found, bool) else _elements(found)
+            result = formula if positive else neg(formula)
+            subterms = () if isinstance(result, bool) else _elements(result)
             return QuantifierFree(
-                found, tuple(each for each in met if each.get_id() not in self._bound)
+                result, tuple(each for each in subterms if each.get_id() not in self._bound)
             )
         children = formula.children()
         if z3.is_quantifier(formula):
@@ -69,14 +69,14 @@ class NnfConverter:
             parts = tuple(self.read(each, positive=positive) for each in children)
             return Junction(parts, z3.is_and(formula) is positive)
         if z3.is_implies(formula):
-            given, then = children
-            return self.read(disj(neg(given), then), positive=positive)
+            premise, then = children
+            return self.read(disj(neg(premise), then), positive=positive)
         if z3.is_eq(formula) and z3.is_bool(children[0]):
-            one, other = children
+            left, right = children
             both = (
-                [(one, neg(other)), (neg(one), other)]
+                [(left, neg(right)), (neg(left), right)]
                 if positive
-                else [(one, other), (neg(one), neg(other))]
+                else [(left, right), (neg(left), neg(right))]
             )
             sides = (tuple(self.read(each) for each in pair) for pair in both)
             return Junction(tuple(Junction(pair, all=False) for pair in sides), all=True)
@@ -93,16 +93,16 @@ class NnfConverter:
         return self._without_choice(formula, positive=positive)
 
     def _without_choice(self, formula: Term, *, positive: bool) -> NnfFormula:
-        """Read a relation of terms, one of which is chosen by what is said with a quantifier."""
-        chosen = next(each for each in _choices(formula) if self._has_quantifier(each.arg(0)))
-        test, then, otherwise = chosen.children()
+        """Convert an atom by lifting out an if-then-else whose condition has a quantifier."""
+        ite_term = next(each for each in _choices(formula) if self._has_quantifier(each.arg(0)))
+        test, then, otherwise = ite_term.children()
         sides = ((neg(test), then), (test, otherwise))
         return Junction(
             tuple(
                 Junction(
                     (
                         self.read(guard),
-                        self.read(Substitution([(chosen, term)])(formula), positive=positive),
+                        self.read(Substitution([(ite_term, term)])(formula), positive=positive),
                     ),
                     all=False,
                 )
@@ -113,8 +113,8 @@ class NnfConverter:
 
     def _quantifier(self, formula: Term, *, positive: bool) -> NnfFormula:
         bound = tuple(
-            z3.FreshConst(formula.var_sort(at), formula.var_name(at).partition("!")[0])
-            for at in range(formula.num_vars())
+            z3.FreshConst(formula.var_sort(index), formula.var_name(index).partition("!")[0])
+            for index in range(formula.num_vars())
         )
         self._bound |= {each.get_id(): each for each in bound}
         body = z3.substitute_vars(formula.body(), *reversed(bound))
@@ -122,15 +122,16 @@ class NnfConverter:
         return Quantified(bound, self.read(body, positive=positive), is_all, formula)
 
     def _has_quantifier(self, formula: Term) -> bool:
-        known = self._quantified.get(formula.get_id())
-        if known is None:
+        cached = self._quantified.get(formula.get_id())
+        if cached is None:
             has = z3.is_quantifier(formula) or any(map(self._has_quantifier, formula.children()))
-            known = self._quantified[formula.get_id()] = (formula, has)  # kept: ids are used again
-        return known[1]
+            # pins the term: z3 reuses ids
+            cached = self._quantified[formula.get_id()] = (formula, has)
+        return cached[1]
 
 
 def _choices(formula: Term) -> Iterator[Term]:
-    """Give the terms in a formula that are one of two, the outermost first."""
+    """Yield the if-then-else subterms, outermost first."""
     if z3.is_app_of(formula, z3.Z3_OP_ITE):
         yield formula
     for each in formula.children():
@@ -138,36 +139,37 @@ def _choices(formula: Term) -> Iterator[Term]:
 
 
 def _elements(formula: Term) -> Iterator[Term]:
-    """Give the elements of open sorts that a formula names, and the sizes of sets in it."""
+    """Yield the subterms that are elements of uninterpreted sorts, or cardinalities."""
     seen: set[int] = set()
-    open_ = [formula]
-    while open_:
-        each = open_.pop()
+    stack = [formula]
+    while stack:
+        each = stack.pop()
         if each.get_id() in seen:
             continue
         seen.add(each.get_id())
         is_element = each.sort_kind() == z3.Z3_UNINTERPRETED_SORT
         if (is_element and not z3.is_app_of(each, z3.Z3_OP_ITE)) or is_cardinality(each):
             yield each
-        open_ += each.children()
+        stack += each.children()
 
 
-def substitute(part: NnfFormula, pairs: Pairs) -> NnfFormula:
-    """Give a part with terms in place of constants."""
-    match part:
+def substitute(node: NnfFormula, pairs: Pairs) -> NnfFormula:
+    match node:
         case QuantifierFree(formula, elements):
-            into = Substitution(pairs)
-            found = formula if isinstance(formula, bool) else into(formula)
-            return QuantifierFree(found, tuple(into(each) for each in elements))
+            substitution = Substitution(pairs)
+            result = formula if isinstance(formula, bool) else substitution(formula)
+            return QuantifierFree(result, tuple(substitution(each) for each in elements))
         case Junction(parts, all=is_all):
             return Junction(tuple(substitute(each, pairs) for each in parts), is_all)
-        case Quantified(bound, body, all=is_all, written=written):
-            return Quantified(bound, substitute(body, pairs), is_all, Substitution(pairs)(written))
+        case Quantified(bound, body, all=is_all, written=z3_formula):
+            return Quantified(
+                bound, substitute(body, pairs), is_all, Substitution(pairs)(z3_formula)
+            )
 
 
-def has_cardinalities(part: NnfFormula) -> bool:
-    """Tell whether a part asks for the size of a set."""
-    match part:
+def has_cardinalities(node: NnfFormula) -> bool:
+    """Return whether the formula contains a cardinality term."""
+    match node:
         case QuantifierFree(_, elements):
             return any(map(is_cardinality, elements))
         case Junction(parts):

@@ -54,11 +54,12 @@ def sizes_obligation(conditions: Conditions) -> Obligation:
 
 
 def with_scripts(
-    conditions: Conditions, outline: Iterable[InductionProof], tick: CancellationCheck
+    conditions: Conditions, outline: Iterable[InductionProof], check_cancelled: CancellationCheck
 ) -> tuple[InductionProof, ...]:
     """Return the inductions with every obligation that they need, whichever the outline lists.
 
-    Raises: `InvalidCertificateError` for an unknown claim or an invalid hint; what `tick` raises.
+    Raises: `InvalidCertificateError` for an unknown claim or an invalid hint; whatever
+    `check_cancelled` raises.
     """
     provable = {*conditions.queries} - ({EVALUATION} if conditions.unencoded else set[str]())
     proved: set[str] = set()
@@ -74,7 +75,7 @@ def with_scripts(
             for query in conditions.queries[claim]:
                 if query.raiser in proved:
                     continue
-                tick()
+                check_cancelled()
                 used = hints.get(_name(claim, query.name), Hints())
                 if used.lemmas and not (query.has_pre_state and lemmas.issuperset(used.lemmas)):
                     raise InvalidCertificateError(claim)

@@ -40,47 +40,56 @@ class _Set:
         return applied(self.counted.name, self.arguments, z3.IntSort())
 
     def contains(self, element: Term) -> Formula:
-        counted = self.counted
-        pairs = [*zip(counted.places, self.arguments, strict=True), (counted.element, element)]
-        return Substitution(pairs)(as_term(counted.said))
+        definition = self.counted
+        pairs = [
+            *zip(definition.places, self.arguments, strict=True),
+            (definition.element, element),
+        ]
+        return Substitution(pairs)(as_term(definition.said))
 
 
 def cardinality_axiom(
-    axiom: CardinalityAxiom, counted: Mapping[str, CardinalityDefinition]
+    axiom: CardinalityAxiom, definitions: Mapping[str, CardinalityDefinition]
 ) -> Formula:
     """Return an axiom, quantified over the parameters of its sets.
 
     Raises: `ValueError` if it is not an instance of one of the three schemas.
     """
-    inside = [_set(name, axiom.sort, counted) for name in axiom.inside]
-    outside = [_set(name, axiom.sort, counted) for name in axiom.outside]
-    whole = size_of(axiom.sort)
-    bound = whole - sum(whole - each.size for each in inside) - sum(each.size for each in outside)
-    are_many = _at_least(axiom, inside, outside)
+    inside = [_set(name, axiom.sort, definitions) for name in axiom.inside]
+    outside = [_set(name, axiom.sort, definitions) for name in axiom.outside]
+    universe_size = size_of(axiom.sort)
+    bound = (
+        universe_size
+        - sum(universe_size - each.size for each in inside)
+        - sum(each.size for each in outside)
+    )
+    has_enough = _at_least(axiom, inside, outside)
     match axiom.schema, inside, outside:
         case "bonferroni", _, _:
-            body = implies(bound >= axiom.elements, are_many)
+            body = implies(bound >= axiom.elements, has_enough)
         case "distinct", _, _ if len(inside) + len(outside) <= 1:  # then the bound is exact
-            body = implies(are_many, bound >= axiom.elements)
-        case "exchange", [one], [other]:
-            premise = conj(one.size >= other.size, _at_least(axiom, outside, inside))
-            body = implies(premise, are_many)
+            body = implies(has_enough, bound >= axiom.elements)
+        case "exchange", [left], [right]:
+            premise = conj(left.size >= right.size, _at_least(axiom, outside, inside))
+            body = implies(premise, has_enough)
         case _:
             raise ValueError(axiom)
     return forall([term for each in (*inside, *outside) for term in each.arguments], True, body)
 
 
-def _set(name: str, sort: str, counted: Mapping[str, CardinalityDefinition]) -> _Set:
-    if name not in counted or str(counted[name].element.sort()) != sort:
+def _set(name: str, sort: str, definitions: Mapping[str, CardinalityDefinition]) -> _Set:
+    if name not in definitions or str(definitions[name].element.sort()) != sort:
         raise ValueError(name)
-    return _Set(counted[name], tuple(z3.FreshConst(each.sort()) for each in counted[name].places))
+    return _Set(
+        definitions[name], tuple(z3.FreshConst(each.sort()) for each in definitions[name].places)
+    )
 
 
 def _at_least(axiom: CardinalityAxiom, inside: Sequence[_Set], outside: Sequence[_Set]) -> Formula:
     elements = [z3.FreshConst(z3.DeclareSort(axiom.sort)) for _ in range(axiom.elements)]
     return exists(
         elements,
-        *(one != other for one, other in combinations(elements, 2)),
+        *(left != right for left, right in combinations(elements, 2)),
         *(each.contains(element) for element in elements for each in inside),
         *(neg(each.contains(element)) for element in elements for each in outside),
     )

@@ -32,7 +32,7 @@ _EVALUATED_KINDS: Final = frozenset(
         ClaimKind.FINAL,
     )
 )
-"""What is evaluated along a trace: a claim that raises there is an evaluation error."""
+"""The claim kinds that are evaluated along a trace, and so can cause evaluation errors."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -58,7 +58,7 @@ class Conditions:
     queries: Mapping[str, tuple[Query, ...]]
     sort_axioms: tuple[Formula, ...]
     domain: Formula
-    """That the fields of the pre-state have their types."""
+    """The type invariant of the pre-state."""
     assumptions: Mapping[str, Formula]
     invariants: Mapping[str, Formula]
     """Each invariant, in the pre-state."""
@@ -66,7 +66,7 @@ class Conditions:
     """By step, the side axioms that define its auxiliary terms and those of all claims."""
     counted: Mapping[str, CardinalityDefinition]
     unencoded: str | None
-    """A part of `evaluation` for which there is no query; then it cannot be proved."""
+    """What could not be encoded for `evaluation`, which then cannot be proved."""
 
     @property
     def sizes(self) -> Formula:
@@ -75,12 +75,14 @@ class Conditions:
         return conj(*ground, *self.assumptions.values())
 
 
-def verification_conditions(spec: FirstOrderSystem, tick: CancellationCheck) -> Conditions:
+def verification_conditions(
+    spec: FirstOrderSystem, check_cancelled: CancellationCheck
+) -> Conditions:
     """Encode all queries of a spec.
 
-    Raises: `EncodingError` for a claim that cannot be encoded; what `tick` raises.
+    Raises: `EncodingError` for a claim that cannot be encoded; whatever `check_cancelled` raises.
     """
-    return _Encoder(spec, tick).conditions()
+    return _Encoder(spec, check_cancelled).conditions()
 
 
 @dataclass(eq=False)

@@ -61,22 +61,23 @@ from modelcheck.symbolic.smt.terms import (
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _MAX_ENUMERATED_RANGE: Final = 16
-"""Up to so many integers between bounds are listed one by one."""
+"""Integer ranges up to this size are enumerated instead of quantified."""
 
 _AUXILIARY_MARKER: Final = "!"
-"""Stands in the names of what is not in the state."""
+"""Occurs in the name of every symbol that is not part of the state."""
 
 SIZE: Final = "how many"
-"""Begins the names of sizes of sets."""
+"""The name prefix of cardinality functions."""
 
 Test: TypeAlias = Callable[[Value], Formula]
 
 
 @dataclass(eq=False)
 class Signature:
-    """The sorts that may have any size; the `named` elements are those that the spec names.
+    """The uninterpreted sorts and the symbols declared over them.
 
-    Every dict of the state has all keys, but for those that are `partial`.
+    `named_elements` are the sort elements that the spec mentions.  Every dict in the state is
+    total, except those in `partial_maps`.
     """
 
     open: Mapping[str, SortType]
@@ -89,57 +90,58 @@ class Signature:
     _described: dict[tuple[tuple[str, ...], int], tuple[Formula, str]] = field(
         default_factory=dict[tuple[tuple[str, ...], int], tuple[Formula, str]]
     )
-    """The sizes of sets by what tells of members; formulas are kept, since z3 gives ids again."""
+    """Cardinality names by membership formula.  The formula is pinned because z3 reuses ids."""
 
     def sort(self, name: str) -> Term:
-        """Give the sort to z3."""
         return z3.DeclareSort(name)
 
     def size(self, name: str) -> Term:
-        """Give the number of elements of a sort."""
+        """Return the integer constant for the size of a sort."""
         return size_of(name)
 
     def before(self, name: str) -> Term:
-        """Give the order of the elements of a sort."""
+        """Return the strict total order on an ordered sort."""
         sort = self.sort(name)
         return z3.Function(f"the order of {name}", sort, sort, z3.BoolSort())
 
-    def unique(self, wish: str) -> str:
-        """Give a name that nothing else has."""
-        return f"{wish}{_AUXILIARY_MARKER}{next(self._numbers)}"
+    def unique(self, name_hint: str) -> str:
+        """Return a fresh symbol name."""
+        return f"{name_hint}{_AUXILIARY_MARKER}{next(self._numbers)}"
 
-    def fresh(self, sort: Term, wish: str) -> Term:
-        """Give a constant that nothing else is called."""
-        return z3.Const(self.unique(wish), sort)
+    def fresh(self, sort: Term, name_hint: str) -> Term:
+        """Declare a fresh constant."""
+        return z3.Const(self.unique(name_hint), sort)
 
     def standard(self, type_: Type) -> tuple[QuantifiedElement, ...]:
-        """Give all values of a type with the same constants each time."""
+        """Like `all_values`, but cached, so that the bound constants are always the same."""
         if type_ not in self._standard:
             self._standard[type_] = tuple(self.each(type_))
         return self._standard[type_]
 
-    def named_for(self, places: tuple[str, ...], formula: Formula) -> str:
-        """Give the name of the size of a set: the same for the same formula.
+    def named_for(self, sorts: tuple[str, ...], formula: Formula) -> str:
+        """Return the name of a set's cardinality function, interned by membership formula.
 
-        `places` are the sorts of its elements, and of the constants that it depends on.
+        `sorts` are those of the elements and of the set's parameters.
         """
-        known = self._described.setdefault((places, as_term(formula).get_id()), (formula, ""))
-        if not known[1]:
+        entry = self._described.setdefault((sorts, as_term(formula).get_id()), (formula, ""))
+        if not entry[1]:
             name = self.unique(SIZE)
-            known = self._described[places, as_term(formula).get_id()] = (formula, name)
-        return known[1]
+            entry = self._described[sorts, as_term(formula).get_id()] = (formula, name)
+        return entry[1]
 
     def element(self, atom: Atom) -> Value:
-        """Give an element or member that the spec names."""
+        """Encode an enum member or sort element that the spec names."""
         if atom.type_name not in self.open:
             return Member(atom.type_name, atom.name, atom.index)
-        known = self.named.setdefault(atom.type_name, {})
-        if atom.index not in known:
-            known[atom.index] = z3.Const(f"the element {atom.name}", self.sort(atom.type_name))
-        return Element(known[atom.index])
+        named_terms = self.named.setdefault(atom.type_name, {})
+        if atom.index not in named_terms:
+            named_terms[atom.index] = z3.Const(
+                f"the element {atom.name}", self.sort(atom.type_name)
+            )
+        return Element(named_terms[atom.index])
 
     def lift(self, value: Known, type_: Type) -> Value:
-        """Give a value that is known, of a type, as one of terms."""
+        """Convert a concrete value of type `type_` to a symbolic one."""
         match value, type_:
             case _, UnionType(kinds):
                 return self.lift(value, next(each for each in kinds if is_instance(value, each)))
@@ -152,64 +154,67 @@ class Signature:
             case Atom(), _:
                 return self.element(value)
             case Record(name, names, values), RecordType(fields=fields):
-                types = (of for _, of in fields)
+                types = (field_type for _, field_type in fields)
                 return Struct(name, names, tuple(map(self.lift, values, types)))
             case frozenset(), SetType(element):
                 return self.set_of(
                     [self.lift(each, element) for each in sorted_canonically(value)], element
                 )
-            case MapValue(items), MapType(key, held):
-                listed = [(self.lift(at, key), self.lift(each, held)) for at, each in items]
+            case MapValue(items), MapType(key, value_part):
+                listed = [(self.lift(at, key), self.lift(each, value_part)) for at, each in items]
                 return self.table_of(listed, key)
             case _:
                 raise EncodingError("lists and Counters")  # noqa: EM101, TRY003  # short
 
-    def set_of(self, elements: Sequence[Value], of: Type) -> SetPredicate:
+    def set_of(self, elements: Sequence[Value], element_type: Type) -> SetPredicate:
         """Return the set of these elements, which may exceed the bounds of their type."""
         return SetPredicate(
-            widen_bounds(of, elements), lambda e: disj_all(self.equal(e, x) for x in elements)
+            widen_bounds(element_type, elements),
+            lambda e: disj_all(self.equal(e, x) for x in elements),
         )
 
     def table_of(self, items: Sequence[tuple[Value, Value]], key: Type) -> MapFunction:
-        """Give the dict of these items; of several with one key the last counts."""
+        """Return the dict with these items; the last of equal keys wins."""
 
         def at(wanted: Value) -> Value:
-            found: list[tuple[Formula, Value]] = []
+            branches: list[tuple[Formula, Value]] = []
             later: Formula = False
-            for each, held in reversed(items):
-                is_it = self.equal(wanted, each)
-                found.append((conj(is_it, neg(later)), held))
-                later = disj(later, is_it)
-            return cases(found)
+            for each, value_part in reversed(items):
+                is_selected = self.equal(wanted, each)
+                branches.append((conj(is_selected, neg(later)), value_part))
+                later = disj(later, is_selected)
+            return cases(branches)
 
         keys = self.set_of([each for each, _ in items], key)
         return MapFunction(keys.of, keys.has, at)
 
     def pick(
-        self, rounds: Sequence[QuantifiedElement], name: str, of: tuple[Term, ...]
+        self, elements: Sequence[QuantifiedElement], name: str, arguments: tuple[Term, ...]
     ) -> tuple[Value, Formula]:
-        """Return an arbitrary element for each tuple `of`, and the condition that it is present.
+        """Return an arbitrary element for each tuple `arguments`, and whether it is present.
 
-        The element is built from Skolem terms for the bound constants, not from its declared
-        type, so the condition is satisfiable whenever there is any element.
+        The element is built from Skolem terms for the bound constants, not from its declared type,
+        so the condition is satisfiable whenever there is any element.
         """
-        found: list[tuple[Formula, Value]] = []
+        branches: list[tuple[Formula, Value]] = []
         present: list[Formula] = []
-        for is_it, each in zip(_selectors(name, of, len(rounds)), rounds, strict=True):
+        for is_selected, each in zip(
+            _selectors(name, arguments, len(elements)), elements, strict=True
+        ):
             sorts = [term.sort() for term in each.bound]
-            witnesses = [applied(f"{name}.{s}{at}", of, s) for at, s in enumerate(sorts)]
-            into = Substitution(tuple(zip(each.bound, witnesses, strict=True)))
-            found.append((is_it, substitute(each.value, into)))
-            present.append(conj(is_it, _put(into, each.given)))
-        return cases(found), disj_all(present)
+            witnesses = [applied(f"{name}.{s}{at}", arguments, s) for at, s in enumerate(sorts)]
+            substitution = Substitution(tuple(zip(each.bound, witnesses, strict=True)))
+            branches.append((is_selected, substitute(each.value, substitution)))
+            present.append(conj(is_selected, _put(substitution, each.given)))
+        return cases(branches), disj_all(present)
 
     def axioms(self) -> Iterator[Formula]:
-        """Give what is true of the sorts: named elements differ, and an order is total."""
+        """Yield the sort axioms: minimum sizes, distinct named elements and total orders."""
         for name, type_ in self.open.items():
-            known = list(self.named.get(name, {}).values())
-            yield self.size(name) >= max(1, len(known))
-            if len(known) > 1:
-                yield z3.Distinct(*known)
+            named_terms = list(self.named.get(name, {}).values())
+            yield self.size(name) >= max(1, len(named_terms))
+            if len(named_terms) > 1:
+                yield z3.Distinct(*named_terms)
             if not type_.symmetric:
                 x, y, z = (z3.Const(f"{letter}!order", self.sort(name)) for letter in "xyz")
                 less = self.before(name)
@@ -220,9 +225,9 @@ class Signature:
     # All values of a type
 
     def each(self, type_: Type) -> Iterator[QuantifiedElement]:
-        """Give all values of a type: for all values of the constants of each round.
+        """Yield quantified elements that together cover every value of `type_`.
 
-        Raises: `EncodingError` of sets and dicts, of which z3 is not to try all.
+        Raises: `EncodingError` for sets and dicts, which would need higher-order quantifiers.
         """
         match type_:
             case BoolType():
@@ -244,7 +249,7 @@ class Signature:
                 yield QuantifiedElement((term,), in_bounds(type_, term), Number(term))
             case RecordType(name, fields):
                 names = tuple(each for each, _ in fields)
-                for parts in product(*(list(self.each(of)) for _, of in fields)):
+                for parts in product(*(list(self.each(field_type)) for _, field_type in fields)):
                     yield QuantifiedElement(
                         tuple(term for each in parts for term in each.bound),
                         conj_all(each.given for each in parts),
@@ -258,216 +263,226 @@ class Signature:
             case _:
                 raise EncodingError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
 
-    # Values that are not known
+    # Uninterpreted values
 
-    def symbol(self, type_: Type, name: str, of: tuple[Term, ...] = ()) -> Value:
-        """Give a value of a type of which nothing is known, for each tuple of terms `of`.
+    def symbol(self, type_: Type, name: str, arguments: tuple[Term, ...] = ()) -> Value:
+        """Declare an uninterpreted value of `type_` as a function of `arguments`.
 
-        That its integers keep their bounds is not said.
+        Integer bounds are not enforced.
         """
         match type_:
             case BoolType():
-                return Truth(applied(name, of, z3.BoolSort()))
+                return Truth(applied(name, arguments, z3.BoolSort()))
             case NoneType():
                 return NOTHING
             case SortType(sort) if sort in self.open:
-                return Element(applied(name, of, self.sort(sort)))
+                return Element(applied(name, arguments, self.sort(sort)))
             case EnumType() | SortType():
                 atoms = [each for each in enumerate_type(type_) if isinstance(each, Atom)]
-                return _one_of(name, of, [self.element(each) for each in atoms])
+                return _one_of(name, arguments, [self.element(each) for each in atoms])
             case IntType():
-                return Number(applied(name, of, z3.IntSort()))
+                return Number(applied(name, arguments, z3.IntSort()))
             case RecordType(record, fields):
-                parts = tuple(self.symbol(part, f"{name}.{each}", of) for each, part in fields)
+                parts = tuple(
+                    self.symbol(part, f"{name}.{each}", arguments) for each, part in fields
+                )
                 return Struct(record, tuple(each for each, _ in fields), parts)
             case UnionType(kinds):
-                parts = [self.symbol(kind, f"{name}:{at}", of) for at, kind in enumerate(kinds)]
-                return _one_of(name, of, parts)
+                parts = [
+                    self.symbol(kind, f"{name}:{at}", arguments) for at, kind in enumerate(kinds)
+                ]
+                return _one_of(name, arguments, parts)
             case SetType(element):
-                return self.predicate(element, name, of)
-            case MapType(key, held):
+                return self.predicate(element, name, arguments)
+            case MapType(key, value_part):
                 return MapFunction(
                     key,
                     lambda k: (
                         has_type(k, key)
                         if self._has_every_key(name)
-                        else _asked(f"{name}?", of, key, k)
+                        else _asked(f"{name}?", arguments, key, k)
                     ),
-                    lambda k: self._held(held, name, of, k),
+                    lambda k: self._held(value_part, name, arguments, k),
                 )
             case _:
                 raise EncodingError("lists and Counters")  # noqa: EM101, TRY003  # short
 
-    def predicate(self, element: Type, name: str, of: tuple[Term, ...]) -> SetPredicate:
-        """Return an arbitrary set of values within the bounds of `element`, for each tuple `of`."""
-        return SetPredicate(element, lambda e: _asked(name, of, element, e))
+    def predicate(self, element: Type, name: str, arguments: tuple[Term, ...]) -> SetPredicate:
+        """Declare an uninterpreted subset of the type `element` as a function of `arguments`."""
+        return SetPredicate(element, lambda e: _asked(name, arguments, element, e))
 
     def _has_every_key(self, name: str) -> bool:
         return _AUXILIARY_MARKER not in name and name not in self.partial
 
-    def _held(self, type_: Type, name: str, of: tuple[Term, ...], key: Value) -> Value:
+    def _held(self, type_: Type, name: str, arguments: tuple[Term, ...], key: Value) -> Value:
         return cases(
-            (guard, self.symbol(type_, f"{name}[{kind}]", (*of, *terms)))
+            (guard, self.symbol(type_, f"{name}[{kind}]", (*arguments, *terms)))
             for guard, kind, terms in spread(key)
         )
 
     # Relations
 
-    def equal(self, one: Value, other: Value) -> Formula:
-        """Give whether two values are equal."""
-        match one, other:
+    def equal(self, left: Value, right: Value) -> Formula:
+        """Encode `left == right`, extensionally for sets and dicts."""
+        match left, right:
             case (Cases(), _) | (_, Cases()):
                 return disj_all(
-                    conj(mine, theirs, self.equal(left, right))
-                    for mine, left in options(one)
-                    for theirs, right in options(other)
+                    conj(mine, theirs, self.equal(lhs, rhs))
+                    for mine, lhs in options(left)
+                    for theirs, rhs in options(right)
                 )
-            case Struct(mine, parts=left), Struct(theirs, parts=right):
-                if mine != theirs or len(left) != len(right):
+            case Struct(mine, parts=lhs), Struct(theirs, parts=rhs):
+                if mine != theirs or len(lhs) != len(rhs):
                     return False
-                return conj_all(self.equal(*pair) for pair in zip(left, right, strict=True))
+                return conj_all(self.equal(*pair) for pair in zip(lhs, rhs, strict=True))
             case SetPredicate(mine, has), SetPredicate(theirs, holds):
                 return self.all_of((mine, theirs), lambda e: iff(has(e), holds(e)))
-            case MapFunction(mine, has, at), MapFunction(theirs, there, held):
+            case MapFunction(mine, has, at), MapFunction(theirs, there, value_part):
                 return self.all_of(
                     (mine, theirs),
                     lambda k: conj(
-                        iff(has(k), there(k)), implies(has(k), self.equal(at(k), held(k)))
+                        iff(has(k), there(k)), implies(has(k), self.equal(at(k), value_part(k)))
                     ),
                 )
             case _:
-                return plainly_equal(one, other)
+                return plainly_equal(left, right)
 
     def all_of(self, types: Sequence[Type], test: Test) -> Formula:
-        """Give whether a test is true of all values of these types."""
+        """Encode that `test` holds for every value of these types."""
         return conj_all(
             forall(each.bound, each.given, test(each.value))
             for type_ in dict.fromkeys(types)
             for each in self.each(type_)
         )
 
-    def less(self, one: Value, other: Value) -> Formula:
-        """Give `one < other`, of integers and of elements that have an order."""
-        match one, other:
+    def less(self, left: Value, right: Value) -> Formula:
+        """Encode `left < right` for integers and ordered elements."""
+        match left, right:
             case (Cases(), _) | (_, Cases()):
                 return disj_all(
-                    conj(mine, theirs, self.less(left, right))
-                    for mine, left in options(one)
-                    for theirs, right in options(other)
+                    conj(mine, theirs, self.less(lhs, rhs))
+                    for mine, lhs in options(left)
+                    for theirs, rhs in options(right)
                 )
             case (Nothing(), _) | (_, Nothing()):
-                return False  # where it is `None`, nobody asks: the front end sees to that
+                return False  # unreachable: the type checker rejects ordering `None`
             case Number(mine), Number(theirs):
                 return mine < theirs
             case Element(mine), Element(theirs):
                 return False if mine.eq(theirs) else self.before(str(mine.sort()))(mine, theirs)
             case Member(), Member():
-                return one.index < other.index
+                return left.index < right.index
             case _:
-                raise EncodingError("an order of records")  # noqa: EM101, TRY003  # short
+                raise EncodingError("ordering records")  # noqa: EM101, TRY003  # short
 
 
 def size_of(name: str) -> Term:
-    """Give the number of elements of a sort."""
+    """Return the integer constant for the size of a sort."""
     return z3.Int(f"the size of {name}")
 
 
-def applied(name: str, of: tuple[Term, ...], sort: Term) -> Term:
-    """Give what a function gives for these terms; without any, a constant."""
-    if not of:
+def applied(name: str, arguments: tuple[Term, ...], sort: Term) -> Term:
+    """Apply the uninterpreted function `name`; with no arguments it is a constant."""
+    if not arguments:
         return z3.Const(name, sort)
-    return z3.Function(name, *(each.sort() for each in of), sort)(*of)
+    return z3.Function(name, *(each.sort() for each in arguments), sort)(*arguments)
 
 
 def match_pattern(
-    known: Value, bound: Sequence[Term], wanted: Value
+    pattern: Value, bound: Sequence[Term], target: Value
 ) -> Iterator[tuple[Formula, tuple[tuple[Term, Term], ...]]]:
-    """Give where a value is the one that is wanted, and what the constants `bound` are then.
+    """Match `pattern` against `target`; yield each condition and the bindings of `bound`.
 
-    Raises: `EncodingError` where the value does not say what each of them is.
+    Raises: `EncodingError` if the match does not determine every bound variable.
     """
-    sought = list(spread(wanted))
-    for is_known, name, terms in spread(known):
-        for guard, kind, others in sought:
+    target_cases = list(spread(target))
+    for pattern_guard, name, terms in spread(pattern):
+        for guard, kind, others in target_cases:
             if kind != name:
                 continue
-            into: dict[int, tuple[Term, Term]] = {}
-            tests = [guard, is_known]
-            for mine, theirs in zip(terms, others, strict=True):
-                if mine.get_id() not in into and any(mine.eq(each) for each in bound):
-                    into[mine.get_id()] = (mine, theirs)
+            bindings: dict[int, tuple[Term, Term]] = {}
+            tests = [guard, pattern_guard]
+            for pattern_term, target_term in zip(terms, others, strict=True):
+                if pattern_term.get_id() not in bindings and any(
+                    pattern_term.eq(each) for each in bound
+                ):
+                    bindings[pattern_term.get_id()] = (pattern_term, target_term)
                 else:
-                    tests.append(mine == theirs)
-            if len(into) < len(bound):
+                    tests.append(pattern_term == target_term)
+            if len(bindings) < len(bound):
                 raise EncodingError("a dict whose keys are computed")  # noqa: EM101, TRY003  # short
-            instead = Substitution(tuple(into.values()))
-            yield conj_all(_put(instead, each) for each in tests), tuple(into.values())
+            substitution = Substitution(tuple(bindings.values()))
+            yield conj_all(_put(substitution, each) for each in tests), tuple(bindings.values())
 
 
-def _asked(name: str, of: tuple[Term, ...], type_: Type, value: Value) -> Formula:
-    """Give whether a value is among some of a type."""
-    fitting = [(conj(at, has_type(each, type_)), each) for at, each in options(value)]
+def _asked(name: str, arguments: tuple[Term, ...], type_: Type, value: Value) -> Formula:
+    """Encode that `value` has type `type_` and satisfies the uninterpreted predicate `name`."""
+    fitting = [
+        (conj(case_guard, has_type(each, type_)), each) for case_guard, each in options(value)
+    ]
     return disj_all(
-        conj(at, guard, applied(f"{name}[{kind}]", (*of, *terms), z3.BoolSort()))
-        for at, each in fitting
-        if at is not False
+        conj(case_guard, guard, applied(f"{name}[{kind}]", (*arguments, *terms), z3.BoolSort()))
+        for case_guard, each in fitting
+        if case_guard is not False
         for guard, kind, terms in spread(each)
     )
 
 
-def _one_of(name: str, of: tuple[Term, ...], found: Sequence[Value]) -> Value:
-    """Give one of several values: it is the first whose question is answered with yes."""
-    return cases(zip(_selectors(name, of, len(found)), found, strict=True))
+def _one_of(name: str, arguments: tuple[Term, ...], candidates: Sequence[Value]) -> Value:
+    """Return an arbitrary one of `candidates`, selected by uninterpreted predicates."""
+    return cases(zip(_selectors(name, arguments, len(candidates)), candidates, strict=True))
 
 
-def _selectors(name: str, of: tuple[Term, ...], many: int) -> Iterator[Formula]:
-    """Yield `many` formulas over fresh predicates, exactly one of which is true."""
+def _selectors(name: str, arguments: tuple[Term, ...], total: int) -> Iterator[Formula]:
+    """Yield `total` formulas over fresh predicates, exactly one of which is true."""
     rest: Formula = True
-    for at in range(many):
-        is_it = True if at == many - 1 else applied(f"{name}={at}", of, z3.BoolSort())
-        yield conj(rest, is_it)
-        rest = conj(rest, neg(is_it))
+    for index in range(total):
+        is_selected = (
+            True if index == total - 1 else applied(f"{name}={index}", arguments, z3.BoolSort())
+        )
+        yield conj(rest, is_selected)
+        rest = conj(rest, neg(is_selected))
 
 
 # Quantifiers
 
 
 def exists(bound: Sequence[Term], *formulas: Formula) -> Formula:
-    """Give that all formulas are true together for some values of the constants `bound`."""
+    """Build `exists bound. and(formulas)`, applying the one-point rule."""
     left, parts = _one_point_rule(bound, formulas)
     body = conj_all(parts)
     if isinstance(body, bool) or not left:
         return body
-    # The same formula is to be the same term, whatever its constants were called.
+    # Canonical binder names make alpha-equivalent formulas the same term.
     named = [z3.Const(f"some {each.sort()} {at}", each.sort()) for at, each in enumerate(left)]
     return z3.Exists(named, Substitution(tuple(zip(left, named, strict=True)))(body))
 
 
-def forall(bound: Sequence[Term], given: Formula, formula: Formula) -> Formula:
-    """Give that the formula is true for all values of the constants for which `given` is."""
-    return neg(exists(bound, given, neg(formula)))
+def forall(bound: Sequence[Term], premise: Formula, formula: Formula) -> Formula:
+    """Build `forall bound. premise => formula`."""
+    return neg(exists(bound, premise, neg(formula)))
 
 
 def _one_point_rule(
     bound: Sequence[Term], formulas: Sequence[Formula]
 ) -> tuple[list[Term], list[Formula]]:
-    """Leave out constants that equal a term, and those that nothing is said of."""
+    """Eliminate bound variables that are equated to a term, or do not occur."""
     parts = list(_conjuncts(formulas))
     left: list[Term] = [*bound]
     for each in bound:
         for at, part in enumerate(parts):
             instead = _equal_to(each, part)
             if instead is not None:
-                into = Substitution([(each, instead)])
+                substitution = Substitution([(each, instead)])
                 others = parts[:at] + parts[at + 1 :]
-                parts = [*_conjuncts([_put(into, other) for other in others])]
+                parts = [*_conjuncts([_put(substitution, other) for other in others])]
                 left = [other for other in left if not other.eq(each)]
                 break
     return [each for each in left if any(occurs(each, part) for part in parts)], parts
 
 
-def _put(into: Substitution, formula: Formula) -> Formula:
-    return formula if isinstance(formula, bool) else fold_constant(into(formula))
+def _put(substitution: Substitution, formula: Formula) -> Formula:
+    return formula if isinstance(formula, bool) else fold_constant(substitution(formula))
 
 
 def _conjuncts(formulas: Sequence[Formula]) -> Iterator[Formula]:
@@ -483,7 +498,7 @@ def _conjuncts(formulas: Sequence[Formula]) -> Iterator[Formula]:
 
 
 def _equal_to(constant: Term, formula: Formula) -> Term | None:
-    """Give the term that the formula says the constant is, if it says so."""
+    """Return `t` if `formula` is `constant == t` and `constant` does not occur in `t`."""
     if isinstance(formula, bool) or not z3.is_eq(formula):
         return None
     for one, other in (formula.children(), reversed(formula.children())):
@@ -493,7 +508,7 @@ def _equal_to(constant: Term, formula: Formula) -> Term | None:
 
 
 def occurs(constant: Term, formula: Formula) -> bool:
-    """Tell whether a constant stands in a formula."""
+    """Return whether `constant` occurs in `formula`."""
     if isinstance(formula, bool):
         return False
     other = z3.Const("another", constant.sort())

@@ -1,7 +1,7 @@
 """A first-order transition system, with next states built by substitution.
 
-What is claimed of the state after a step is said of what the step makes of the state before it:
-so there are terms for one state only.
+A claim about the post-state is evaluated on the action's updates of the pre-state, so only one
+state needs symbols.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicState:
-    """A state of which something can be claimed: the fields, and those before the step to it."""
+    """The field values of a state, and those of its pre-state if there is one."""
 
     fields: Mapping[str, Value]
     before: Mapping[str, Value] | None
@@ -56,10 +56,10 @@ class SymbolicState:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Transition:
-    """A step of an action, or of `@init` with `action` being `None`, from any state.
+    """An action, or `@init` if `action` is `None`, taken from an arbitrary state.
 
-    `enabled` says that there is one; `raises`, that there is one which is an evaluation error.
-    Both over-approximate where the outcome depends on the order of an iteration.
+    `enabled` is the guard; `raises` is the condition under which the step is an evaluation error.
+    Both over-approximate where the outcome depends on iteration order.
     """
 
     action: str | None
@@ -68,7 +68,7 @@ class Transition:
     after: SymbolicState
     counted: Mapping[str, CardinalityDefinition]
     possible: Formula
-    """That there is such a step from every state: `False` where that is not known."""
+    """A sufficient condition for the step to exist; `False` if none is known."""
     axioms: Formula
     """The side axioms, which define auxiliary terms and are satisfiable in every state.
 
@@ -78,7 +78,7 @@ class Transition:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class EncodedClaim:
-    """That a claim holds, or `raises`, what terms in that are, and the sets that it counts."""
+    """When a claim holds or raises, with its side axioms and cardinality definitions."""
 
     holds: Formula
     raises: Formula
@@ -96,53 +96,56 @@ class FirstOrderSystem:
 
     @cached_property
     def fields(self) -> Mapping[str, Value]:
-        """The fields of any state."""
+        """The uninterpreted value of each field in the pre-state."""
         module = self.normal.module
         return {each.name: self.world.symbol(each.type, each.name) for each in module.fields}
 
     @property
     def now(self) -> SymbolicState:
-        """Any state."""
+        """The arbitrary pre-state."""
         return SymbolicState(self.fields, None)
 
     @staticmethod
     def of(
         normal: NormalModule,
-        open_: Mapping[str, SortType],
+        open_sorts: Mapping[str, SortType],
         integers: Sequence[str] = (),
         definitions: Sequence[tuple[str, Expr]] = (),
     ) -> FirstOrderSystem:
-        """Give a spec whose sorts `open_` may have any size, and whose `integers` may be any.
+        """Encode a spec for all sizes of `open_sorts` and all values of `integers`.
 
-        `definitions` are the constants that follow from these.
-        That dicts have every key at the start, and that no step takes one away, is found out here.
-        Raises: `EncodingError` for what no formula is made of.
+        `definitions` are the constants derived from these.  A fixed-point iteration finds the dicts
+        that may be partial.
+
+        Raises: `EncodingError` if the spec is not encodable.
         """
-        if str(z3.IntSort()) in open_:
+        if str(z3.IntSort()) in open_sorts:
             raise EncodingError("a sort that has the name of z3's integers")  # noqa: EM101, TRY003  # short
         partial: frozenset[str] = frozenset()
         while True:
-            world = Signature(open_, partial)
+            signature = Signature(open_sorts, partial)
             constants: dict[str, Value] = {
                 name: Number(z3.Int(f"the constant {name}")) for name in integers
             }
             for name, expr in definitions:
                 constants[name] = evaluate(
-                    expr, FirstOrderEnv(world, dict(constants), {}, SideConditions())
+                    expr, FirstOrderEnv(signature, dict(constants), {}, SideConditions())
                 )
-            found = FirstOrderSystem(normal, world, constants)
+            system = FirstOrderSystem(normal, signature, constants)
             lacking = {
                 name
-                for taken in (found.start, *found.steps)
+                for transition in (system.start, *system.steps)
                 for each in normal.module.fields
-                for name in partial_maps(each.type, each.name, taken.after.fields[each.name], world)
+                for name in partial_maps(
+                    each.type, each.name, transition.after.fields[each.name], signature
+                )
             }
             if lacking <= partial:
-                return found
+                return system
             partial |= lacking
 
     def domain(self) -> Formula:
-        """Give that the fields of any state are of their types."""
+        """Encode the integer bounds of all fields in the pre-state."""
         module = self.normal.module
         return conj_all(
             bounds_invariant(each.type, self.fields[each.name], self.world)
@@ -151,96 +154,101 @@ class FirstOrderSystem:
 
     @cached_property
     def start(self) -> Transition:
-        """Give the start of a run."""
+        """The encoded `@init`."""
         return self._taken(None, self.normal.init, {})
 
     @cached_property
     def steps(self) -> tuple[Transition, ...]:
-        """Give a step of each action."""
+        """The encoded actions."""
         return tuple(self._taken(each.name, each, self.fields) for each in self.normal.actions)
 
     def _taken(
         self, name: str | None, step: GuardedCommand, fields: Mapping[str, Value]
     ) -> Transition:
-        notes = SideConditions()
-        scope = FirstOrderEnv(self.world, self.constants, fields, notes)
+        side_conditions = SideConditions()
+        env = FirstOrderEnv(self.world, self.constants, fields, side_conditions)
         for each in step.parameters:
-            given = self.world.symbol(each.type, self.world.unique(each.name))
-            scope = replace(scope, free=(*scope.free, *_constants(given)))
+            argument = self.world.symbol(each.type, self.world.unique(each.name))
+            env = replace(env, free=(*env.free, *_constants(argument)))
             if each.domain is None:
-                notes.limits.append(bounds_invariant(each.type, given, self.world))
+                side_conditions.limits.append(bounds_invariant(each.type, argument, self.world))
             else:  # the members of a domain need not be within the bounds of their type
-                scope = scope.assuming(contains(iterated(each.domain, scope), given, self.world))
-            scope = scope.with_local(each.name, given)
+                env = env.assuming(contains(iterated(each.domain, env), argument, self.world))
+            env = env.with_local(each.name, argument)
         for clause in step.clauses:
             match clause:
                 case Bind(local, value):
-                    scope = scope.with_local(local, evaluate(value, scope))
+                    env = env.with_local(local, evaluate(value, env))
                 case Guard(test):
-                    scope = scope.assuming(evaluate_bool(test, scope))
+                    env = env.assuming(evaluate_bool(test, env))
                 case FailIf(test):
-                    scope.raises(evaluate_bool(test, scope))
-        changed = {name: evaluate(value, scope) for name, value in step.updates}
+                    env.raises(evaluate_bool(test, env))
+        changed = {name: evaluate(value, env) for name, value in step.updates}
         after = {**fields, **changed}
         types = {each.name: each.type for each in self.normal.module.fields}
-        fitting = conj_all(
+        within_bounds = conj_all(
             bounds_invariant(types[each], after[each], self.world) for each in changed
         )
-        defined = conj_all(notes.definitions)
-        limits = conj(defined, *notes.limits)
-        is_free = scope.path is True
+        defined = conj_all(side_conditions.definitions)
+        guards = conj(defined, *side_conditions.limits)
+        is_unguarded = env.path is True
         return Transition(
             name,
-            conj(limits, scope.path),
-            disj(conj(defined, notes.fault), conj(limits, scope.path, neg(fitting))),
+            conj(guards, env.path),
+            disj(conj(defined, side_conditions.fault), conj(guards, env.path, neg(within_bounds))),
             SymbolicState(after, fields),
-            notes.counted,
-            conj_all(notes.possible) if is_free else False,
+            side_conditions.counted,
+            conj_all(side_conditions.possible) if is_unguarded else False,
             defined,
         )
 
     def claimed(
-        self, claim: NormalClaim, moment: SymbolicState, *, only_raises: bool = False
+        self, claim: NormalClaim, state: SymbolicState, *, only_raises: bool = False
     ) -> EncodedClaim:
-        """Say that a claim holds at a moment and does not raise, for all of its parameters.
+        """Encode that a claim holds in `state`, without raising, for all its parameters.
 
-        With `only_raises`, what it says of whether the claim holds means nothing.
+        With `only_raises`, the resulting `holds` is meaningless.
         """
-        notes = SideConditions()
-        scope = FirstOrderEnv(self.world, self.constants, moment.fields, notes, moment.before)
-        scope = replace(scope, guesses=only_raises)
-        found: list[Formula] = []
-        each_of = [list(self.world.each(each.type)) for each in claim.parameters]
-        for chosen in product(*each_of):
+        side_conditions = SideConditions()
+        env = FirstOrderEnv(self.world, self.constants, state.fields, side_conditions, state.before)
+        env = replace(env, guesses=only_raises)
+        instances: list[Formula] = []
+        domains = [list(self.world.each(each.type)) for each in claim.parameters]
+        for chosen in product(*domains):
             bound = tuple(term for each in chosen for term in each.bound)
-            given = conj_all(each.given for each in chosen)
+            guard = conj_all(each.given for each in chosen)
             names = [each.name for each in claim.parameters]
-            inner = scope.within(bound).assuming(given)
+            inner = env.within(bound).assuming(guard)
             inner = inner.with_locals(names, [each.value for each in chosen])
-            found.append(forall(bound, given, evaluate_bool(claim.condition, inner)))
-        # Faults are over-approximated.  That is sound for a claim that is proved before it is
-        # used, but would strengthen an assumption.
-        excluded = False if claim.kind is ClaimKind.ASSUME else notes.fault
-        said = conj(conj_all(found), neg(excluded))
-        return EncodedClaim(said, notes.fault, conj_all(notes.definitions), notes.counted)
+            instances.append(forall(bound, guard, evaluate_bool(claim.condition, inner)))
+        # Errors are over-approximated.  That is sound for a claim that is proved before it is used,
+        # but would strengthen an assumption.
+        excluded = False if claim.kind is ClaimKind.ASSUME else side_conditions.fault
+        holds = conj(conj_all(instances), neg(excluded))
+        return EncodedClaim(
+            holds,
+            side_conditions.fault,
+            conj_all(side_conditions.definitions),
+            side_conditions.counted,
+        )
 
     def of_kind(self, kind: ClaimKind) -> tuple[NormalClaim, ...]:
-        """Give the claims of a kind, in the order of the source."""
+        """Return the claims of `kind`, in source order."""
         return tuple(each for each in self.normal.claims if each.kind is kind)
 
     def claim(self, name: str) -> Claim:
-        """Give a claim as it was written."""
+        """Return the claim `name` as it was before normalisation."""
         return {each.name: each for each in self.normal.module.claims}[name]
 
 
 def _constants(value: Value) -> tuple[Term, ...]:
-    """Give the constants that a value is made of, where it has any."""
-    terms = (term for _, _, found in spread(value) for term in found)
+    """Return the z3 constants at the leaves of `value`."""
+    terms = (term for _, _, case_terms in spread(value) for term in case_terms)
     return tuple(each for each in terms if z3.is_const(each))
 
 
-def bounds_invariant(type_: Type, value: Value, world: Signature) -> Formula:
-    """Give that the integers in a value keep the bounds of its type."""
+def bounds_invariant(type_: Type, value: Value, signature: Signature) -> Formula:
+    """Encode that the integers in `value` are within the bounds of `type_`."""
     if not has_integers(type_):
         return True
     match type_, value:
@@ -248,64 +256,68 @@ def bounds_invariant(type_: Type, value: Value, world: Signature) -> Formula:
             return in_bounds(type_, number)
         case RecordType(fields=fields), Struct(parts=parts):
             pairs = zip(fields, parts, strict=True)
-            return conj_all(bounds_invariant(of, part, world) for (_, of), part in pairs)
+            return conj_all(bounds_invariant(of, part, signature) for (_, of), part in pairs)
         case UnionType(kinds), _:
             return conj_all(
-                guarded_by(guard, bounds_invariant(kind, each, world))
+                guarded_by(guard, bounds_invariant(kind, each, signature))
                 for guard, each in options(value)
                 for kind in kinds
                 if has_kind(each, kind)
             )
         case SetType(element), SetPredicate(of, has):
-            return world.all_of(
-                (of,), lambda e: guarded_by(has(e), bounds_invariant(element, e, world))
+            return signature.all_of(
+                (of,), lambda e: guarded_by(has(e), bounds_invariant(element, e, signature))
             )
-        case MapType(key, held), MapFunction(of, has, at):
-            return world.all_of(
+        case MapType(key, value_type), MapFunction(of, has, at):
+            return signature.all_of(
                 (of,),
                 lambda k: guarded_by(
                     has(k),
-                    conj(bounds_invariant(key, k, world), bounds_invariant(held, at(k), world)),
+                    conj(
+                        bounds_invariant(key, k, signature),
+                        bounds_invariant(value_type, at(k), signature),
+                    ),
                 ),
             )
         case _:
             return conj_all(
-                guarded_by(guard, bounds_invariant(type_, each, world))
+                guarded_by(guard, bounds_invariant(type_, each, signature))
                 for guard, each in options(value)
                 if each is not value
             )
 
 
-def partial_maps(type_: Type, name: str, value: Value, world: Signature) -> Iterator[str]:
-    """Give the names of the dicts in a value that may lack a key, as `World.symbol` calls them."""
+def partial_maps(type_: Type, name: str, value: Value, signature: Signature) -> Iterator[str]:
+    """Yield the symbol names of the dicts in `value` that may lack a key."""
     match type_, value:
         case _, Cases(of):
             for _, each in of:
-                yield from partial_maps(type_, name, each, world)
-        case MapType(key, held), MapFunction():
-            for each in world.each(key):
+                yield from partial_maps(type_, name, each, signature)
+        case MapType(key, value_type), MapFunction():
+            for each in signature.each(key):
                 if not _is_same(value.has(each.value), each.given):
                     yield name
                 for _, kind, _ in spread(each.value):
-                    yield from partial_maps(held, f"{name}[{kind}]", value.at(each.value), world)
+                    yield from partial_maps(
+                        value_type, f"{name}[{kind}]", value.at(each.value), signature
+                    )
         case RecordType(fields=fields), Struct(parts=parts):
             for (part, of), each in zip(fields, parts, strict=True):
-                yield from partial_maps(of, f"{name}.{part}", each, world)
+                yield from partial_maps(of, f"{name}.{part}", each, signature)
         case UnionType(kinds), _:
             for at, kind in enumerate(kinds):
                 if has_kind(value, kind):
-                    yield from partial_maps(kind, f"{name}:{at}", value, world)
+                    yield from partial_maps(kind, f"{name}:{at}", value, signature)
         case _:
             return
 
 
-def _is_same(one: Formula, other: Formula) -> bool:
-    """Tell whether two formulas are the same as they are written."""
-    return one is other or (not isinstance(one, bool) and as_term(other).eq(one))
+def _is_same(left: Formula, right: Formula) -> bool:
+    return left is right or (not isinstance(left, bool) and as_term(right).eq(left))
 
 
 def has_integers(type_: Type) -> bool:
-    """Tell whether there are integers in the values of a type."""
+    """Return whether values of `type_` contain integers."""
     match type_:
         case IntType():
             return True

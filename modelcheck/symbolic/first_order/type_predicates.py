@@ -36,7 +36,7 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 
 def has_kind(value: Value, type_: Type) -> bool:
-    """Tell whether a value of one kind is of the type, without looking inside."""
+    """Return whether a non-union value has the type tag of `type_`; contents are not checked."""
     match type_, value:
         case BoolType(), _:
             return isinstance(value, Truth)
@@ -46,10 +46,10 @@ def has_kind(value: Value, type_: Type) -> bool:
             return isinstance(value, Nothing)
         case SortType(name), Element(term):
             return str(term.sort()) == name
-        case EnumType(name) | SortType(name), Member(own):
-            return own == name
-        case RecordType(name), Struct(own):
-            return own == name
+        case EnumType(name) | SortType(name), Member(type_name):
+            return type_name == name
+        case RecordType(name), Struct(type_name):
+            return type_name == name
         case UnionType(kinds), _:
             return any(has_kind(value, each) for each in kinds)
         case SetType(), _:
@@ -61,20 +61,20 @@ def has_kind(value: Value, type_: Type) -> bool:
 
 
 def has_type(value: Value, type_: Type) -> Formula:
-    """Give whether a value is one of the type, its parts and bounds looked at."""
+    """Encode that `value` belongs to `type_`, including fields and integer bounds."""
     match type_, value:
         case _, Cases(of):
-            told = [(guard, has_type(each, type_)) for guard, each in of]
-            every = all(does is True for _, does in told)
-            return every or disj_all(conj(guard, does) for guard, does in told)
+            memberships = [(guard, has_type(each, type_)) for guard, each in of]
+            is_always = all(is_member is True for _, is_member in memberships)
+            return is_always or disj_all(conj(guard, is_member) for guard, is_member in memberships)
         case UnionType(kinds), _:
             return disj_all(has_type(value, each) for each in kinds)
         case IntType(), Number(number):
             return in_bounds(type_, number)
         case IntType(), Truth():
             raise EncodingError("a Boolean as a number")  # noqa: EM101, TRY003  # short
-        case RecordType(name, fields), Struct(own, _, parts):
-            if own != name:
+        case RecordType(name, fields), Struct(type_name, _, parts):
+            if type_name != name:
                 return False
             return conj_all(has_type(part, of) for part, (_, of) in zip(parts, fields, strict=True))
         case _:
@@ -82,29 +82,34 @@ def has_type(value: Value, type_: Type) -> Formula:
 
 
 def widen_bounds(type_: Type, values: Iterable[Value]) -> Type:
-    """Give the type with bounds that have the integers in these values.
+    """Return `type_` with integer bounds that cover `values`.
 
-    Of what is made in an expression, the type has the bounds of the field that is to have it.
+    An expression is typed with the bounds of its destination field, which its value may exceed.
     """
-    held = [each for value in values for _, each in options(value)]
+    members = [each for value in values for _, each in options(value)]
     match type_:
         case IntType():
-            numbers = [each.value for each in held if isinstance(each, Number)]
-            known = [each for each in numbers if isinstance(each, int)]
-            return IntType(min(known), max(known)) if known and len(known) == len(numbers) else INT
+            numbers = [each.value for each in members if isinstance(each, Number)]
+            constants = [each for each in numbers if isinstance(each, int)]
+            return (
+                IntType(min(constants), max(constants))
+                if constants and len(constants) == len(numbers)
+                else INT
+            )
         case RecordType(fields=fields):
             parts = [
-                each.parts for each in held if isinstance(each, Struct) and has_kind(each, type_)
+                each.parts for each in members if isinstance(each, Struct) and has_kind(each, type_)
             ]
-            found = [
+            widened = [
                 (part, widen_bounds(of, [each[at] for each in parts]))
                 for at, (part, of) in enumerate(fields)
             ]
-            return replace(type_, fields=tuple(found))
+            return replace(type_, fields=tuple(widened))
         case UnionType(kinds):
             return UnionType(
                 tuple(
-                    widen_bounds(of, [each for each in held if has_kind(each, of)]) for of in kinds
+                    widen_bounds(of, [each for each in members if has_kind(each, of)])
+                    for of in kinds
                 )
             )
         case _:
@@ -112,7 +117,7 @@ def widen_bounds(type_: Type, values: Iterable[Value]) -> Type:
 
 
 def in_bounds(type_: IntType, number: int | Term) -> Formula:
-    """Give that an integer keeps the bounds of a type."""
+    """Encode that `number` is within the bounds of `type_`."""
     return conj(
         True if type_.low is None else number >= type_.low,
         True if type_.high is None else number <= type_.high,

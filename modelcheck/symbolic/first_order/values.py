@@ -1,10 +1,10 @@
 """First-order symbolic values: sets as predicates, maps as functions, guarded unions.
 
-    set[Process]              members   what tells of a value whether it is in the set
-    dict[Process, Vote]       table     what tells whether there is a key, and what is under it
-    Vote | None               cases     each kind of value, and where it is that
+    set[Process]              SetPredicate   a membership predicate
+    dict[Process, Vote]       MapFunction    a domain predicate and a value function
+    Vote | None               GuardedUnion   one guarded alternative per kind
 
-Enums, Booleans and `None` are never terms: what may be one of several is written as cases.
+Enum members and `None` are never z3 terms: a symbolic one is a guarded union.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Element:
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A member of an enum, or an element of a sort whose size is known."""
+    """An enum member, or an element of a sort of fixed size."""
 
     type_name: str
     name: str
@@ -58,7 +58,7 @@ class Member:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Number:
-    """An integer: Python's where it is known, else a term."""
+    """An integer: a Python `int` if concrete, else a z3 term."""
 
     value: int | Term
 
@@ -79,14 +79,14 @@ class Struct:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Cases:
-    """One of several values: the guard of one of them is true, and those of the others are not."""
+    """A guarded union: exactly one guard is true."""
 
     options: tuple[tuple[Formula, Value], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SetPredicate:
-    """A set: `has` tells of a value of the type `of` whether it is a member."""
+    """A set, represented by a membership predicate over `element_type`."""
 
     of: Type
     has: Callable[[Value], Formula]
@@ -94,7 +94,7 @@ class SetPredicate:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class MapFunction:
-    """A dict; what `at` gives for a key that is not there means nothing."""
+    """A dict as a domain predicate and a function, unspecified outside the domain."""
 
     key: Type
     has: Callable[[Value], Formula]
@@ -103,7 +103,7 @@ class MapFunction:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class QuantifiedElement:
-    """An element of what is iterated, for all values of the constants `bound` where it is given."""
+    """The family of `value` for all values of `bound` that satisfy `guard`."""
 
     bound: tuple[Term, ...]
     given: Formula
@@ -112,7 +112,7 @@ class QuantifiedElement:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Stream:
-    """What is iterated over, in no order; the elements of a `list` display too."""
+    """An unordered iterable, also used for list literals."""
 
     rounds: tuple[QuantifiedElement, ...]
 
@@ -136,21 +136,21 @@ UNDEFINED: Final = Cases(())
 
 
 def options(value: Value) -> tuple[tuple[Formula, Value], ...]:
-    """Give the values that it may be, each with where it is that; none of them are cases."""
+    """Return the guarded non-union alternatives of `value`."""
     match value:
-        case Truth(bool(known)):
-            return ((True, Truth(known)),)
-        case Cases(of):
-            return of
+        case Truth(bool(constant)):
+            return ((True, Truth(constant)),)
+        case Cases(alternatives):
+            return alternatives
         case _:
             return ((True, value),)
 
 
-def cases(found: Iterable[tuple[Formula, Value]]) -> Value:
-    """Give what is one of several values, of which one guard is true."""
+def cases(branches: Iterable[tuple[Formula, Value]]) -> Value:
+    """Merge guarded values, exactly one of whose guards is true, into one value."""
     flat = [
         (conj(guard, inner), each)
-        for guard, value in found
+        for guard, value in branches
         for inner, each in options(value)
         if guard is not False and inner is not False
     ]
@@ -173,7 +173,7 @@ def cases(found: Iterable[tuple[Formula, Value]]) -> Value:
 
 
 def _joined(flat: list[tuple[Formula, Value]]) -> tuple[tuple[Formula, Value], ...]:
-    """Put together what is the same member, or nothing."""
+    """Merge the alternatives that are the same enum member or `None`."""
     members: dict[Member | Nothing, list[Formula]] = {}
     rest: list[tuple[Formula, Value]] = []
     for guard, each in flat:
@@ -184,49 +184,55 @@ def _joined(flat: list[tuple[Formula, Value]]) -> tuple[tuple[Formula, Value], .
     return (*((disj_all(guards), each) for each, guards in members.items()), *rest)
 
 
-def _are_alike(one: Value, other: Value) -> bool:
-    match [one, other]:
-        case Element(mine), Element(theirs):
-            return bool(mine.sort() == theirs.sort())
-        case Struct(mine, names), Struct(theirs, others):
-            return mine == theirs and names == others
+def _are_alike(value: Value, other: Value) -> bool:
+    match [value, other]:
+        case Element(left), Element(right):
+            return bool(left.sort() == right.sort())
+        case Struct(left, names), Struct(right, others):
+            return left == right and names == others
         case _:
             return True
 
 
 def ite_value(test: Formula, then: Value, otherwise: Value) -> Value:
-    """Give `then` where `test` is true, and else `otherwise`."""
+    """Build the if-then-else of two values."""
     if isinstance(test, bool):
         return then if test else otherwise
     return cases(((test, then), (neg(test), otherwise)))
 
 
 def _chosen(test: Formula, then: Value, otherwise: Value) -> Value:
-    """Give one of two values of one kind."""
+    """Build the if-then-else of two values of the same kind."""
     if isinstance(test, bool):
         return then if test else otherwise
     match [then, otherwise]:
-        case Truth(mine), Truth(theirs):
-            return Truth(ite(test, mine, theirs))
-        case Element(mine), Element(theirs):
-            return then if mine.eq(theirs) else Element(ite_term(test, mine, theirs, _reference))
-        case Number(mine), Number(theirs):
-            if isinstance(mine, int) and isinstance(theirs, int) and mine == theirs:
+        case Truth(if_true), Truth(if_false):
+            return Truth(ite(test, if_true, if_false))
+        case Element(if_true), Element(if_false):
+            return (
+                then
+                if if_true.eq(if_false)
+                else Element(ite_term(test, if_true, if_false, _reference))
+            )
+        case Number(if_true), Number(if_false):
+            if isinstance(if_true, int) and isinstance(if_false, int) and if_true == if_false:
                 return then
-            return Number(z3.If(test, mine, theirs))
-        case Struct(name, names, mine), Struct(parts=theirs):
-            pairs = zip(mine, theirs, strict=True)
+            return Number(z3.If(test, if_true, if_false))
+        case Struct(name, names, if_true), Struct(parts=if_false):
+            pairs = zip(if_true, if_false, strict=True)
             return Struct(name, names, tuple(ite_value(test, *pair) for pair in pairs))
-        case SetPredicate(of, mine), SetPredicate(other, theirs):
-            return SetPredicate(interval_join(of, other), lambda e: ite(test, mine(e), theirs(e)))
-        case MapFunction(key, has, at), MapFunction(other, there, held):
+        case SetPredicate(of, if_true), SetPredicate(other, if_false):
+            return SetPredicate(
+                interval_join(of, other), lambda e: ite(test, if_true(e), if_false(e))
+            )
+        case MapFunction(key, has, at), MapFunction(other, else_has, else_at):
             return MapFunction(
                 interval_join(key, other),
-                lambda k: ite(test, has(k), there(k)),
-                lambda k: ite_value(test, at(k), held(k)),
+                lambda k: ite(test, has(k), else_has(k)),
+                lambda k: ite_value(test, at(k), else_at(k)),
             )
         case _:
-            raise EncodingError("a choice between two things that are iterated")  # noqa: EM101, TRY003  # short
+            raise EncodingError("a conditional between two iterables")  # noqa: EM101, TRY003  # short
 
 
 def _reference(ast: object, context: object) -> Term:
@@ -234,51 +240,56 @@ def _reference(ast: object, context: object) -> Term:
 
 
 def map_cases(value: Value, function: Callable[[Value], Value]) -> Value:
-    """Give what the function gives for the value, whichever of its cases it is."""
+    """Apply `function` to each alternative of `value` and merge the results."""
     return cases((guard, function(each)) for guard, each in options(value))
 
 
-def substitute(value: Value, into: Substitution) -> Value:
-    """Give the value with terms in place of others."""
+def substitute(value: Value, substitution: Substitution) -> Value:
+    """Apply a z3 substitution to every term in `value`."""
 
     def formula(term: Formula) -> Formula:
-        return term if isinstance(term, bool) else fold_constant(into(term))
+        return term if isinstance(term, bool) else fold_constant(substitution(term))
 
     match value:
         case Truth(term):
             return Truth(formula(term))
         case Element(term):
-            return Element(into(term))
+            return Element(substitution(term))
         case Number(number):
-            return value if isinstance(number, int) else Number(into(number))
+            return value if isinstance(number, int) else Number(substitution(number))
         case Member() | Nothing():
             return value
         case Struct(name, names, parts):
-            return Struct(name, names, tuple(substitute(each, into) for each in parts))
-        case Cases(of):
-            return cases((formula(guard), substitute(each, into)) for guard, each in of)
-        case SetPredicate(of, has):
-            return SetPredicate(of, lambda e: formula(has(e)))
+            return Struct(name, names, tuple(substitute(each, substitution) for each in parts))
+        case Cases(contents):
+            return cases(
+                (formula(guard), substitute(each, substitution)) for guard, each in contents
+            )
+        case SetPredicate(contents, has):
+            return SetPredicate(contents, lambda e: formula(has(e)))
         case MapFunction(key, has, at):
-            return MapFunction(key, lambda k: formula(has(k)), lambda k: substitute(at(k), into))
-        case Stream(rounds):
+            return MapFunction(
+                key, lambda k: formula(has(k)), lambda k: substitute(at(k), substitution)
+            )
+        case Stream(elements):
             return Stream(
                 tuple(
-                    QuantifiedElement(r.bound, formula(r.given), substitute(r.value, into))
-                    for r in rounds
+                    QuantifiedElement(r.bound, formula(r.given), substitute(r.value, substitution))
+                    for r in elements
                 )
             )
 
 
 def spread(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
-    """Give the kinds of which the value may be, where it is that, and the terms that it then has.
+    """Split `value` into shapes: yield each one's guard, name and argument terms.
 
-    So predicates can be asked about it: there is one for each kind.
-    Raises: `EncodingError` of a value that holds a set or dict.
+    Sets and dicts declare one uninterpreted function per shape.
+
+    Raises: `EncodingError` if `value` contains a set or dict.
     """
     match value:
-        case Truth(bool(known)):
-            yield True, str(known), ()
+        case Truth(bool(constant)):
+            yield True, str(constant), ()
         case Truth(formula):
             yield formula, "True", ()
             yield neg(formula), "False", ()
@@ -303,21 +314,21 @@ def spread(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
             raise EncodingError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
 
 
-def plainly_equal(one: Value, other: Value) -> Formula:
-    """Give whether two single values are equal, of which neither has cases or members."""
-    match [one, other]:
-        case Truth(mine), Truth(theirs):
-            return iff(mine, theirs)
-        case Element(mine), Element(theirs):
-            if mine.sort() != theirs.sort():
+def plainly_equal(value: Value, other: Value) -> Formula:
+    """Encode the equality of two scalar, non-union values."""
+    match [value, other]:
+        case Truth(left), Truth(right):
+            return iff(left, right)
+        case Element(left), Element(right):
+            if left.sort() != right.sort():
                 return False
-            return True if mine.eq(theirs) else mine == theirs
-        case Number(mine), Number(theirs):
-            if isinstance(mine, int) or isinstance(theirs, int):
-                return mine == theirs
-            return True if mine.eq(theirs) else mine == theirs
+            return True if left.eq(right) else left == right
+        case Number(left), Number(right):
+            if isinstance(left, int) or isinstance(right, int):
+                return left == right
+            return True if left.eq(right) else left == right
         case Member(), Member():
-            return one == other
+            return value == other
         case Nothing(), Nothing():
             return True
         case (Stream(), _) | (_, Stream()):

@@ -12,12 +12,14 @@ _STRICT = {Relation.GT: Relation.GE, Relation.LT: Relation.LE}
 
 
 def weakenings(expr: Expr) -> Iterator[Expr]:
-    """Give the conditions that are one step weaker than `expr`; none if it is not a comparison."""
+    """Yield the one-step weakenings of a comparison, or of a conjunction of comparisons."""
     match expr:
         case And(operands):
-            for place, each in enumerate(operands):
-                for one in weakenings(each):
-                    yield replace(expr, operands=(*operands[:place], one, *operands[place + 1 :]))
+            for index, each in enumerate(operands):
+                for weakened in weakenings(each):
+                    yield replace(
+                        expr, operands=(*operands[:index], weakened, *operands[index + 1 :])
+                    )
         case Compare(op=(Relation.GT | Relation.LT) as op):
             yield replace(expr, op=_STRICT[op])
         case Compare(op=Relation.LE, right=right):
@@ -28,8 +30,8 @@ def weakenings(expr: Expr) -> Iterator[Expr]:
             return
 
 
-def _offset(expr: Expr, by: int) -> Expr:
+def _offset(expr: Expr, amount: int) -> Expr:
     if isinstance(expr, Literal) and isinstance(expr.value, int):
-        return replace(expr, value=expr.value + by)
-    op = ArithOp.ADD if by > 0 else ArithOp.SUB
-    return Arith(op, expr, Literal(abs(by), INT), span=expr.span)
+        return replace(expr, value=expr.value + amount)
+    op = ArithOp.ADD if amount > 0 else ArithOp.SUB
+    return Arith(op, expr, Literal(abs(amount), INT), span=expr.span)

@@ -1,10 +1,10 @@
 """k-induction, with Houdini to select a mutually inductive set of lemmas.
 
-    begins(0)                                   =>  P(0)
+    init(0)                                     =>  P(0)
     P(0) and step(0, 1) and ... P(k-1)          =>  P(k)
 
-The second line may need to know more than P: lemmas that are proved first, all of them in one
-induction, those that are not inductive together being left out one after the other.
+The inductive step may assume lemmas.  These are proved first, in one joint induction that
+repeatedly drops the candidates that fail.
 
 Source: M. Sheeran, S. Singh and G. Stalmarck, "Checking safety properties using induction and a
 SAT-solver", FMCAD 2000; C. Flanagan and K. R. M. Leino, "Houdini, an annotation assistant for
@@ -36,12 +36,12 @@ from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, disj_al
 from modelcheck.symbolic.values.algebra import EncodingError
 
 EVALUATION = "evaluation"
-"""The name of the obligation that nothing raises, and nothing leaves its bounds."""
+"""The name of the built-in goal that nothing raises or goes out of bounds."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Goal:
-    """Something to be proved: of `now`, or if `over_steps` of a step from `now` to `then`."""
+    """A formula to prove: a state predicate, or a step predicate if `over_steps`."""
 
     name: str
     formula: Formula
@@ -50,7 +50,7 @@ class Goal:
 
 @dataclass(frozen=True, slots=True)
 class Proved:
-    """It is inductive over `k` steps, under the lemmas named."""
+    """The goal is `k`-inductive relative to the named lemmas."""
 
     k: int
     lemmas: tuple[str, ...]
@@ -58,7 +58,7 @@ class Proved:
 
 @dataclass(frozen=True, slots=True)
 class Refuted:
-    """A run from an initial state breaks it; `values` are those of the unknown constants."""
+    """A reachable counterexample; `values` are those of the symbolic parameters."""
 
     trace: Trace
     values: Mapping[str, int]
@@ -66,16 +66,16 @@ class Refuted:
 
 @dataclass(frozen=True, slots=True)
 class InductionFailure:
-    """A counterexample to induction over `k` steps: the last of them, with both its states.
+    """The last step, with both its states, of a counterexample to `k`-induction.
 
-    No run need reach these.
+    These states may be unreachable.
     """
 
     k: int
     trace: Trace
     values: Mapping[str, int]
     breaks: str | None = None
-    """The lemma that the step breaks, where it is not the goal itself, which rests on it."""
+    """The lemma that the step violates, if that is not the goal itself."""
 
 
 Proof: TypeAlias = Proved | Refuted | InductionFailure | Unknown
@@ -83,34 +83,34 @@ Proof: TypeAlias = Proved | Refuted | InductionFailure | Unknown
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ProofContext:
-    """A system, what is assumed of its unknown constants, and what is known of every state."""
+    """A system, the assumptions on its parameters, and the invariants proved so far."""
 
     system: TransitionSystem
     assumed: Formula
     clock: Deadline
     known: tuple[Goal, ...] = ()
     unrolled: Unrolling | None = None
-    """The runs of the system, where another theory of it has made some of them."""
+    """An unrolling to reuse, so that contexts for one system share its cache."""
 
     @property
     def unrolling(self) -> Unrolling:
-        """The runs of the system."""
+        """The shared unrolling, or a new one."""
         return self.unrolled or Unrolling(self.system)
 
     @property
     def is_finite(self) -> bool:
-        """Whether a SAT solver decides what is asked: there are no integers without bounds."""
+        """Whether all integers are bit-vectors, so that a SAT solver decides the queries."""
         return isinstance(self.system.algebra.numbers, BitVectorEncoding)
 
     def solver(self) -> Solver:
-        """Give a solver that knows the assumptions."""
+        """Return a new solver with the assumptions asserted."""
         solver = Solver(self.clock, finite=self.is_finite)
         solver.add(self.assumed)
         return solver
 
 
 def goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
-    """Give the claims as goals, lemmas left out; `names` says which, `None` that all of them."""
+    """Return the safety claims in `names`, or all of them, as goals.  Lemmas are excluded."""
     wanted = None if names is None else set(names)
     return tuple(
         Goal(each.claim.name, each.everywhere, each.claim.over_steps)
@@ -122,26 +122,26 @@ def goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple
 
 
 def lemmas(system: TransitionSystem) -> tuple[Goal, ...]:
-    """Give what may help: the lemmas that the spec has, and those that need not be written.
+    """Return the candidate lemmas: the built-in ones, then the spec's.
 
-    These are that dicts are whole and, for unknown constants, that fields keep their bounds.
+    The built-in lemmas are dict totality and, with symbolic parameters, integer bounds.
     """
-    marked = [each for each in system.of_kind(ClaimKind.INVARIANT) if each.claim.lemma]
-    implied = [
+    declared = [each for each in system.of_kind(ClaimKind.INVARIANT) if each.claim.lemma]
+    built_in = [
         *system.whole,
         *((f"{BOUNDS_LEMMA_PREFIX}{name}", each) for name, each in system.bounded),
     ]
     return (
-        *(Goal(name, formula) for name, formula in implied),
-        *(Goal(each.claim.name, each.everywhere) for each in marked),
+        *(Goal(name, formula) for name, formula in built_in),
+        *(Goal(each.claim.name, each.everywhere) for each in declared),
     )
 
 
 def no_error_goal(system: TransitionSystem) -> Goal:
-    """Give the goal that nothing raises out of a state, and all integers keep their bounds.
+    """Return the goal that no evaluation error occurs and all integers stay in bounds.
 
-    Neither a step raises, nor a claim on the state or on a step out of it, nor, where there is
-    no step, what is said of final states.  That `@init` raises nothing is proved with it.
+    It covers actions, state and step claims, and `@final` in deadlocked states.  `prove` also
+    checks `@init` for this goal.
     """
     bounds = conj_all(formula for _, formula in system.bounded)
     kinds = (ClaimKind.INVARIANT, ClaimKind.CONSTRAINT, ClaimKind.COVER)
@@ -150,16 +150,16 @@ def no_error_goal(system: TransitionSystem) -> Goal:
 
 
 def _raises_next(system: TransitionSystem) -> Formula:
-    """Give that a step out of `now` raises, or a claim on it; or one on `now` being the last."""
+    """Encode that an action, a step claim or a `@final` condition raises in the current state."""
     over_steps = _raising(each for each in system.claims if each.claim.over_steps)
     if over_steps is not False:
-        # Without the number of the step: a certificate for all sizes is about integers alone.
+        # Avoid the bit-vector selector: a certificate for all sizes must use only integers.
         over_steps = conj(over_steps, disj_all(map(system.action_relation, system.transitions)))
-    ends = _raising(system.of_kind(ClaimKind.FINAL))
-    if ends is not False:
-        with suppress(EncodingError):  # nobody can tell where it is asked: it is to raise nowhere
-            ends = conj(system.is_deadlocked, ends)
-    return disj(disj_all(each.raises for each in system.transitions), over_steps, ends)
+    final_errors = _raising(system.of_kind(ClaimKind.FINAL))
+    if final_errors is not False:
+        with suppress(EncodingError):  # else require that it raises in no state
+            final_errors = conj(system.is_deadlocked, final_errors)
+    return disj(disj_all(each.raises for each in system.transitions), over_steps, final_errors)
 
 
 def _raising(claims: Iterable[ClaimTerms]) -> Formula:
@@ -167,88 +167,90 @@ def _raising(claims: Iterable[ClaimTerms]) -> Formula:
 
 
 def houdini(
-    theory: ProofContext, candidates: Iterable[Goal]
+    context: ProofContext, candidates: Iterable[Goal]
 ) -> tuple[tuple[Goal, ...], Unknown | None]:
-    """Give those of the candidates that are inductive together, and why no more could be told.
+    """Return the largest mutually inductive subset of `candidates`.
 
-    Candidates that do not hold at the start, or are led away from, are left out.
+    If the solver gives up, return no goals and its `Unknown`.
     """
-    kept: tuple[Goal, ...] = tuple(candidates)
-    unrolling = theory.unrolling
-    for place in (0, 1):
-        while kept:
-            answer = _broken(theory, kept, place)
+    surviving: tuple[Goal, ...] = tuple(candidates)
+    unrolling = context.unrolling
+    for frame in (0, 1):
+        while surviving:
+            answer = _broken(context, surviving, frame)
             if isinstance(answer, Unknown):
                 return (), answer
             if isinstance(answer, Unsat):
                 break
-            held = [each for each in kept if _holds(answer, unrolling.at(each.formula, place))]
-            kept = tuple(held)
-    return kept, None
+            satisfied = [
+                each for each in surviving if _holds(answer, unrolling.at(each.formula, frame))
+            ]
+            surviving = tuple(satisfied)
+    return surviving, None
 
 
-def _broken(theory: ProofContext, goals: Sequence[Goal], steps: int) -> Answer:
-    """Look for an initial state in which a goal is false, or with 1 for `steps` for a step there.
+def _broken(context: ProofContext, goals: Sequence[Goal], steps: int) -> Answer:
+    """Search for a violation in an initial state (`steps` is 0) or after one step (1).
 
-    That step is from where all of them are true.
+    The step starts in a state where all goals hold.
     """
-    unrolling, solver = theory.unrolling, theory.solver()
+    unrolling, solver = context.unrolling, context.solver()
     if steps == 0:
-        solver.add(unrolling.at(theory.system.init, 0))
+        solver.add(unrolling.at(context.system.init, 0))
     else:
-        _assert_step(solver, theory, unrolling, 0)
+        _assert_step(solver, context, unrolling, 0)
         solver.add(*(unrolling.at(each.formula, 0) for each in goals))
-    questions = [neg(unrolling.at(each.formula, steps)) for each in goals]
-    if not theory.is_finite:
-        questions = [disj_all(questions)]
-    # A SAT solver answers each in a fraction of the time that it takes for all in one.
-    answers = map(solver.check, questions)
+    queries = [neg(unrolling.at(each.formula, steps)) for each in goals]
+    if not context.is_finite:
+        queries = [disj_all(queries)]
+    # A SAT solver is much faster on the separate queries than on their disjunction.
+    answers = map(solver.check, queries)
     return next((each for each in answers if not isinstance(each, Unsat)), Unsat())
 
 
-def prove(theory: ProofContext, goal: Goal, most_k: int) -> Proof:
-    """Prove a goal by induction over up to `most_k` steps, with what the theory knows.
+def prove(context: ProofContext, goal: Goal, max_k: int) -> Proof:
+    """Prove `goal` by k-induction for `k` up to `max_k`, assuming the known invariants.
 
-    Each `k` is tried in turn: first that no run of `k - 1` steps from the start breaks the goal.
+    For each `k` the base case, of `k - 1` steps, is checked first.
     """
-    system, unrolling = theory.system, theory.unrolling
-    base, step = theory.solver(), theory.solver()
+    system, unrolling = context.system, context.unrolling
+    base, step = context.solver(), context.solver()
     if goal.name == EVALUATION:
-        refuted = _refute_start(base, unrolling, theory)
+        refuted = _refute_start(base, unrolling, context)
         if refuted is not None:
             return refuted
     base.add(unrolling.at(system.init, 0))
-    for k in range(1, most_k + 1):
-        place = k - 1
-        refuted = _refute(base, unrolling, goal, place, theory)
+    for k in range(1, max_k + 1):
+        frame = k - 1
+        refuted = _refute(base, unrolling, goal, frame, context)
         if refuted is not None:
             return refuted
-        _assert_step(step, theory, unrolling, place)
-        step.add(unrolling.at(goal.formula, place))
+        _assert_step(step, context, unrolling, frame)
+        step.add(unrolling.at(goal.formula, frame))
         if goal.over_steps:
-            # What is to be shown is of the step after those that are known to be as claimed.
-            _assert_step(base, theory, unrolling, place)
-            _assert_step(step, theory, unrolling, k)
+            # A step claim is proved for the step that follows the `k` assumed ones.
+            _assert_step(base, context, unrolling, frame)
+            _assert_step(step, context, unrolling, k)
         answer = step.check(neg(unrolling.at(goal.formula, k)))
         if isinstance(answer, Unsat):
-            return Proved(k, tuple(each.name for each in theory.known))
+            return Proved(k, tuple(each.name for each in context.known))
         if isinstance(answer, Unknown):
             return answer
-        if k == most_k:
+        if k == max_k:
             break
         if not goal.over_steps:
-            _assert_step(base, theory, unrolling, place)
+            _assert_step(base, context, unrolling, frame)
     else:
         message = "k is at least 1"
         raise ValueError(message)
-    step.add(neg(unrolling.at(goal.formula, most_k)))
+    step.add(neg(unrolling.at(goal.formula, max_k)))
     if goal.name == EVALUATION:
-        raises = unrolling.at(system.raises, most_k)
+        raises = unrolling.at(system.raises, max_k)
         raising = step.check(raises)
         if isinstance(raising, Sat):
             step.add(raises)
-            return _stuck(most_k, most_k + 1, step, unrolling, raising, "an evaluation error")
-    return _stuck(most_k, most_k + 1 if goal.over_steps else most_k, step, unrolling, answer)
+            return _stuck(max_k, max_k + 1, step, unrolling, raising, "an evaluation error")
+    return _stuck(max_k, max_k + 1 if goal.over_steps else max_k, step, unrolling, answer)
 
 
 def _stuck(
@@ -259,9 +261,9 @@ def _stuck(
     answer: Sat,
     error: str | None = None,
 ) -> InductionFailure:
-    """Give the last step of a run of `length` steps from anywhere, with little in its states.
+    """Minimise the model and return the last of its `length` steps as a failure.
 
-    With an `error`, that step raises.
+    With `error`, that step raises.
     """
     model = minimise_model(step, unrolling, length - 1, answer.model)
     *_, before, last = unrolling.trace(model, length, error).steps
@@ -269,42 +271,42 @@ def _stuck(
     return InductionFailure(k, Trace((start, last)), parameter_values(model, unrolling.system))
 
 
-def find_cti(theory: ProofContext, goal: Goal, before: Iterable[Goal]) -> InductionFailure | None:
-    """Give a step to where the goal is false from a state in which it is true, as is all `before`.
+def find_cti(context: ProofContext, goal: Goal, assumed: Iterable[Goal]) -> InductionFailure | None:
+    """Find a counterexample to the induction of `goal` relative to `assumed`.
 
-    Requires: the goal is about states.
+    Requires: `goal` is a state predicate.
     """
-    unrolling, step = theory.unrolling, theory.solver()
-    _assert_step(step, theory, unrolling, 0)
-    step.add(*(unrolling.at(each.formula, 0) for each in (goal, *before)))
-    broken = neg(unrolling.at(goal.formula, 1))
-    answer = step.check(broken)
+    unrolling, step = context.unrolling, context.solver()
+    _assert_step(step, context, unrolling, 0)
+    step.add(*(unrolling.at(each.formula, 0) for each in (goal, *assumed)))
+    violation = neg(unrolling.at(goal.formula, 1))
+    answer = step.check(violation)
     if not isinstance(answer, Sat):
         return None
-    step.add(broken)
+    step.add(violation)
     return _stuck(1, 1, step, unrolling, answer)
 
 
-def refute(theory: ProofContext, goal: Goal, longest: int) -> Refuted | None:
-    """Give a shortest run that breaks the goal, of up to `longest` steps, if there is one."""
-    unrolling, base = theory.unrolling, theory.solver()
-    base.add(unrolling.at(theory.system.init, 0))
-    for place in range(longest + 1):
-        if theory.clock.is_over:
+def refute(context: ProofContext, goal: Goal, max_length: int) -> Refuted | None:
+    """Return a shortest counterexample of at most `max_length` steps, if there is one."""
+    unrolling, base = context.unrolling, context.solver()
+    base.add(unrolling.at(context.system.init, 0))
+    for frame in range(max_length + 1):
+        if context.clock.is_over:
             return None
-        found = _refute(base, unrolling, goal, place, theory)
-        if isinstance(found, Refuted):
-            return found
-        if found is not None and found.reason is not Reason.CONSTRAINT:
+        result = _refute(base, unrolling, goal, frame, context)
+        if isinstance(result, Refuted):
+            return result
+        if result is not None and result.reason is not Reason.CONSTRAINT:
             return None
-        base.add(unrolling.at(theory.system.step, place))
+        base.add(unrolling.at(context.system.step, frame))
     return None
 
 
 def _refute_start(
-    base: Solver, unrolling: Unrolling, theory: ProofContext
+    base: Solver, unrolling: Unrolling, context: ProofContext
 ) -> Refuted | Unknown | None:
-    """Give a way to begin that raises, or a size of which there is no initial state."""
+    """Search for an evaluation error in `@init`, or parameters with no initial state."""
     system = unrolling.system
     match base.check(unrolling.at(system.start.raises, 0)):
         case Sat(model):
@@ -314,17 +316,17 @@ def _refute_start(
             return unknown
         case Unsat():
             pass
-    return find_size_without_init(theory)
+    return find_size_without_init(context)
 
 
 def _refute(
-    base: Solver, unrolling: Unrolling, goal: Goal, place: int, theory: ProofContext
+    base: Solver, unrolling: Unrolling, goal: Goal, frame: int, context: ProofContext
 ) -> Refuted | Unknown | None:
-    """Look for a run of `place` steps from the start at the end of which the goal is false."""
-    system, at = theory.system, unrolling.at
-    broken = neg(goal.formula)
-    length = place + 1 if goal.over_steps else place
-    end = at(conj(system.step, broken) if goal.over_steps else broken, place)
+    """Search for a trace from an initial state that violates `goal` at `frame`."""
+    system, at = context.system, unrolling.at
+    violation = neg(goal.formula)
+    length = frame + 1 if goal.over_steps else frame
+    end = at(conj(system.step, violation) if goal.over_steps else violation, frame)
     match base.check(end, _is_run(unrolling, goal, length)):
         case Sat(model):
             return Refuted(unrolling.trace(model, length), parameter_values(model, system))
@@ -334,7 +336,9 @@ def _refute(
             pass
     match base.check(end):
         case Sat():
-            return Unknown(Reason.CONSTRAINT, "only runs that leave constraint or bounds break it")
+            return Unknown(
+                Reason.CONSTRAINT, "violated only on traces outside the constraints or bounds"
+            )
         case Unknown() as unknown:
             return unknown
         case Unsat():
@@ -342,41 +346,37 @@ def _refute(
 
 
 def _is_run(unrolling: Unrolling, goal: Goal, length: int) -> Formula:
-    """Give that states 0 to `length` are those of a run.
+    """Encode that states 0 to `length` satisfy the constraints and integer bounds.
 
-    No step leads out of one that a constraint excludes, and each keeps the bounds of its fields;
-    of evaluation, the last one may not.
+    The last state may violate a constraint, and for `evaluation` also the bounds.
     """
     system, at = unrolling.system, unrolling.at
     bounds = conj_all(formula for _, formula in system.bounded)
-    last, goes_on = length + 1, True
+    last, last_is_allowed = length + 1, True
     if goal.name == EVALUATION:
-        last, goes_on = (
+        last, last_is_allowed = (
             length,
             disj(unrolling.within(length), neg(at(_raises_next(system), length))),
         )
     return conj(
-        conj_all(unrolling.within(place) for place in range(length)),
-        goes_on,
-        conj_all(at(bounds, place) for place in range(last)),
+        conj_all(unrolling.within(frame) for frame in range(length)),
+        last_is_allowed,
+        conj_all(at(bounds, frame) for frame in range(last)),
     )
 
 
-def _assert_step(solver: Solver, theory: ProofContext, unrolling: Unrolling, place: int) -> None:
-    """Assert that there is a step from state `place`, and what is known of both its states."""
-    system = theory.system
-    known = conj_all(each.formula for each in theory.known if not each.over_steps)
-    solver.add(unrolling.at(conj(system.domain, known, system.step), place))
-    solver.add(unrolling.at(conj(system.domain, known), place + 1))
+def _assert_step(solver: Solver, context: ProofContext, unrolling: Unrolling, frame: int) -> None:
+    """Assert a step from state `frame`, and the known invariants in both of its states."""
+    system = context.system
+    known = conj_all(each.formula for each in context.known if not each.over_steps)
+    solver.add(unrolling.at(conj(system.domain, known, system.step), frame))
+    solver.add(unrolling.at(conj(system.domain, known), frame + 1))
 
 
-def find_size_without_init(theory: ProofContext) -> Refuted | Unknown | None:
-    """Give a size of which there is no initial state, if there is one; or why that is not known.
-
-    Of no state at all, nothing is claimed.
-    """
-    system = theory.system
-    solver = theory.solver()
+def find_size_without_init(context: ProofContext) -> Refuted | Unknown | None:
+    """Search for parameter values with no initial state, where claims would be vacuous."""
+    system = context.system
+    solver = context.solver()
     if not system.unknowns:
         return _missing(solver.check(system.init), {})
     solver.add(neg(init_exists_condition(system)))
@@ -386,9 +386,9 @@ def find_size_without_init(theory: ProofContext) -> Refuted | Unknown | None:
     if isinstance(sizes, Unknown):
         return sizes
     values = parameter_values(minimise_parameters(solver, system, sizes.model), system)
-    those = conj_all(term == values[name] for name, term in system.unknowns.items())
-    found = _missing(theory.solver().check(those, system.init), values)
-    return found or Unknown(Reason.UNKNOWN, "whether there is an initial state of every size")
+    fixed_parameters = conj_all(term == values[name] for name, term in system.unknowns.items())
+    result = _missing(context.solver().check(fixed_parameters, system.init), values)
+    return result or Unknown(Reason.UNKNOWN, "whether there is an initial state of every size")
 
 
 def _missing(answer: Answer, values: Mapping[str, int]) -> Refuted | Unknown | None:

@@ -12,13 +12,13 @@ from modelcheck.symbolic.smt.terms import Formula, Term, conj_all, is_true_in, n
 from modelcheck.symbolic.values.flattening import BoolLeaf
 
 SIZES: Final = ((0, 4), (0, 7), (0, 10), (-3, 4))
-"""How small and large sizes may be, tried in this order: few can be checked by hand."""
+"""Ranges for the symbolic parameters, tried in order: small values are easier to read."""
 _MAX_QUERIES: Final = 400
-"""So often z3 is asked for less."""
+"""The solver-call budget for minimising one model."""
 
 
 def parameter_values(model: Term, system: TransitionSystem) -> dict[str, int]:
-    """Give the values of the unknown constants in a model."""
+    """Return the values of the symbolic parameters in `model`."""
     return _values(model, system.unknowns)
 
 
@@ -28,67 +28,67 @@ def _values(model: Term, terms: Mapping[str, Term]) -> dict[str, int]:
     }
 
 
-def parameter_range(system: TransitionSystem, least: int, most: int) -> Formula:
-    """Give that the unknown constants are no smaller and no larger than this."""
+def parameter_range(system: TransitionSystem, low: int, high: int) -> Formula:
+    """Encode that every symbolic parameter is between `low` and `high`."""
     terms = system.unknowns.values()
-    return conj_all(conj_all((each >= least, each <= most)) for each in terms)
+    return conj_all(conj_all((each >= low, each <= high)) for each in terms)
 
 
-def minimise_model(solver: Solver, unrolling: Unrolling, place: int, model: Term) -> Term:
-    """Give a model of what `solver` knows in which state `place` has little in it.
+def minimise_model(solver: Solver, unrolling: Unrolling, frame: int, model: Term) -> Term:
+    """Shrink `model` to small parameters and few true bits in state `frame`.
 
-    `model` is one; the solver knows more when this is done, and is not to be used any more.
+    Adds assertions to `solver`, which must not be used afterwards.
     """
     model = minimise_parameters(solver, unrolling.system, model)
     bits = [
-        unrolling.variable_at(each.now, place)
+        unrolling.variable_at(each.now, frame)
         for each in unrolling.system.variables
         if isinstance(each.leaf, BoolLeaf)
     ]
-    open_ = _true(bits, model)
+    true_bits = _true(bits, model)
     _forbid(solver, bits, model)
-    waiting = [open_]
+    stack = [true_bits]
     for _ in range(_MAX_QUERIES):
-        if not waiting:
+        if not stack:
             break
-        some = [each for each in waiting.pop() if is_true_in(model, each)]
-        if not some:
+        batch = [each for each in stack.pop() if is_true_in(model, each)]
+        if not batch:
             continue
-        match solver.check(*map(neg, some)):
+        match solver.check(*map(neg, batch)):
             case Sat(smaller):
                 model = smaller
                 _forbid(solver, bits, model)
             case Unknown():
                 break
-            case _ if len(some) > 1:
-                half = len(some) // 2
-                waiting += [some[:half], some[half:]]
+            case _ if len(batch) > 1:
+                half = len(batch) // 2
+                stack += [batch[:half], batch[half:]]
             case _:
                 pass
     return model
 
 
 def minimise_parameters(solver: Solver, system: TransitionSystem, model: Term) -> Term:
-    """Give a model of what `solver` knows, of small sizes if there is one; `model` is another."""
+    """Return a model with small parameters and assert their range, else return `model`."""
     if not system.unknowns:
         return model
-    for least, most in SIZES:
-        small = parameter_range(system, least, most)
-        found = solver.check(small)
-        if isinstance(found, Sat):
+    for low, high in SIZES:
+        small = parameter_range(system, low, high)
+        answer = solver.check(small)
+        if isinstance(answer, Sat):
             solver.add(small)
-            return found.model
+            return answer.model
     return model
 
 
 def smallest_values(
-    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], clock: Deadline
+    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], deadline: Deadline
 ) -> dict[str, int] | None:
     """Return the solution nearest to 0 that keeps each term above its floor, where it can be.
 
     When the time runs out, return the best one so far; `None` if there is none.
     """
-    solver = Solver(clock, finite=False)
+    solver = Solver(deadline, finite=False)
     solver.add(formula)
     for name, term in terms.items():
         if isinstance(solver.check(term >= floors[name]), Sat):
@@ -106,5 +106,5 @@ def _true(bits: list[Term], model: Term) -> list[Term]:
 
 
 def _forbid(solver: Solver, bits: list[Term], model: Term) -> None:
-    """Keep false what is."""
+    """Assert that the bits that are false in `model` stay false."""
     solver.add(*(neg(each) for each in bits if not is_true_in(model, each)))

@@ -1,11 +1,10 @@
 """Generate the base-case and inductive-step proof obligations of a certificate.
 
-    start      begins(0)                                       and not P(0)
+    start      init(0)                                         and not P(0)
     step       P(0), step(0, 1), P(1), ... step(k-1, k)        and not P(k)
 
-An induction over `k` steps has a start for every run of fewer than `k` steps.  All of them may
-make use of what was proved before, in every state.  None of them has a model, if they are made of
-a proof.
+A k-induction has one base case for each trace length below `k`.  Each obligation may assume the
+claims proved earlier, in every state.  In a valid proof they are all unsatisfiable.
 """
 
 from __future__ import annotations
@@ -31,60 +30,65 @@ from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj_all, neg
 
 
 class InvalidCertificateError(Exception):
-    """An induction is about what is not a claim of the spec, or not at once; the text says what."""
+    """A certificate lists an unknown claim or an invalid group; the message names it."""
 
 
 def generate_obligations(
-    theory: ProofContext, made: Iterable[InductionProof], tick: CancellationCheck = never_cancel
+    context: ProofContext,
+    outline: Iterable[InductionProof],
+    check_cancelled: CancellationCheck = never_cancel,
 ) -> tuple[InductionProof, ...]:
-    """Give the inductions with their obligations, each of which may use the claims before it.
+    """Return the inductions with their obligations; each may assume the earlier ones.
 
-    Raises: `InvalidCertificateError` where one proves what is not a claim of the spec, or nothing,
-    or claims over states together with claims over steps; and what `tick` raises.
+    Raises: `InvalidCertificateError` if an induction is empty, names an unknown claim, or mixes
+    state and step claims; whatever `check_cancelled` raises.
     """
-    every = {
+    goals_by_name = {
         each.name: each
-        for each in (*lemmas(theory.system), *goals(theory.system), no_error_goal(theory.system))
+        for each in (*lemmas(context.system), *goals(context.system), no_error_goal(context.system))
     }
-    found: list[InductionProof] = []
-    for each in made:
-        proved = [every[name] for name in each.claims if name in every]
+    inductions: list[InductionProof] = []
+    for each in outline:
+        proved = [goals_by_name[name] for name in each.claims if name in goals_by_name]
         if len(proved) < len(each.claims) or len({goal.over_steps for goal in proved}) != 1:
             raise InvalidCertificateError(", ".join(each.claims) or "nothing")
-        found.append(
+        inductions.append(
             replace(
-                each, obligations=_ObligationBuilder(theory, proved, each.k, tick).obligations()
+                each,
+                obligations=_ObligationBuilder(
+                    context, proved, each.k, check_cancelled
+                ).obligations(),
             )
         )
-        theory = replace(theory, known=(*theory.known, *proved))
-    return tuple(found)
+        context = replace(context, known=(*context.known, *proved))
+    return tuple(inductions)
 
 
-def assumptions_satisfiable(theory: ProofContext) -> tuple[Obligation, ...]:
-    """Give that the assumptions can be true, of constants that are unknown."""
-    if not theory.system.unknowns:
+def assumptions_satisfiable(context: ProofContext) -> tuple[Obligation, ...]:
+    """Return the obligation that the assumptions on symbolic parameters are satisfiable."""
+    if not context.system.unknowns:
         return ()
-    about = "some sizes satisfy all assumptions"
-    return (Obligation("sizes", ExpectedStatus.SATISFIABLE, to_smtlib([theory.assumed], about)),)
+    comment = "some sizes satisfy all assumptions"
+    return (Obligation("sizes", ExpectedStatus.SATISFIABLE, to_smtlib([context.assumed], comment)),)
 
 
-def init_exists_obligation(theory: ProofContext) -> Obligation:
-    """Give that there is an initial state, whatever the unknown constants are.
+def init_exists_obligation(context: ProofContext) -> Obligation:
+    """Return the obligation that an initial state exists for all parameter values.
 
-    Without it, every claim would be true of a size of which nothing starts.
+    Without it, claims could hold vacuously at some sizes.
     """
-    system, name = theory.system, "every size starts"
+    system, name = context.system, "every size starts"
     if not system.unknowns:
-        begins = Unrolling(system).at(system.init, 0)
-        return Obligation(name, ExpectedStatus.SATISFIABLE, to_smtlib([begins], "an initial state"))
-    without = [theory.assumed, neg(init_exists_condition(system))]
+        init = Unrolling(system).at(system.init, 0)
+        return Obligation(name, ExpectedStatus.SATISFIABLE, to_smtlib([init], "an initial state"))
+    without = [context.assumed, neg(init_exists_condition(system))]
     text = to_smtlib(without, "a size of which there is no initial state")
     return Obligation(name, ExpectedStatus.UNSATISFIABLE, text)
 
 
 @dataclass(eq=False)
 class _ObligationBuilder:
-    """Makes the obligations of one induction."""
+    """Builds the obligations of one induction."""
 
     theory: ProofContext
     proved: list[Goal]
@@ -97,56 +101,58 @@ class _ObligationBuilder:
         self.goal = conj_all(each.formula for each in self.proved)
 
     def obligations(self) -> tuple[Obligation, ...]:
-        return (*self._begins(), *(self._start(place) for place in range(self.k)), self._step())
+        return (*self._begins(), *(self._start(frame) for frame in range(self.k)), self._step())
 
     def _begins(self) -> tuple[Obligation, ...]:
-        """Give that there is a way to begin, and none that raises, where that is to be proved."""
+        """For `evaluation`, require that an initial state exists and `@init` does not raise."""
         if not any(each.name == EVALUATION for each in self.proved):
             return ()
-        begins = [self.theory.assumed, self._at(self.system.init, 0)]
-        some = to_smtlib(begins, f"{EVALUATION}: an initial state")
+        init = [self.theory.assumed, self._at(self.system.init, 0)]
+        script = to_smtlib(init, f"{EVALUATION}: an initial state")
         raises = [self._at(self.system.start.raises, 0)]
         return (
-            Obligation("some start", ExpectedStatus.SATISFIABLE, some),
+            Obligation("some start", ExpectedStatus.SATISFIABLE, script),
             self._question("no start raises", "a start that raises", raises),
         )
 
-    def _start(self, place: int) -> Obligation:
-        """Give that no run of so many steps breaks what is to be proved."""
-        run = [self._at(self.system.init, 0), *map(self._leads, range(place))]
+    def _start(self, frame: int) -> Obligation:
+        """Build the base case at `frame`."""
+        path = [self._at(self.system.init, 0), *map(self._leads, range(frame))]
         if self.over_steps:
-            run.append(self._leads(place))
-        length = place + self.over_steps
-        what = f"a run of {length} {'step' if length == 1 else 'steps'} that breaks it"
-        return self._question(f"start {place}", what, [*run, neg(self._at(self.goal, place))])
+            path.append(self._leads(frame))
+        length = frame + self.over_steps
+        comment = f"a run of {length} {'step' if length == 1 else 'steps'} that breaks it"
+        return self._question(f"start {frame}", comment, [*path, neg(self._at(self.goal, frame))])
 
     def _step(self) -> Obligation:
-        """Give that what is to be proved is kept, once it was true for `k` steps."""
+        """Build the inductive step, which assumes the goal in `k` consecutive frames."""
         last = self.k + self.over_steps
-        run = [*map(self._leads, range(last))]
-        held = [self._at(self.goal, place) for place in range(self.k)]
-        what = f"a step that breaks it, after {self.k} in which it is true"
-        return self._question("step", what, [*run, *held, neg(self._at(self.goal, self.k))])
+        path = [*map(self._leads, range(last))]
+        hypotheses = [self._at(self.goal, frame) for frame in range(self.k)]
+        comment = f"a step that breaks it, after {self.k} in which it is true"
+        return self._question(
+            "step", comment, [*path, *hypotheses, neg(self._at(self.goal, self.k))]
+        )
 
-    def _question(self, name: str, what: str, formulas: Iterable[Formula]) -> Obligation:
+    def _question(self, name: str, comment: str, formulas: Iterable[Formula]) -> Obligation:
         self.tick()
         claims = ", ".join(each.name for each in self.proved)
-        text = to_smtlib([self.theory.assumed, *formulas], f"{claims}: {what}")
+        text = to_smtlib([self.theory.assumed, *formulas], f"{claims}: {comment}")
         return Obligation(name, ExpectedStatus.UNSATISFIABLE, text)
 
-    def _leads(self, place: int) -> Formula:
-        """Give a step from state `place`, and what is known of both its states."""
+    def _leads(self, frame: int) -> Formula:
+        """Encode a step from state `frame`, and the known invariants in both of its states."""
         system = self.system
         known = conj_all(each.formula for each in self.theory.known if not each.over_steps)
         step = disj_all(map(system.action_relation, system.transitions))
         return conj(
-            self._at(conj(system.domain, known, step), place),
-            self._at(conj(system.domain, known), place + 1),
+            self._at(conj(system.domain, known, step), frame),
+            self._at(conj(system.domain, known), frame + 1),
         )
 
     @property
     def system(self) -> TransitionSystem:
         return self.theory.system
 
-    def _at(self, formula: Formula, place: int) -> Formula:
-        return self.unrolling.at(formula, place)
+    def _at(self, formula: Formula, frame: int) -> Formula:
+        return self.unrolling.at(formula, frame)

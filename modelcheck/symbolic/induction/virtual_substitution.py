@@ -2,9 +2,9 @@
 
     exists x: low <= x and x < N      =>      low < N
 
-A choice is free within bounds that depend on constants.  If any value of it will do, one at the
-edge of a condition does, so these are tried.  What is found is a way to begin; where conditions
-multiply or divide what is chosen, there may be others.
+A choice in `@init` has bounds that depend on the parameters.  If any value satisfies the linear
+constraints then one on a boundary does, so only those test points are tried.  This is sound, but
+incomplete where a choice is multiplied or divided.
 
 Source: R. Loos and V. Weispfenning, "Applying linear quantifier elimination", The Computer
 Journal 36(5), 1993.
@@ -28,66 +28,72 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 
 def init_exists_condition(system: TransitionSystem) -> Formula:
-    """Give a formula over the unknown constants that is true only where there is an initial state.
+    """Return a sufficient condition on the parameters for an initial state to exist.
 
-    Where that takes too many choices, it is false.
+    It is `False` if there are too many test points.
     """
-    ways: list[Formula] = [system.start.enabled]
+    disjuncts: list[Formula] = [system.start.enabled]
     for each in system.start.inputs:
-        ways = [
-            way
-            for one in ways
-            for way in _substitute_test_points(one, each, system.algebra.numbers)
+        disjuncts = [
+            substituted
+            for disjunct in disjuncts
+            for substituted in _substitute_test_points(disjunct, each, system.algebra.numbers)
         ]
-        if len(ways) > MAX_ASSIGNMENTS:
+        if len(disjuncts) > MAX_ASSIGNMENTS:
             return False
-    return disj_all(ways)
+    return disj_all(disjuncts)
 
 
 def _substitute_test_points(
-    formula: Formula, each: Input, numbers: IntEncoding
+    formula: Formula, variable: Input, numbers: IntEncoding
 ) -> Iterator[Formula]:
-    """Give the formula for each value of the input that is worth a try."""
-    if isinstance(formula, bool) or each.term.get_id() not in free_constant_ids(formula):
+    """Yield `formula` with each test point substituted for `variable`."""
+    if isinstance(formula, bool) or variable.term.get_id() not in free_constant_ids(formula):
         yield formula
         return
-    for value in _values(formula, each, numbers):
-        way = fold_constant(z3.substitute(formula, (each.term, value)))
-        if way is not False:
-            yield way
+    for value in _values(formula, variable, numbers):
+        substituted = fold_constant(z3.substitute(formula, (variable.term, value)))
+        if substituted is not False:
+            yield substituted
 
 
-def _values(formula: Term, each: Input, numbers: IntEncoding) -> list[Term]:
+def _values(formula: Term, variable: Input, numbers: IntEncoding) -> list[Term]:
     try:
-        return domain_of(each, numbers)
+        return domain_of(variable, numbers)
     except EncodingError:
-        return list(_test_points(formula, each.term))
+        return list(_test_points(formula, variable.term))
 
 
-def _test_points(formula: Term, chosen: Term) -> Iterator[Term]:
-    """Give the values at which a condition on what is chosen becomes true, or false."""
+def _test_points(formula: Term, variable: Term) -> Iterator[Term]:
+    """Yield the values of `variable` at and next to the boundary of each linear atom."""
     seen: set[tuple[frozenset[tuple[int, int]], int]] = set()
     for atom in atoms(formula):
-        condition = constraint_of(atom)
-        if condition is None:
+        constraint = constraint_of(atom)
+        if constraint is None:
             continue
-        _, often = condition.sum.parts.get(chosen.get_id(), (chosen, 0))
-        rest = condition.sum.plus(LinearTerm({chosen.get_id(): (chosen, 1)}, 0), -often)
+        _, coefficient = constraint.sum.parts.get(variable.get_id(), (variable, 0))
+        rest = constraint.sum.plus(LinearTerm({variable.get_id(): (variable, 1)}, 0), -coefficient)
         parts = [term for term, _ in rest.parts.values()]
-        if abs(often) != 1 or chosen.get_id() in free_constant_ids(*parts):
+        if abs(coefficient) != 1 or variable.get_id() in free_constant_ids(*parts):
             continue
-        edge = rest.scaled(-often)
-        for by in (0, 1, -1):
-            near = edge.plus(number_sum(by))
-            key = frozenset((of, times) for of, (_, times) in near.parts.items()), near.number
+        boundary = rest.scaled(-coefficient)
+        for offset in (0, 1, -1):
+            near = boundary.plus(number_sum(offset))
+            key = (
+                frozenset((term_id, times) for term_id, (_, times) in near.parts.items()),
+                near.number,
+            )
             if key not in seen:
                 seen.add(key)
                 yield _canonical_term(near)
 
 
 def _canonical_term(total: LinearTerm) -> Term:
-    """Give a sum as a term that is the same whatever was made before: certificates compare text."""
+    """Build a term without z3's simplifier, whose output depends on earlier terms.
+
+    Certificates are compared as text.
+    """
     term = z3.IntVal(total.number)
-    for each, often in total.parts.values():
-        term = term + often * each
+    for each, coefficient in total.parts.values():
+        term = term + coefficient * each
     return term

@@ -14,79 +14,79 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.smt.terms import Z3Error, z3
 
 _POLL_INTERVAL_S: Final = 0.02
-"""How often the memory of the process is looked at."""
 
 CancellationCheck: TypeAlias = Callable[[], None]
-"""Called between pieces of work; raises `CancelledError` where there is to be no more of them."""
+"""Called between units of work; raises `CancelledError` to stop."""
 
 
 class CancelledError(Exception):
-    """The work is not finished, for this reason."""
+    """Work was cancelled before it finished."""
 
     def __init__(self, reason: Reason) -> None:
-        """Take the reason."""
+        """Record why the work was cancelled."""
         super().__init__(reason)
         self.reason = reason
 
 
 def never_cancel() -> None:
-    """Let the work go on."""
+    """Do nothing: the `CancellationCheck` for work without limits."""
 
 
 def never() -> bool:
-    """Tell that something has not come."""
+    """Return `False`: the default for a limit that cannot be reached."""
     return False
 
 
 @contextmanager
-def memory_watchdog(most_bytes: int | None) -> Generator[Callable[[], bool]]:
-    """Interrupt z3 once the process has more than this; tell whether it was.  `None` is no limit.
+def memory_watchdog(max_bytes: int | None) -> Generator[Callable[[], bool]]:
+    """Interrupt z3 when resident memory exceeds `max_bytes` (`None` for no limit).
 
-    z3 has a limit of its own, but ends the process where it reaches that while it cleans up.
+    Yields a function that returns whether that happened.  z3's own limit is not used, because z3
+    aborts the process if it hits the limit while cleaning up.
     """
-    full = Event()
-    if most_bytes is None:
-        yield full.is_set
+    exceeded = Event()
+    if max_bytes is None:
+        yield exceeded.is_set
         return
-    # Here, since two threads that ask for it first may be given one each.
+    # Create the context here: two threads that race for it may each get their own.
     context = z3.main_ctx()
-    over, ended = Lock(), Lock()
-    """Released when the work, and the watch, are over."""
+    work_done, watchdog_done = Lock(), Lock()
+    """Released when the work and the watchdog thread, respectively, have finished."""
 
     def watch() -> Generator[None]:
-        while not over.acquire(timeout=_POLL_INTERVAL_S):
-            with suppress(MemoryError):  # there may be some at the next look
-                if resident_bytes() > most_bytes:
-                    full.set()
-                    with suppress(Z3Error):  # the last error of the thread that is interrupted
+        while not work_done.acquire(timeout=_POLL_INTERVAL_S):
+            with suppress(MemoryError):  # try again at the next poll
+                if resident_bytes() > max_bytes:
+                    exceeded.set()
+                    with suppress(Z3Error):  # the interrupted thread's last error
                         context.interrupt()
-        ended.release()
+        watchdog_done.release()
         yield
 
-    over.acquire()
-    ended.acquire()
+    work_done.acquire()
+    watchdog_done.acquire()
     start_daemon_thread(watch())
     try:
-        yield full.is_set
+        yield exceeded.is_set
     finally:
-        over.release()
-        ended.acquire()
-        if full.is_set():  # an interrupt that came between two calls waits for the next
+        work_done.release()
+        watchdog_done.acquire()
+        if exceeded.is_set():  # consume an interrupt that arrived between two calls
             with suppress(Z3Error):
                 z3.Solver(ctx=context).check()
 
 
 @contextmanager
-def translate_z3_errors(is_full: Callable[[], bool] = never) -> Generator[None]:
-    """Tell want of memory and Ctrl-C from errors, as which they come out of z3.
+def translate_z3_errors(is_out_of_memory: Callable[[], bool] = never) -> Generator[None]:
+    """Convert the z3 errors that stand for the memory limit or for Ctrl-C.
 
-    Raises: `CancelledError` where z3 was interrupted for want of memory while it made a term;
-    `KeyboardInterrupt`, which is an error of an argument where it comes as z3 is called.
+    Raises: `CancelledError` if the watchdog interrupted z3 while it built a term;
+    `KeyboardInterrupt` if ctypes wrapped one in an `ArgumentError`.
     """
     try:
         yield
     except (Z3Error, ArgumentError) as error:
-        if is_full():
+        if is_out_of_memory():
             raise CancelledError(Reason.MEMORY) from None
         if KeyboardInterrupt.__name__ in str(error):
             raise KeyboardInterrupt from None

@@ -1,7 +1,7 @@
 """Encode integers as z3 Ints, or as bit-vectors sized by interval analysis.
 
-What a number may be is known beside its term, so no operation overflows: each is done in as
-many bits as its result may need.
+Every term carries an interval, and each operation uses enough bits for its result, so none
+overflows.
 """
 
 from __future__ import annotations
@@ -26,16 +26,16 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 MAX_WIDTH: Final = 512
-"""Above so many bits, a product is too much for bit-vectors."""
+"""The widest bit-vector allowed."""
 
 
 class TooWideError(Exception):
-    """A number may need more bits than is sensible."""
+    """An integer is unbounded or needs more than `MAX_WIDTH` bits."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicInt:
-    """An integer: an `int` if it is known, else a term; `low` and `high` bound it, if they do."""
+    """An integer, as an `int` if concrete or else a z3 term, with optional bounds."""
 
     term: Term
     low: int | None
@@ -43,78 +43,78 @@ class SymbolicInt:
 
     @property
     def known(self) -> int | None:
-        """The number, if there is only one that it can be."""
+        """The value if it is concrete, else `None`."""
         return self.term if isinstance(self.term, int) else None
 
 
 def concrete(value: int) -> SymbolicInt:
-    """Give a number that is known."""
+    """Wrap a Python `int`."""
     return SymbolicInt(value, value, value)
 
 
 class IntEncoding(Protocol):
-    """A way to write integers as terms."""
+    """An encoding of integers as z3 terms."""
 
     def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
-        """Give a new constant of z3, and the number that it is.
+        """Declare a z3 variable; return it and its value.
 
-        The constant may have values outside of the bounds: whoever uses it forbids them.
+        The caller must assert `within_bounds`, since the variable can take other values.
         """
         ...
 
     def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
-        """Give that the constant of a variable with these bounds keeps them."""
+        """Encode that a variable declared with these bounds respects them."""
         ...
 
     def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
-        """Give the number as a constant of these bounds would be, which it is known to keep."""
+        """Convert `number`, which is within the bounds, to the sort of such a variable."""
         ...
 
     def read(self, value: Term, low: int | None) -> int:
-        """Give the integer that z3's `value` of a constant of this lower bound is."""
+        """Decode the model value of a variable with lower bound `low`."""
         ...
 
     def plus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
-        """Give the sum."""
+        """Encode `left + right`."""
         ...
 
     def minus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
-        """Give the difference."""
+        """Encode `left - right`."""
         ...
 
     def times(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
-        """Give the product."""
+        """Encode `left * right`."""
         ...
 
     def floordiv(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
-        """Give `left // right` as Python does; anything where `right` is 0."""
+        """Encode Python's `left // right`; unspecified if `right` is 0."""
         ...
 
     def mod(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
-        """Give `left % right` as Python does; anything where `right` is 0."""
+        """Encode Python's `left % right`; unspecified if `right` is 0."""
         ...
 
     def less(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
-        """Give `left < right`."""
+        """Encode `left < right`."""
         ...
 
     def equal(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
-        """Give `left == right`."""
+        """Encode `left == right`."""
         ...
 
     def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
-        """Give `then` where `test` is true, and else `otherwise`."""
+        """Encode `then if test else otherwise`."""
         ...
 
 
 def at_most(numbers: IntEncoding, left: SymbolicInt, right: SymbolicInt) -> Formula:
-    """Give `left <= right`."""
+    """Encode `left <= right`."""
     return neg(numbers.less(right, left))
 
 
-def total(numbers: IntEncoding, each: Sequence[SymbolicInt]) -> SymbolicInt:
-    """Give the sum of all, added up in pairs so that few bits are needed for most."""
-    level = list(each) or [concrete(0)]
+def total(numbers: IntEncoding, summands: Sequence[SymbolicInt]) -> SymbolicInt:
+    """Encode a sum as a balanced adder tree, which keeps most bit-vectors narrow."""
+    level = list(summands) or [concrete(0)]
     while len(level) > 1:
         pairs = zip(level[::2], level[1::2], strict=False)
         rest = level[-1:] if len(level) % 2 else []
@@ -123,17 +123,17 @@ def total(numbers: IntEncoding, each: Sequence[SymbolicInt]) -> SymbolicInt:
 
 
 def count(numbers: IntEncoding, formulas: Sequence[Formula]) -> SymbolicInt:
-    """Give how many of the formulas are true."""
+    """Encode the number of true formulas."""
     return total(numbers, [truth_as_number(numbers, each) for each in formulas])
 
 
 def truth_as_number(numbers: IntEncoding, formula: Formula) -> SymbolicInt:
-    """Give 1 where the formula is true, and else 0."""
+    """Encode `int(formula)`."""
     return numbers.either(formula, concrete(1), concrete(0))
 
 
 def _decided(left: SymbolicInt, right: SymbolicInt) -> bool | None:
-    """Tell whether `left < right`, where their bounds say so."""
+    """Decide `left < right` from the intervals alone, or return `None`."""
     if left.high is not None and right.low is not None and left.high < right.low:
         return True
     if left.low is not None and right.high is not None and left.low >= right.high:
@@ -154,7 +154,7 @@ def _remainder(left: int, right: int) -> int:
 
 
 class UnboundedIntEncoding:
-    """Numbers as z3's integers, which have no bounds of their own."""
+    """Integers as z3's mathematical integers."""
 
     def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
         """See `IntEncoding`."""
@@ -171,7 +171,7 @@ class UnboundedIntEncoding:
         """See `IntEncoding`."""
         return z3.IntVal(number.term) if isinstance(number.term, int) else number.term
 
-    def read(self, value: Term, low: int | None) -> int:  # needed of bit-vectors
+    def read(self, value: Term, low: int | None) -> int:  # only bit-vectors need `low`
         """See `IntEncoding`."""
         return int(value.as_long())
 
@@ -239,36 +239,36 @@ class UnboundedIntEncoding:
 
 
 class BitVectorEncoding:
-    """Numbers as bit-vectors, signed, each as wide as its bounds ask for.
+    """Integers as signed bit-vectors, each just wide enough for its interval.
 
-    Requires: bounds of every number.
+    Requires: every integer is bounded.
     """
 
     def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
         """See `IntEncoding`."""
-        least, most = _bounded(low, high)
-        if least == most:
-            return z3.BitVec(name, 1), concrete(least)
-        constant = z3.BitVec(name, _constant_width(least, most))
-        extended = z3.ZeroExt(1, constant) if least >= 0 else constant
+        lower, upper = _bounded(low, high)
+        if lower == upper:
+            return z3.BitVec(name, 1), concrete(lower)
+        constant = z3.BitVec(name, _constant_width(lower, upper))
+        extended = z3.ZeroExt(1, constant) if lower >= 0 else constant
         return constant, SymbolicInt(extended, low, high)
 
     def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
         """See `IntEncoding`."""
-        least, most = _bounded(low, high)
-        if least == most:
+        lower, upper = _bounded(low, high)
+        if lower == upper:
             return constant == 0
-        if least < 0:
-            return conj(constant >= least, constant <= most)
-        above = True if least == 0 else z3.UGE(constant, least)
-        is_full = most == (1 << constant.size()) - 1
-        return above if is_full else conj(above, z3.ULE(constant, most))
+        if lower < 0:
+            return conj(constant >= lower, constant <= upper)
+        above = True if lower == 0 else z3.UGE(constant, lower)
+        is_full = upper == (1 << constant.size()) - 1
+        return above if is_full else conj(above, z3.ULE(constant, upper))
 
     def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
         """See `IntEncoding`."""
-        least, most = _bounded(low, high)
-        width = _constant_width(least, most)
-        if least == most:
+        lower, upper = _bounded(low, high)
+        width = _constant_width(lower, upper)
+        if lower == upper:
             return bv_value(0, 1)
         if isinstance(number.term, int):
             return bv_value(number.term, width)
@@ -352,15 +352,15 @@ class BitVectorEncoding:
     ) -> SymbolicInt:
         if left.known is not None and right.known is not None:
             return concrete(fold(left.known, right.known))
-        every = [*_bounded(*bounds), *_bounded(*_hull(left, right))]
-        a, b = self._alike(left, right, min(every), max(every))
+        endpoints = [*_bounded(*bounds), *_bounded(*_hull(left, right))]
+        a, b = self._alike(left, right, min(endpoints), max(endpoints))
         return SymbolicInt(make(a, b), *bounds)
 
     @staticmethod
     def _alike(
         left: SymbolicInt, right: SymbolicInt, low: int | None, high: int | None
     ) -> tuple[Term, Term]:
-        """Give both in as many bits as every number from `low` to `high` has room in."""
+        """Return both operands as bit-vectors wide enough for `low` to `high`."""
         width = _width(*_bounded(low, high))
         return _sized(left, width), _sized(right, width)
 
@@ -435,16 +435,16 @@ def _product_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, 
 
 
 def _quotient_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
-    """Give bounds of the quotient, which is farthest from zero where the divisor is 1 or -1.
+    """Bound the quotient, whose magnitude is greatest if the divisor is 1 or -1.
 
-    A division by zero is said elsewhere; in bits it gives anything that there is room for.
+    Division by zero is reported separately; its bit-vector result is arbitrary.
     """
     if right.low is not None and right.low > 0:
         return _corners(left, right, _floor)
     if left.low is None or left.high is None:
         return None, None
-    most = max(abs(left.low), abs(left.high)) + 1
-    return -most, most
+    upper = max(abs(left.low), abs(left.high)) + 1
+    return -upper, upper
 
 
 def _remainder_bounds(right: SymbolicInt) -> tuple[int | None, int | None]:

@@ -1,8 +1,8 @@
 """Make z3 checks interruptible by SIGINT, using a watcher thread.
 
-While it checks, z3 has a handler of its own for Ctrl-C, and forgets what it has heard if the
-answer is there at that moment.  So it has none here.  Python notes the signal, but would do
-nothing before z3 is done: another thread is woken by it, and interrupts z3.
+z3's own SIGINT handler loses a signal that arrives just as the check finishes, so it is disabled.
+Python's handler cannot run until z3 returns, so the signal wakes another thread, which interrupts
+z3.
 """
 
 from __future__ import annotations
@@ -21,72 +21,70 @@ from modelcheck.host.interrupts import latch_interrupts
 from modelcheck.symbolic.smt.terms import Term
 
 _INTERRUPT_RETRY_S: Final = 0.02
-"""How long z3 has to heed an interrupt before it is interrupted again."""
+"""How long to wait for z3 to react to an interrupt before repeating it."""
 
 
-def interruptible_check(solver: Term, milliseconds: int, *questions: Term) -> Term:
-    """Give what a solver of z3 says of the questions within a time, as its `check` does.
+def interruptible_check(solver: Term, timeout_ms: int, *assumptions: Term) -> Term:
+    """Call `solver.check(*assumptions)` with a timeout.
 
-    Raises: `KeyboardInterrupt` if Ctrl-C came meanwhile, whether there is an answer or not; what
+    Raises: `KeyboardInterrupt` if Ctrl-C arrived during the call, even if it finished; whatever
     `check` raises.
     """
     with latch_interrupts() as interrupts:
         with interrupts.held(), _signal_wakeup(_RunningCheck(solver)):
-            solver.set(ctrl_c=False, timeout=milliseconds)
-            answer = solver.check(*questions)
+            solver.set(ctrl_c=False, timeout=timeout_ms)
+            answer = solver.check(*assumptions)
         interrupts.heed()
     return answer
 
 
 @dataclass(eq=False)
 class _RunningCheck:
-    """A call of a solver; nothing but the thread that made it may be the last to let it go."""
+    """A solver call in progress.  Only the calling thread may drop the last solver reference."""
 
     solver: Term
     lock: Lock = field(default_factory=Lock)
 
     def interrupt(self) -> bool:
-        """Interrupt z3 if it is still at work; tell whether it was."""
+        """Interrupt z3 if the call is still running; return whether it was."""
         with self.lock:
             if self.solver is not None:
                 self.solver.interrupt()
             return self.solver is not None
 
     def end(self) -> None:
-        """Leave z3 alone from now on."""
+        """Mark the call as finished and drop the solver reference."""
         with self.lock:
             self.solver = None
 
 
 @contextmanager
 def _signal_wakeup(call: _RunningCheck) -> Generator[None]:
-    """Interrupt the call as soon as Ctrl-C comes; signals come to the main thread only."""
+    """Interrupt `call` on SIGINT.  Does nothing off the main thread, which gets no signals."""
     if current_thread() is not main_thread():
         yield
         return
-    reading, writing = os.pipe()
-    if hasattr(os, "set_blocking"):  # Windows has it since Python 3.12, and does not ask for it
-        os.set_blocking(writing, False)
-    before = signal.set_wakeup_fd(writing, warn_on_full_buffer=False)
+    read_fd, write_fd = os.pipe()
+    if hasattr(os, "set_blocking"):  # missing on Windows before Python 3.12, and not needed there
+        os.set_blocking(write_fd, False)
+    previous_fd = signal.set_wakeup_fd(write_fd, warn_on_full_buffer=False)
     try:
-        start_daemon_thread(
-            _watch(reading, call)
-        )  # `Thread` waits until it runs, for each question
-    except RuntimeError:  # there can be no more: Ctrl-C waits for z3
-        os.close(reading)
+        start_daemon_thread(_watch(read_fd, call))  # `Thread.start` would block on every query
+    except RuntimeError:  # out of threads: Ctrl-C takes effect when z3 returns
+        os.close(read_fd)
     try:
         yield
     finally:
         call.end()
-        signal.set_wakeup_fd(before)
-        os.close(writing)
+        signal.set_wakeup_fd(previous_fd)
+        os.close(write_fd)
 
 
-def _watch(reading: int, call: _RunningCheck) -> Generator[None]:
-    """Wait for Ctrl-C or the end, whichever comes first."""
-    while (said := os.read(reading, 1)) not in {b"", bytes([signal.SIGINT])}:
+def _watch(read_fd: int, call: _RunningCheck) -> Generator[None]:
+    """Wait for SIGINT or the end of the call, and on SIGINT interrupt z3 until it stops."""
+    while (received := os.read(read_fd, 1)) not in {b"", bytes([signal.SIGINT])}:
         pass
-    while said and call.interrupt():
+    while received and call.interrupt():
         time.sleep(_INTERRUPT_RETRY_S)
-    os.close(reading)
+    os.close(read_fd)
     yield

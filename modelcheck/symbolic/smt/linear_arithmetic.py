@@ -1,7 +1,4 @@
-"""Normal form of linear integer terms and constraints; elimination of division.
-
-z3 writes the same condition in many ways; here there is one.
-"""
+"""Normal form of linear integer terms and constraints; elimination of division."""
 
 from __future__ import annotations
 
@@ -14,38 +11,38 @@ from modelcheck.symbolic.smt.terms import Formula, Term, conj, neg, z3
 
 @dataclass(frozen=True, slots=True, eq=False)
 class LinearTerm:
-    """A sum: how often each term counts, by its id, and a number; no term is a sum itself."""
+    """A linear combination: each atomic term and its coefficient by id, plus a constant."""
 
     parts: Mapping[int, tuple[Term, int]]
     number: int
 
     def plus(self, other: LinearTerm, times: int = 1) -> LinearTerm:
-        """Give the sum of this and so many times the other."""
+        """Return `self + times * other`."""
         parts = dict(self.parts)
-        for key, (term, often) in other.parts.items():
+        for key, (term, coefficient) in other.parts.items():
             _, before = parts.get(key, (term, 0))
-            parts[key] = (term, before + times * often)
-        kept = {key: each for key, each in parts.items() if each[1]}
-        return LinearTerm(kept, self.number + times * other.number)
+            parts[key] = (term, before + times * coefficient)
+        nonzero = {key: each for key, each in parts.items() if each[1]}
+        return LinearTerm(nonzero, self.number + times * other.number)
 
-    def scaled(self, by: int) -> LinearTerm:
-        """Give so many times this."""
-        return number_sum(0).plus(self, by)
+    def scaled(self, factor: int) -> LinearTerm:
+        """Return `factor * self`."""
+        return number_sum(0).plus(self, factor)
 
     @property
     def term(self) -> Term:
-        """The sum as z3 has it."""
-        terms = [often * term for term, often in self.parts.values()]
+        """The equivalent z3 term."""
+        terms = [coefficient * term for term, coefficient in self.parts.values()]
         return z3.simplify(z3.Sum([z3.IntVal(self.number), *terms]))
 
 
 def number_sum(number: int) -> LinearTerm:
-    """Give a number as a sum."""
+    """Return the linear term for a constant."""
     return LinearTerm({}, number)
 
 
 def linearise(term: Term) -> LinearTerm:
-    """Give a term as a sum: what is not a sum in it counts as one term."""
+    """Convert a z3 term to a linear one, treating non-linear subterms as atomic."""
     if z3.is_int_value(term):
         return number_sum(term.as_long())
     parts = term.children()
@@ -76,7 +73,7 @@ def _added(sums: list[LinearTerm]) -> LinearTerm:
 
 
 class ConstraintKind(Enum):
-    """What is said of a sum."""
+    """How a linear term compares with zero."""
 
     AT_LEAST_ZERO = ">="
     ZERO = "=="
@@ -85,14 +82,14 @@ class ConstraintKind(Enum):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class LinearConstraint:
-    """That a sum is at least 0, or 0, or not."""
+    """A comparison of a linear term with zero."""
 
     sum: LinearTerm
     sign: ConstraintKind
 
     @property
     def negation(self) -> LinearConstraint:
-        """The opposite."""
+        """The negated constraint."""
         match self.sign:
             case ConstraintKind.AT_LEAST_ZERO:
                 return LinearConstraint(
@@ -105,8 +102,8 @@ class LinearConstraint:
 
 
 def constraint_of(atom: Term) -> LinearConstraint | None:
-    """Give what an atom says of a sum; `None` if it is not a comparison of integers."""
-    if not z3.is_app(atom) or atom.num_args() != 2 or not z3.is_int(atom.arg(0)):  # noqa: PLR2004  # left and right
+    """Normalise an atom, or return `None` if it is not an integer comparison."""
+    if not z3.is_app(atom) or atom.num_args() != 2 or not z3.is_int(atom.arg(0)):  # noqa: PLR2004  # a binary operator
         return None
     left, right = map(linearise, atom.children())
     if z3.is_le(atom):
@@ -125,9 +122,9 @@ def constraint_of(atom: Term) -> LinearConstraint | None:
 
 
 def eliminate_division(formula: Formula) -> Formula:
-    """Give a formula that says the same, without `//` where it can: Horn engines are poor at it.
+    """Remove `//` by positive constants where possible, since Spacer handles it poorly.
 
-    `a // 2 >= b` is `a >= 2 * b`, where the divisor is a positive number.
+    For example, `a // 2 >= b` becomes `a >= 2 * b`.
     """
     if isinstance(formula, bool):
         return formula
@@ -136,33 +133,33 @@ def eliminate_division(formula: Formula) -> Formula:
 
 
 def atoms(formula: Term) -> Iterator[Term]:
-    """Give the conditions in a formula that are made of no others, each once."""
+    """Yield each distinct atom of `formula`."""
     seen: set[int] = set()
-    waiting = [formula]
-    while waiting:
-        term = waiting.pop()
+    stack = [formula]
+    while stack:
+        term = stack.pop()
         if term.get_id() in seen:
             continue
         seen.add(term.get_id())
         inner = [each for each in term.children() if z3.is_bool(each)]
         if z3.is_bool(term) and not inner and not z3.is_true(term) and not z3.is_false(term):
             yield term
-        waiting.extend(term.children())
+        stack.extend(term.children())
 
 
 def _undivided(atom: Term) -> Formula:
-    """Give the atom without its one division; `None` where it has another form."""
-    condition = constraint_of(atom)
-    if condition is None:
+    """Rewrite an atom without its single division; `None` if it has another form."""
+    constraint = constraint_of(atom)
+    if constraint is None:
         return None
-    divided = [each for each in condition.sum.parts.values() if _is_division(each[0])]
+    divided = [each for each in constraint.sum.parts.values() if _is_division(each[0])]
     if len(divided) != 1 or abs(divided[0][1]) != 1:
         return None
-    quotient, often = divided[0]
-    rest = condition.sum.plus(linearise(quotient), -often)
-    above = _at_least_zero(quotient, often, rest)
-    is_zero = conj(above, _at_least_zero(quotient, -often, rest.scaled(-1)))
-    match condition.sign:
+    quotient, coefficient = divided[0]
+    rest = constraint.sum.plus(linearise(quotient), -coefficient)
+    above = _at_least_zero(quotient, coefficient, rest)
+    is_zero = conj(above, _at_least_zero(quotient, -coefficient, rest.scaled(-1)))
+    match constraint.sign:
         case ConstraintKind.AT_LEAST_ZERO:
             return above
         case ConstraintKind.ZERO:
@@ -171,13 +168,13 @@ def _undivided(atom: Term) -> Formula:
             return neg(is_zero)
 
 
-def _at_least_zero(quotient: Term, often: int, rest: LinearTerm) -> Formula:
-    """Give `often * (a // b) + rest >= 0`, where `often` is 1 or -1, without the quotient.
+def _at_least_zero(quotient: Term, coefficient: int, rest: LinearTerm) -> Formula:
+    """Encode `coefficient * (a // b) + rest >= 0` without division.
 
-    It says that `a // b` is at least `-rest`, or that it is at most `rest`.
+    Requires: `coefficient` is 1 or -1.
     """
     dividend, divisor = linearise(quotient.arg(0)), quotient.arg(1).as_long()
-    if often > 0:
+    if coefficient > 0:
         return dividend.plus(rest, divisor).term >= 0
     return rest.scaled(divisor).plus(dividend, -1).term >= 1 - divisor
 

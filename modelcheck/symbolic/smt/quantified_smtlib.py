@@ -42,8 +42,8 @@ _ASSOCIATIVE: Final = frozenset({"and", "or", "+", "*"})
 _RESTARTS_S: Final = (0.5, 0.5, 0.5, 0.5, 1, 1, 1, 1, 2, 2, 4, 4, 8, 16)
 
 
-def quantified_script(formulas: Iterable[Formula], about: str) -> str:
-    """Return a script that asks whether all formulas are satisfiable; `about` is a comment.
+def quantified_script(formulas: Iterable[Formula], comment: str) -> str:
+    """Return a script that asks whether the formulas are jointly satisfiable.
 
     The text depends only on the structure of the formulas and on the names of their symbols.
     """
@@ -51,23 +51,27 @@ def quantified_script(formulas: Iterable[Formula], about: str) -> str:
     terms = [as_term(each) for each in formulas if each is not True]
     assertions = [f"(assert {printer.with_lets(each, 0)})" for each in terms]
     logic = f"(set-logic {'UFLIA' if printer.is_linear else 'UFNIA'})"
-    return "\n".join((f"; {about}", logic, *printer.declarations, *assertions, "(check-sat)\n"))
+    return "\n".join((f"; {comment}", logic, *printer.declarations, *assertions, "(check-sat)\n"))
 
 
-def decide_quantified(text: str, clock: Deadline, context: Term) -> Answer:
+def decide_quantified(text: str, deadline: Deadline, context: Term) -> Answer:
     """Answer a script as `check_script` does, with restarts, since it may be undecidable.
 
     The time that quantifier instantiation takes varies by orders of magnitude with the seed, and
     with whether E-matching is on.  With a deadline, a last attempt has the time that is left.
     """
     for seed, seconds in enumerate(_RESTARTS_S):
-        soon = replace(clock, deadline=clock.now() + min(seconds, clock.seconds))
-        answer = check_script(text, soon, context, random_seed=seed, ematching=seed % 2 == 0)
-        if not isinstance(answer, Unknown) or clock.is_over:
+        attempt_deadline = replace(
+            deadline, deadline=deadline.now() + min(seconds, deadline.seconds)
+        )
+        answer = check_script(
+            text, attempt_deadline, context, random_seed=seed, ematching=seed % 2 == 0
+        )
+        if not isinstance(answer, Unknown) or deadline.is_over:
             return answer
-    if clock.deadline is None:
+    if deadline.deadline is None:
         return Unknown(Reason.UNKNOWN, f"after {len(_RESTARTS_S)} attempts")
-    return check_script(text, clock, context)
+    return check_script(text, deadline, context)
 
 
 @dataclass(eq=False)
@@ -103,8 +107,8 @@ class _Printer:
         if z3.is_var(term):
             return f"?x{depth - 1 - z3.get_var_index(term)}"
         if z3.is_quantifier(term):
-            sorts = [self._sort(term.var_sort(at)) for at in range(term.num_vars())]
-            bound = " ".join(f"(?x{depth + at} {sort})" for at, sort in enumerate(sorts))
+            sorts = [self._sort(term.var_sort(index)) for index in range(term.num_vars())]
+            bound = " ".join(f"(?x{depth + index} {sort})" for index, sort in enumerate(sorts))
             body = self.with_lets(term.body(), depth + len(sorts))
             return f"({'forall' if term.is_forall() else 'exists'} ({bound}) {body})"
         if z3.is_int_value(term):
@@ -119,7 +123,9 @@ class _Printer:
         function = term.decl()
         if function.kind() == z3.Z3_OP_UNINTERPRETED:
             name = f"|{legal_name(function.name())}|"
-            domain = " ".join(self._sort(function.domain(at)) for at in range(function.arity()))
+            domain = " ".join(
+                self._sort(function.domain(index)) for index in range(function.arity())
+            )
             result = self._sort(function.range())
             self.declarations[f"(declare-fun {name} ({domain}) {result})"] = None
             return name

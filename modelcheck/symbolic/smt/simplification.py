@@ -1,6 +1,6 @@
 """Negation normal form and solver-based contextual simplification of formulas.
 
-And that is `b` where it is given that `b` follows from `a`.
+For example, `a or b` simplifies to `b` in a context where `a` implies `b`.
 """
 
 from __future__ import annotations
@@ -21,14 +21,11 @@ from modelcheck.symbolic.smt.terms import (
 )
 
 _MAX_OPERANDS: Final = 40
-"""Longer formulas are left as they are: each part costs a question or two."""
+"""Larger formulas are not simplified, since each operand costs a solver call or two."""
 
 
 def simplify_in_context(formula: Formula, solver: Solver) -> Formula:
-    """Give a formula that says the same where all is true that the solver knows, and no longer.
-
-    No part of it can be left out.
-    """
+    """Drop operands of `formula` while it stays equivalent under the solver's assertions."""
     formula = to_nnf(formula)
     if sum(1 for _ in _drop_one_operand(formula)) > _MAX_OPERANDS:
         return formula
@@ -44,7 +41,7 @@ def simplify_in_context(formula: Formula, solver: Solver) -> Formula:
 
 
 def to_nnf(formula: Formula) -> Formula:
-    """Give a formula of `and` and `or` in which only conditions are negated."""
+    """Convert to negation normal form."""
     return formula if isinstance(formula, bool) else _pushed(formula, positive=True)
 
 
@@ -52,31 +49,31 @@ def _pushed(term: Term, *, positive: bool) -> Formula:
     if z3.is_not(term):
         return _pushed(term.arg(0), positive=not positive)
     if z3.is_implies(term):
-        parts = [_pushed(term.arg(0), positive=not positive)]
-        parts.append(_pushed(term.arg(1), positive=positive))
-        return disj_all(parts) if positive else conj_all(parts)
+        operands = [_pushed(term.arg(0), positive=not positive)]
+        operands.append(_pushed(term.arg(1), positive=positive))
+        return disj_all(operands) if positive else conj_all(operands)
     if z3.is_and(term) or z3.is_or(term):
-        parts = [_pushed(each, positive=positive) for each in term.children()]
-        return conj_all(parts) if z3.is_and(term) == positive else disj_all(parts)
+        operands = [_pushed(each, positive=positive) for each in term.children()]
+        return conj_all(operands) if z3.is_and(term) == positive else disj_all(operands)
     return fold_constant(term) if positive else neg(fold_constant(term))
 
 
 def junction_operands(formula: Formula, *, of_and: bool) -> list[Formula]:
-    """Give what a formula is the conjunction of, or else the disjunction."""
-    is_it = z3.is_and if of_and else z3.is_or
-    if isinstance(formula, bool) or not is_it(formula):
+    """Flatten a nested conjunction or disjunction to its operands."""
+    is_junction = z3.is_and if of_and else z3.is_or
+    if isinstance(formula, bool) or not is_junction(formula):
         return [formula]
     return [part for each in formula.children() for part in junction_operands(each, of_and=of_and)]
 
 
 def _drop_one_operand(formula: Formula) -> Iterator[Formula]:
-    """Give the formulas that lack one part, long parts first."""
-    for of_and, join in ((True, conj_all), (False, disj_all)):
-        parts = junction_operands(formula, of_and=of_and)
-        if len(parts) == 1:
+    """Yield `formula` with each operand removed in turn, outermost first."""
+    for conjunction, join in ((True, conj_all), (False, disj_all)):
+        operands = junction_operands(formula, of_and=conjunction)
+        if len(operands) == 1:
             continue
-        for at in range(len(parts)):
-            yield join([*parts[:at], *parts[at + 1 :]])
-        for at, part in enumerate(parts):
+        for index in range(len(operands)):
+            yield join([*operands[:index], *operands[index + 1 :]])
+        for index, part in enumerate(operands):
             for each in _drop_one_operand(part):
-                yield join([*parts[:at], each, *parts[at + 1 :]])
+                yield join([*operands[:index], each, *operands[index + 1 :]])

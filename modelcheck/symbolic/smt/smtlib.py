@@ -1,7 +1,7 @@
 """Serialise formulas as deterministic SMT-LIB 2 scripts, and check such scripts.
 
-The same formulas give the same text, whatever else was made before: constants are declared in
-the order in which they are met, and named as in the spec.
+The text does not depend on which terms were created earlier: constants are declared in order of
+occurrence and named as in the spec.
 
 Source: C. Barrett, P. Fontaine and C. Tinelli, "The SMT-LIB standard: version 2.6", 2017.
 """
@@ -16,16 +16,16 @@ from modelcheck.symbolic.smt.solver import Answer, Deadline, ask_once
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, subterms_with_op, z3
 
 _SAFE_SYMBOL: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)
-"""Names that mean nothing in any theory: those of most parameters, and of the parts of states."""
+"""Names that no theory reserves: upper-case parameters and time-framed state variables."""
 _LOGIC_OPERATORS: Final = frozenset(
     {z3.Z3_OP_UNINTERPRETED, z3.Z3_OP_ANUM, z3.Z3_OP_MUL, z3.Z3_OP_IDIV, z3.Z3_OP_MOD}
 )
-"""The operations that tell which logic a formula is of, constants and numbers among them."""
+"""The operators, including constants and numerals, that determine a formula's logic."""
 _RESERVED: Final = frozenset({"BINARY", "DECIMAL", "HEXADECIMAL", "NUMERAL", "STRING"})
 
 
-def to_smtlib(formulas: Iterable[Formula], about: str) -> str:
-    """Give a script that asks whether all formulas can be true; `about` is a line of comment."""
+def to_smtlib(formulas: Iterable[Formula], comment: str) -> str:
+    """Return a script that asks whether the formulas are jointly satisfiable."""
     terms = [as_term(each) for each in formulas if each is not True]
     nodes = [*subterms_with_op(_LOGIC_OPERATORS, terms)]
     quotients = [each for each in nodes if _is_quotient(each)]
@@ -33,23 +33,23 @@ def to_smtlib(formulas: Iterable[Formula], about: str) -> str:
     pairs = [*_renamings(nodes), *named]
     solver = z3.Solver()
     solver.add(*(_replaced(each, pairs) for each in terms))
-    # Linear arithmetic has no division: what the quotient by a number is, is said of it.
+    # Linear arithmetic has no division, so define each quotient by two inequalities.
     for each, quotient in named:
         dividend, divisor = _replaced(each.arg(0), pairs), each.arg(1)
         product = divisor * quotient
         solver.add(product <= dividend, dividend < product + divisor)
-    return f"; {about}\n(set-logic {_logic(nodes)})\n{solver.sexpr()}(check-sat)\n"
+    return f"; {comment}\n(set-logic {_logic(nodes)})\n{solver.sexpr()}(check-sat)\n"
 
 
 def fresh_context() -> Term:
-    """Give a context of z3 for scripts: it shares nothing with that of the formulas."""
+    """Return a z3 context for checking scripts, isolated from the encoder's."""
     return z3.Context()
 
 
-def check_script(text: str, clock: Deadline, context: Term, **options: int) -> Answer:
-    """Let a solver that knows nothing else answer a script, in a context that is `fresh_context`.
+def check_script(text: str, deadline: Deadline, context: Term, **options: int) -> Answer:
+    """Check a script with a new solver in `context`, which comes from `fresh_context`.
 
-    Raises: `ValueError` where the text is not a script.
+    Raises: `ValueError` if the text does not parse.
     """
     solver = z3.Solver(ctx=context)
     solver.set(**options)
@@ -57,17 +57,17 @@ def check_script(text: str, clock: Deadline, context: Term, **options: int) -> A
         solver.from_string(text)
     except Z3Error as error:
         raise ValueError(str(error)) from error
-    return ask_once(solver, clock)
+    return ask_once(solver, deadline)
 
 
 def sanitise_symbols(terms: list[Term]) -> list[Term]:
-    """Rename the constants whose names mean something in SMT-LIB, or cannot be written there."""
+    """Rename the constants whose names are reserved or illegal in SMT-LIB."""
     pairs = _renamings(subterms_with_op({z3.Z3_OP_UNINTERPRETED}, terms))
     return [_replaced(each, pairs) for each in terms]
 
 
 def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
-    """Give the constants that need another name, with what they are then."""
+    """Return each constant that needs renaming, paired with its replacement."""
     pairs: list[tuple[Term, Term]] = []
     names: set[str] = set()
     for each in nodes:
@@ -76,7 +76,7 @@ def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
         name = each.decl().name()
         renamed = legal_name(name)
         if renamed in names:
-            message = f"two constants would be called {renamed}"
+            message = f"two constants would both be named {renamed}"
             raise ValueError(message)
         names.add(renamed)
         if renamed != name:
@@ -89,14 +89,14 @@ def _replaced(term: Term, pairs: list[tuple[Term, Term]]) -> Term:
 
 
 def legal_name(name: str) -> str:
-    """Return a name that no theory reserves, and that can stand between bars."""
+    """Return a name that no theory reserves and that is legal in a quoted symbol."""
     if not _SAFE_SYMBOL.fullmatch(name) or name in _RESERVED:
         name = f"{name}@"
     return name.replace("|", "/").replace("\\", "/")
 
 
 def _is_quotient(term: Term) -> bool:
-    """Tell whether it is a quotient by a number that is known, and positive."""
+    """Return whether `term` is a division by a positive numeral."""
     if not z3.is_app_of(term, z3.Z3_OP_IDIV):
         return False
     divisor = term.arg(1)
@@ -104,7 +104,7 @@ def _is_quotient(term: Term) -> bool:
 
 
 def _logic(nodes: list[Term]) -> str:
-    """Give the smallest logic of SMT-LIB that has these terms, without the quotients."""
+    """Return the smallest SMT-LIB logic for these terms, once quotients are eliminated."""
     is_integer, is_linear = False, True
     for each in nodes:
         if not z3.is_int(each):

@@ -14,24 +14,24 @@ from modelcheck.symbolic.smt.interrupts import interruptible_check
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, z3
 
 _NO_LIMIT_MS: Final = 2**32 - 1
-"""What z3 takes as no limit."""
+"""z3's value for no timeout."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Sat:
-    """There is a model."""
+    """The query is satisfiable."""
 
     model: Term
 
 
 @dataclass(frozen=True, slots=True)
 class Unsat:
-    """There is none."""
+    """The query is unsatisfiable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unknown:
-    """z3 cannot tell; `says` is what it says of why, where that is more than the reason."""
+    """The solver gave up; `message` is z3's explanation, if it adds to `reason`."""
 
     reason: Reason
     says: str
@@ -42,10 +42,9 @@ Answer: TypeAlias = Sat | Unsat | Unknown
 
 @dataclass(frozen=True, slots=True)
 class Deadline:
-    """The moment, of `time.monotonic()`, at which there is no more time; `None` is never.
+    """A time limit, with checks for interruption and for the memory limit.
 
-    `is_interrupted` tells whether somebody wants the work to end before, `is_full` whether there
-    is no more memory.  `now` is what tells the time.
+    `expires_at` is a reading of `now`, or `None` for no limit.
     """
 
     deadline: float | None
@@ -55,33 +54,33 @@ class Deadline:
 
     @staticmethod
     def of(seconds: float | None, is_interrupted: Callable[[], bool] = never) -> Deadline:
-        """Give a clock that stops in so many seconds from now."""
+        """Return a deadline `seconds` from now."""
         deadline = None if seconds is None else time.monotonic() + seconds
         return Deadline(deadline, is_interrupted)
 
     @property
     def milliseconds(self) -> int:
-        """What is left, at least 1."""
+        """The remaining time as a z3 timeout, at least 1."""
         if self.deadline is None:
             return _NO_LIMIT_MS
         return max(1, int((self.deadline - self.now()) * 1000))
 
     @property
     def seconds(self) -> float:
-        """What is left, none if it is over."""
+        """The remaining time, or 0 once the deadline has passed."""
         if self.deadline is None:
             return math.inf
         return max(0.0, self.deadline - self.now())
 
     @property
     def is_over(self) -> bool:
-        """Whether there is no more time."""
+        """Whether the deadline has passed."""
         return self.deadline is not None and self.now() >= self.deadline
 
     def tick(self) -> None:
-        """End the work, if it is to end: called between its pieces.
+        """Raise if work must stop; this is a `CancellationCheck`.
 
-        Raises: `CancelledError` without time or memory; `KeyboardInterrupt` if there was one.
+        Raises: `CancelledError` at the time or memory limit; `KeyboardInterrupt` after Ctrl-C.
         """
         if self.is_interrupted():
             raise KeyboardInterrupt
@@ -92,15 +91,15 @@ class Deadline:
 
 
 class Solver:
-    """A solver of z3 and its clock.
+    """An incremental z3 solver with a deadline.
 
-    `finite` is for formulas over Booleans and bit-vectors only: a SAT solver decides these.
+    `finite` selects the SAT-based solver, for Booleans and bit-vectors only.
     """
 
-    def __init__(self, clock: Deadline, *, finite: bool) -> None:
-        """Begin without assertions."""
+    def __init__(self, deadline: Deadline, *, finite: bool) -> None:
+        """Create a solver with no assertions."""
         self._solver = z3.SolverFor("QF_FD") if finite else z3.Solver()
-        self._clock = clock
+        self._deadline = deadline
 
     def add(self, *formulas: Formula) -> None:
         """Assert the formulas."""
@@ -109,70 +108,71 @@ class Solver:
                 self._solver.add(as_term(each))
 
     def check(self, *formulas: Formula) -> Answer:
-        """Tell whether the formulas can be true together with all that is asserted."""
+        """Check the assertions together with `formulas`, which are not retained."""
         if any(each is False for each in formulas):
             return Unsat()
-        if self._clock.is_over:
+        if self._deadline.is_over:
             return Unknown(Reason.TIME, "")
-        # A question is asserted under a name of its own: what is learned of the rest stays.
-        question = z3.FreshConst(z3.BoolSort(), "question")
-        self._solver.add(*(z3.Implies(question, as_term(each)) for each in formulas))
+        # An activation literal, unlike push and pop, preserves learned clauses.
+        query = z3.FreshConst(z3.BoolSort(), "question")
+        self._solver.add(*(z3.Implies(query, as_term(each)) for each in formulas))
         try:
-            return ask_once(self._solver, self._clock, question)
+            return ask_once(self._solver, self._deadline, query)
         finally:
-            self._solver.add(z3.Not(question))
+            self._solver.add(z3.Not(query))
 
-    def unsat_core(self, question: Term, parts: Sequence[Term]) -> tuple[int, ...] | Sat | Unknown:
-        """Give the places of a few parts that cannot be true together with the question.
+    def unsat_core(
+        self, query: Term, assumptions: Sequence[Term]
+    ) -> tuple[int, ...] | Sat | Unknown:
+        """Return the indexes of an unsat core among `assumptions`, or the other answer.
 
-        The question and the parts are Boolean constants of z3, or negations of these.
+        `query` and the assumptions must be literals.
         """
-        answer = ask_once(self._solver, self._clock, question, *parts)
+        answer = ask_once(self._solver, self._deadline, query, *assumptions)
         if not isinstance(answer, Unsat):
             return answer
         core = self._solver.unsat_core()
         needed = {each.get_id() for each in core}
-        return tuple(at for at, each in enumerate(parts) if each.get_id() in needed)
+        return tuple(index for index, each in enumerate(assumptions) if each.get_id() in needed)
 
-    def consequences(self, parts: Sequence[Term], others: Sequence[Term]) -> tuple[Term, ...]:
-        """Give those of the `others`, constants of z3, that are true or false where the parts are.
-
-        A constant that is false is given negated.  Where there is no time, none is given.
-        """
-        if self._clock.is_over:
+    def consequences(
+        self, assumptions: Sequence[Term], variables: Sequence[Term]
+    ) -> tuple[Term, ...]:
+        """Return the literals over `variables` that `assumptions` imply; none on a timeout."""
+        if self._deadline.is_over:
             return ()
-        self._solver.set(timeout=self._clock.milliseconds)
-        answer, found = self._solver.consequences([*parts], [*others])
-        return tuple(each.arg(1) for each in found) if answer == z3.sat else ()
+        self._solver.set(timeout=self._deadline.milliseconds)
+        answer, result = self._solver.consequences([*assumptions], [*variables])
+        return tuple(each.arg(1) for each in result) if answer == z3.sat else ()
 
 
-def ask_once(solver: Term, clock: Deadline, *questions: Term) -> Answer:
-    """Let a solver of z3 tell whether what it knows can be true, and the questions with it.
+def ask_once(solver: Term, deadline: Deadline, *assumptions: Term) -> Answer:
+    """Run one check of a raw z3 solver under `assumptions`, within the deadline.
 
-    Raises: `KeyboardInterrupt`, even where its own exception was lost as z3 was freeing a term.
+    Raises: `KeyboardInterrupt`, even if the original was lost in a z3 destructor.
     """
-    if clock.is_interrupted():
+    if deadline.is_interrupted():
         raise KeyboardInterrupt
-    if clock.is_full():
+    if deadline.is_full():
         return Unknown(Reason.MEMORY, "")
-    if clock.is_over:
+    if deadline.is_over:
         return Unknown(Reason.TIME, "")
     try:
-        found = interruptible_check(solver, clock.milliseconds, *questions)
-        if found == z3.sat:
+        result = interruptible_check(solver, deadline.milliseconds, *assumptions)
+        if result == z3.sat:
             return Sat(solver.model())
-        if found == z3.unsat:
+        if result == z3.unsat:
             return Unsat()
-        return _unknown(solver.reason_unknown(), clock)
+        return _unknown(solver.reason_unknown(), deadline)
     except Z3Error as error:
-        return _unknown(str(error), clock)
+        return _unknown(str(error), deadline)
 
 
-def _unknown(says: str, clock: Deadline) -> Unknown:
-    if clock.is_full():
+def _unknown(message: str, deadline: Deadline) -> Unknown:
+    if deadline.is_full():
         return Unknown(Reason.MEMORY, "")
-    if "memory" in says:
-        return Unknown(Reason.MEMORY, says)
-    if clock.is_over or "timeout" in says:
+    if "memory" in message:
+        return Unknown(Reason.MEMORY, message)
+    if deadline.is_over or "timeout" in message:
         return Unknown(Reason.TIME, "")
-    return Unknown(Reason.UNKNOWN, says)
+    return Unknown(Reason.UNKNOWN, message)

@@ -1,1 +1,1 @@
-"""Lemmas that make a claim inductive, found among what a spec says of its states."""
+"""Inductive strengthening: infer lemmas from predicates mined from the spec."""

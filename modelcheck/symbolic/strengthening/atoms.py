@@ -17,9 +17,9 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 @dataclass(frozen=True, slots=True, eq=False)
 class GroundPredicate:
-    """A phrase for these values, as a formula over a state, and in which states it is true.
+    """A template applied to values: its formula, and its truth in each reachable state.
 
-    Where the phrase would raise, it is false.
+    It is false where the template would raise.
     """
 
     phrase: int
@@ -30,66 +30,73 @@ class GroundPredicate:
 
 @dataclass(frozen=True, eq=False)
 class AtomTable:
-    """All phrases, by their numbers, with all their facts."""
+    """The templates and all their ground instances."""
 
     phrases: Sequence[Template]
     full: BitSlice
-    """The column of what is true in every state."""
+    """The bit slice that is true in every state."""
     said: Mapping[tuple[int, tuple[Value, ...]], GroundPredicate]
     telling: tuple[GroundPredicate, ...]
-    """Those that are true in some states, whether reachable or not, each once."""
+    """The atoms whose formula is not a constant, without duplicates."""
     always: frozenset[tuple[int, bool]]
-    """The phrases that are true, or false, of all values in all reachable states."""
+    """The templates, with their truth value, that are constant over all reachable states."""
 
 
 def instantiate_templates(
-    phrases: Sequence[Template], terms: Sequence[ClaimTerms], columns: BitSlicedEvaluator
+    templates: Sequence[Template], terms: Sequence[ClaimTerms], evaluator: BitSlicedEvaluator
 ) -> AtomTable:
-    """Give the vocabulary of phrases, of which `terms` are the formulas."""
-    said: dict[tuple[int, tuple[Value, ...]], GroundPredicate] = {}
-    telling: dict[int, GroundPredicate] = {}
+    """Build the atom table from `templates` and their encodings, `terms`."""
+    by_key: dict[tuple[int, tuple[Value, ...]], GroundPredicate] = {}
+    nontrivial: dict[int, GroundPredicate] = {}
     raising: set[int] = set()
-    for number, of in enumerate(terms):
+    for number, encoded in enumerate(terms):
         try:
-            facts = _facts(number, of, columns)
-            if any(columns.evaluate(each.raises) for each in of.instances):
+            atoms = _facts(number, encoded, evaluator)
+            if any(evaluator.evaluate(each.raises) for each in encoded.instances):
                 raising.add(number)
-        except EncodingError:  # of arithmetic there are other ways to speak
+        except EncodingError:  # skip arithmetic that cannot be bit-sliced
             continue
-        said |= {(number, each.values): each for each in facts}
-    always = _constant_templates(said.values(), columns.all_ones)
-    conditions = [phrases[number].condition for number, is_so in always if is_so]
-    whole = {each.container for each in conditions if isinstance(each, Membership)}
-    spoken = [*phrases]
+        by_key |= {(number, each.values): each for each in atoms}
+    constant = _constant_templates(by_key.values(), evaluator.all_ones)
+    conditions = [templates[number].condition for number, polarity in constant if polarity]
+    total_maps = {each.container for each in conditions if isinstance(each, Membership)}
+    guarded_templates = [*templates]
     for number in raising:
-        careful = add_definedness_guards(phrases[number], whole)
-        if careful is None:
-            said = {key: each for key, each in said.items() if key[0] != number}
+        guarded = add_definedness_guards(templates[number], total_maps)
+        if guarded is None:
+            by_key = {key: each for key, each in by_key.items() if key[0] != number}
         else:
-            spoken[number] = careful
-    for each in said.values():
+            guarded_templates[number] = guarded
+    for each in by_key.values():
         if not isinstance(each.formula, bool):
-            telling.setdefault(each.formula.get_id(), each)
-    return AtomTable(spoken, columns.all_ones, said, tuple(telling.values()), always)
-
-
-def _constant_templates(
-    facts: Iterable[GroundPredicate], full: BitSlice
-) -> frozenset[tuple[int, bool]]:
-    """Give the phrases of which all facts are true, or false, in every state."""
-    found: dict[int, set[BitSlice]] = {}
-    for each in facts:
-        found.setdefault(each.phrase, set()).add(each.column)
-    kinds = ((True, {full}), (False, {0}))
-    return frozenset(
-        (phrase, is_so) for phrase, of in found.items() for is_so, kind in kinds if of == kind
+            nontrivial.setdefault(each.formula.get_id(), each)
+    return AtomTable(
+        guarded_templates, evaluator.all_ones, by_key, tuple(nontrivial.values()), constant
     )
 
 
-def _facts(number: int, of: ClaimTerms, columns: BitSlicedEvaluator) -> list[GroundPredicate]:
-    found: list[GroundPredicate] = []
-    for each in of.instances:
+def _constant_templates(
+    atoms: Iterable[GroundPredicate], all_ones: BitSlice
+) -> frozenset[tuple[int, bool]]:
+    """Return the templates whose atoms are all true, or all false, in every state."""
+    slices: dict[int, set[BitSlice]] = {}
+    for each in atoms:
+        slices.setdefault(each.phrase, set()).add(each.column)
+    kinds = ((True, {all_ones}), (False, {0}))
+    return frozenset(
+        (template, polarity)
+        for template, distinct_slices in slices.items()
+        for polarity, kind in kinds
+        if distinct_slices == kind
+    )
+
+
+def _facts(
+    number: int, encoded: ClaimTerms, evaluator: BitSlicedEvaluator
+) -> list[GroundPredicate]:
+    atoms: list[GroundPredicate] = []
+    for each in encoded.instances:
         formula = conj(each.holds, neg(each.raises))
         values = tuple(value for _, value in each.binding)
-        found.append(GroundPredicate(number, values, formula, columns.evaluate(formula)))
-    return found
+        atoms.append(GroundPredicate(number, values, formula, evaluator.evaluate(formula)))
+    return atoms

@@ -1,7 +1,7 @@
 """Bit-sliced evaluation of z3 formulas on many states at once.
 
-A Boolean is such a column, a bit-vector a list of them, its lowest bit first; what z3 would do to
-one state, `&`, `|` and `^` of long integers do to all.
+A Boolean is a bit slice: a Python integer with one bit per state.  A bit-vector is a list of
+slices, least significant first.  Bitwise operators then evaluate a term in all states in parallel.
 """
 
 from __future__ import annotations
@@ -20,163 +20,173 @@ _Bits: TypeAlias = list[BitSlice]
 
 @dataclass(frozen=True, eq=False)
 class BitSlicedEvaluator:
-    """The columns of formulas over one population of states."""
+    """Evaluates formulas on a fixed set of packed states."""
 
     states: PackedStates
     _cells: Mapping[int, BitField]
-    """Where the constants of a state stand in it, by their numbers."""
+    """The bit field of each state variable, by z3 id."""
     _known: dict[int, tuple[Term, _Bits]] = field(default_factory=dict[int, "tuple[Term, _Bits]"])
-    """By the number of a term, which is its own as long as the term is kept."""
+    """A cache by z3 id.  It holds on to the term so that the id is not reused."""
 
     @cached_property
     def all_ones(self) -> BitSlice:
-        """The column of what is always true."""
+        """The bit slice that is true in every state."""
         return self.states.all_ones
 
     def evaluate(self, formula: Formula) -> BitSlice:
-        """Give the column of a formula over the state before a step.
+        """Return the truth of a state formula in each state.
 
-        Raises: `EncodingError` for what is neither logic nor simple arithmetic.
+        Raises: `EncodingError` for operators beyond logic and simple arithmetic.
         """
         if isinstance(formula, bool):
             return self.all_ones if formula else 0
         return self._bits(formula)[0]
 
     def holds_everywhere(self, formula: Formula) -> bool:
-        """Tell whether a formula is true in every state; not where it has no column."""
+        """Return whether `formula` is true in every state; `False` if it cannot be evaluated."""
         try:
             return self.evaluate(formula) == self.all_ones
         except EncodingError:
             return False
 
     def _bits(self, term: Term) -> _Bits:
-        waiting = [term]
-        while waiting:  # not by recursion: terms are deep
-            each = waiting[-1]
+        stack = [term]
+        while stack:  # iterative, because terms are deep
+            each = stack[-1]
             if each.get_id() in self._known:
-                waiting.pop()
+                stack.pop()
                 continue
-            parts = each.children()
-            open_ = [part for part in parts if part.get_id() not in self._known]
-            if open_:
-                waiting += open_
+            operands = each.children()
+            unevaluated = [part for part in operands if part.get_id() not in self._known]
+            if unevaluated:
+                stack += unevaluated
                 continue
-            waiting.pop()
-            made = self._made(each, [self._known[part.get_id()][1] for part in parts])
-            self._known[each.get_id()] = each, made
+            stack.pop()
+            bits = self._made(each, [self._known[part.get_id()][1] for part in operands])
+            self._known[each.get_id()] = each, bits
         return self._known[term.get_id()][1]
 
-    def _made(self, term: Term, parts: list[_Bits]) -> _Bits:  # a case per operation
-        full = self.all_ones
+    def _made(self, term: Term, operands: list[_Bits]) -> _Bits:  # a case per operation
+        all_ones = self.all_ones
         match term.decl().kind():
             case z3.Z3_OP_UNINTERPRETED if term.get_id() in self._cells:
                 size = 1 if z3.is_bool(term) else term.size()
                 return self._held(self._cells[term.get_id()], size)
             case z3.Z3_OP_TRUE:
-                return [full]
+                return [all_ones]
             case z3.Z3_OP_FALSE:
                 return [0]
             case z3.Z3_OP_AND:
-                return [reduce(int.__and__, (each[0] for each in parts), full)]
+                return [reduce(int.__and__, (each[0] for each in operands), all_ones)]
             case z3.Z3_OP_OR:
-                return [reduce(int.__or__, (each[0] for each in parts), 0)]
+                return [reduce(int.__or__, (each[0] for each in operands), 0)]
             case z3.Z3_OP_NOT | z3.Z3_OP_BNOT:
-                return [each ^ full for each in parts[0]]
+                return [each ^ all_ones for each in operands[0]]
             case z3.Z3_OP_IMPLIES:
-                return [parts[0][0] ^ full | parts[1][0]]
+                return [operands[0][0] ^ all_ones | operands[1][0]]
             case z3.Z3_OP_EQ | z3.Z3_OP_IFF:
-                return [self._equal(*parts)]
-            case z3.Z3_OP_DISTINCT if len(parts) == 2:  # noqa: PLR2004  # `!=`
-                return [self._equal(*parts) ^ full]
+                return [self._equal(*operands)]
+            case z3.Z3_OP_DISTINCT if len(operands) == 2:  # noqa: PLR2004  # `!=`
+                return [self._equal(*operands) ^ all_ones]
             case z3.Z3_OP_XOR:
-                return [parts[0][0] ^ parts[1][0]]
+                return [operands[0][0] ^ operands[1][0]]
             case z3.Z3_OP_ITE:
-                (test,), then, otherwise = parts
+                (test,), then, otherwise = operands
                 pairs = zip(then, otherwise, strict=True)
-                return [test & one | (test ^ full) & other for one, other in pairs]
+                return [
+                    test & left_bit | (test ^ all_ones) & right_bit for left_bit, right_bit in pairs
+                ]
             case z3.Z3_OP_BNUM:
                 value = term.as_long()
-                return [full if value >> at & 1 else 0 for at in range(term.size())]
+                return [all_ones if value >> index & 1 else 0 for index in range(term.size())]
             case z3.Z3_OP_ZERO_EXT:
-                return parts[0] + [0] * (term.size() - len(parts[0]))
+                return operands[0] + [0] * (term.size() - len(operands[0]))
             case z3.Z3_OP_SIGN_EXT:
-                return parts[0] + parts[0][-1:] * (term.size() - len(parts[0]))
+                return operands[0] + operands[0][-1:] * (term.size() - len(operands[0]))
             case z3.Z3_OP_EXTRACT:
                 high, low = term.params()
-                return parts[0][low : high + 1]
+                return operands[0][low : high + 1]
             case z3.Z3_OP_BADD:
-                return reduce(lambda one, other: self._sum(one, other, 0), parts)
+                return reduce(
+                    lambda left_bit, right_bit: self._sum(left_bit, right_bit, 0), operands
+                )
             case z3.Z3_OP_BSUB:
-                opposite = [each ^ full for each in parts[1]]
-                return self._sum(parts[0], opposite, full)
+                opposite = [each ^ all_ones for each in operands[1]]
+                return self._sum(operands[0], opposite, all_ones)
             case z3.Z3_OP_SLT:
-                return [self._less(*parts)]
+                return [self._less(*operands)]
             case z3.Z3_OP_SGT:
-                return [self._less(*parts[::-1])]
+                return [self._less(*operands[::-1])]
             case z3.Z3_OP_SLEQ:
-                return [self._less(*parts[::-1]) ^ full]
+                return [self._less(*operands[::-1]) ^ all_ones]
             case z3.Z3_OP_SGEQ:
-                return [self._less(*parts) ^ full]
+                return [self._less(*operands) ^ all_ones]
             case _:
                 message = f"{term.decl().name()} in a condition"
                 raise EncodingError(message)
 
     def _held(self, cell: BitField, size: int) -> _Bits:
-        """Give what stands in a cell of each state, as a number of so many bits."""
-        there = self.all_ones
+        """Decode a bit field of every state to a bit-vector of `size` bits."""
+        present = self.all_ones
         for option, numbers in cell.options:
-            there &= self._is_one_of(option, numbers)
+            present &= self._is_one_of(option, numbers)
         if cell.numbers is not None:
-            among = [self._is_one_of(cell, (at,)) & there for at, _ in enumerate(cell.numbers)]
+            among = [
+                self._is_one_of(cell, (index,)) & present for index, _ in enumerate(cell.numbers)
+            ]
             return [
                 reduce(
                     int.__or__,
-                    (one for one, n in zip(among, cell.numbers, strict=True) if n >> bit & 1),
+                    (
+                        left_bit
+                        for left_bit, n in zip(among, cell.numbers, strict=True)
+                        if n >> bit & 1
+                    ),
                     0,
                 )
                 for bit in range(size)
             ]
-        held = [
-            there and self.states.column(cell.offset + bit) & there for bit in range(cell.width)
+        bits = [
+            present and self.states.column(cell.offset + bit) & present for bit in range(cell.width)
         ]
-        held = (held + [0] * size)[:size]
+        bits = (bits + [0] * size)[:size]
         if cell.low == 0:
-            return held
+            return bits
         low = [self.all_ones if cell.low >> bit & 1 else 0 for bit in range(size)]
-        return self._sum(held, low, 0)
+        return self._sum(bits, low, 0)
 
     def _is_one_of(self, cell: BitField, numbers: Iterable[int]) -> BitSlice:
-        found = 0
+        result = 0
         for number in numbers:
             same = self.all_ones
             for bit in range(cell.width):
                 column = self.states.column(cell.offset + bit)
                 same &= column if number >> bit & 1 else column ^ self.all_ones
-            found |= same
-        return found
+            result |= same
+        return result
 
     def _equal(self, left: _Bits, right: _Bits) -> BitSlice:
-        different = (one ^ other for one, other in zip(left, right, strict=True))
+        different = (left_bit ^ right_bit for left_bit, right_bit in zip(left, right, strict=True))
         return reduce(int.__or__, different, 0) ^ self.all_ones
 
     def _sum(self, left: _Bits, right: _Bits, carry: BitSlice) -> _Bits:
-        found: _Bits = []
-        for one, other in zip(left, right, strict=True):
-            either = one ^ other
-            found.append(either ^ carry)
-            carry = one & other | either & carry
-        return found
+        result: _Bits = []
+        for left_bit, right_bit in zip(left, right, strict=True):
+            either = left_bit ^ right_bit
+            result.append(either ^ carry)
+            carry = left_bit & right_bit | either & carry
+        return result
 
     def _less(self, left: _Bits, right: _Bits) -> BitSlice:
-        """Compare signed numbers: from the lowest bit on, the last that differs decides."""
+        """Compare signed bit-vectors: the most significant differing bit decides."""
         less = 0
-        for one, other in zip(left[:-1], right[:-1], strict=True):
-            less = other & ~one | less & ~(one ^ other)
-        one, other = left[-1], right[-1]
-        return (one & ~other | less & ~(one ^ other)) & self.all_ones
+        for left_bit, right_bit in zip(left[:-1], right[:-1], strict=True):
+            less = right_bit & ~left_bit | less & ~(left_bit ^ right_bit)
+        left_bit, right_bit = left[-1], right[-1]
+        return (left_bit & ~right_bit | less & ~(left_bit ^ right_bit)) & self.all_ones
 
 
-def make_evaluator(constants: Iterable[Term], states: PackedStates) -> BitSlicedEvaluator:
-    """Give the columns of formulas over these constants, those of a state in their order."""
-    pairs = zip(constants, states.cells, strict=True)
+def make_evaluator(variables: Iterable[Term], states: PackedStates) -> BitSlicedEvaluator:
+    """Return an evaluator; `variables` are the state variables, in layout order."""
+    pairs = zip(variables, states.cells, strict=True)
     return BitSlicedEvaluator(states, {term.get_id(): cell for term, cell in pairs})

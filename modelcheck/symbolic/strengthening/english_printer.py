@@ -34,20 +34,20 @@ _RELATION_PHRASES: Final = {
 
 
 def describe_clause(
-    never: Sequence[Expr], otherwise: Sequence[Expr], numbers: Iterable[str]
+    premises: Sequence[Expr], conclusions: Sequence[Expr], int_variables: Iterable[str]
 ) -> str:
-    """Say that if all of the first is so, then some of the others is; without others, never.
+    """Describe the implication from all `premises` to some of the `conclusions`.
 
-    `numbers` are variables that stand for any number.
+    `int_variables` are its universally quantified integer variables.
     """
-    if not otherwise:
-        text = f"It never happens that {_listed(never, 'and')}."
-    elif not never:
-        text = f"Always, {_listed(otherwise, 'or')}."
+    if not conclusions:
+        text = f"It never happens that {_listed(premises, 'and')}."
+    elif not premises:
+        text = f"Always, {_listed(conclusions, 'or')}."
     else:
-        text = f"If {_listed(never, 'and')}, then {_listed(otherwise, 'or')}."
-    every = " and ".join(numbers)
-    return f"For every {every}: {text[0].lower()}{text[1:]}" if every else text
+        text = f"If {_listed(premises, 'and')}, then {_listed(conclusions, 'or')}."
+    quantified = " and ".join(int_variables)
+    return f"For every {quantified}: {text[0].lower()}{text[1:]}" if quantified else text
 
 
 def _listed(conditions: Iterable[Expr], word: str) -> str:
@@ -55,7 +55,7 @@ def _listed(conditions: Iterable[Expr], word: str) -> str:
 
 
 def describe_literal(condition: Expr) -> str:
-    """Say a condition in words where there are some, and else as it is written."""
+    """Describe a literal in English, falling back to its Python source."""
     match condition:
         case Compare(op, left, right) if op in _EQUALITY or isinstance(left.type, IntType):
             return f"{show_expr(left)} {_RELATION_PHRASES[op]} {show_expr(right)}"

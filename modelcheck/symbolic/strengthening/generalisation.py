@@ -1,10 +1,10 @@
 """Generalise a cube to universally quantified clauses true in all reachable states.
 
-    rm[r1] == COMMITTED, rm[r2] == WORKING      true together in no state that a run reaches
-    rm[a] != COMMITTED or rm[b] != WORKING      so this holds, for all a and b
+    rm[r1] == COMMITTED, rm[r2] == WORKING      a cube that no reachable state satisfies
+    rm[a] != COMMITTED or rm[b] != WORKING      the clause, for all a and b
 
-What is true of some elements is said of all of their sort, if need be of all that differ, or that
-stand in the same order.
+Sort elements become universally quantified variables, guarded where necessary by disequalities or
+order constraints.
 """
 
 from __future__ import annotations
@@ -24,31 +24,31 @@ from modelcheck.symbolic.strengthening.hitting_sets import minimal_hitting_sets
 from modelcheck.symbolic.strengthening.predicate_templates import Template
 
 _RARE: Final = 0.5
-"""What a fact costs more that is so in hardly any state."""
+"""The extra cost of a literal that is true in almost no state."""
 _PLAIN: Final = 0.3
-"""What it costs to say that two elements differ."""
+"""The cost of a state-independent literal, such as `a != b`."""
 _CONSTANT_COST: Final = 0.2
-"""What it costs to say which member of an enum, or which number, is meant."""
+"""The cost of fixing a variable to an enum member or number."""
 _FEW: Final = 8
-"""So many sets of facts are looked at for one state."""
+"""The number of clauses generated per cube."""
 
 
 @dataclass(frozen=True, slots=True)
 class BoundVariable:
-    """A variable of a clause, by its number."""
+    """A quantified variable of a clause, by index."""
 
     number: int
 
 
 Kind: TypeAlias = SortType | EnumType | IntType
-"""What variables are of."""
+"""The types that a quantified variable can have."""
 
 _Argument: TypeAlias = BoundVariable | Value
 
 
 @dataclass(frozen=True, slots=True)
 class ClauseLiteral:
-    """A phrase, with what stands for its parameters, and whether it is so."""
+    """A template applied to variables or values, with a polarity."""
 
     phrase: int
     arguments: tuple[_Argument, ...]
@@ -57,114 +57,120 @@ class ClauseLiteral:
 
 @dataclass(frozen=True, slots=True)
 class Clause:
-    """For all values of its variables, what is said is not all true at once."""
+    """A universally quantified clause, stored as the cube that it negates."""
 
     variables: tuple[Kind, ...]
     said: tuple[ClauseLiteral, ...]
     price: float
 
-    def formula(self, words: AtomTable) -> Formula:
-        """Give it as a formula over a state."""
+    def formula(self, table: AtomTable) -> Formula:
+        """Encode the clause by instantiating its variables with all values."""
         return conj_all(
-            disj_all(self._denied(each, values, words) for each in self.said)
+            disj_all(self._denied(each, values, table) for each in self.said)
             for values in product(*map(enumerate_type, self.variables))
         )
 
-    def _denied(self, said: ClauseLiteral, values: Sequence[Value], words: AtomTable) -> Formula:
-        formula = _fact(said, values, words).formula
-        return neg(formula) if said.is_so else formula
+    def _denied(self, literal: ClauseLiteral, values: Sequence[Value], table: AtomTable) -> Formula:
+        formula = _fact(literal, values, table).formula
+        return neg(formula) if literal.is_so else formula
 
 
-def _fact(said: ClauseLiteral, values: Sequence[Value], words: AtomTable) -> GroundPredicate:
-    given = (
-        values[each.number] if isinstance(each, BoundVariable) else each for each in said.arguments
+def _fact(literal: ClauseLiteral, values: Sequence[Value], table: AtomTable) -> GroundPredicate:
+    arguments = (
+        values[each.number] if isinstance(each, BoundVariable) else each
+        for each in literal.arguments
     )
-    return words.said[said.phrase, tuple(given)]
+    return table.said[literal.phrase, tuple(arguments)]
 
 
-def template_cost(phrase: Template) -> float:
-    """Give what it costs to read a phrase."""
-    return 1 + 0.05 * phrase.length + 0.1 * len(phrase.parameters) + 0.5 * phrase.rounds
+def template_cost(template: Template) -> float:
+    """Estimate how hard a template is to read."""
+    return 1 + 0.05 * template.length + 0.1 * len(template.parameters) + 0.5 * template.rounds
 
 
-def generalise(facts: Iterable[tuple[GroundPredicate, bool]], words: AtomTable) -> list[Clause]:
-    """Give clauses that are false where these facts are so, and true in every reachable state.
+def generalise(cube: Iterable[tuple[GroundPredicate, bool]], table: AtomTable) -> list[Clause]:
+    """Return clauses that block `cube` and hold in every reachable state, cheapest first.
 
-    The cheapest comes first.  Where no state is reachable there are none: anything would be true.
+    There are none if no state is reachable, since any clause would hold vacuously.
     """
-    return list(_ReachabilityOracle(facts, words).clauses()) if words.full else []
+    return list(_ReachabilityOracle(cube, table).clauses()) if table.full else []
 
 
 class _ReachabilityOracle:
-    """Asks which facts are so together for no elements, in no reachable state.
+    """Finds subsets of a cube that no reachable state satisfies, for any elements.
 
-    What is so of some elements in a state need not be so of others, so it is asked of all; of
-    members of enums and of numbers it may be said which they are.
+    Sort elements are always generalised to variables.  Enum members and numbers are too, but an
+    equality literal can fix their value.
     """
 
-    def __init__(self, facts: Iterable[tuple[GroundPredicate, bool]], words: AtomTable) -> None:
-        self._words = words
+    def __init__(self, cube: Iterable[tuple[GroundPredicate, bool]], table: AtomTable) -> None:
+        self._table = table
         self._elements: dict[Value, BoundVariable] = {}
-        self._said: list[ClauseLiteral] = []
-        self._prices: list[float] = []
-        for fact, is_so in facts:
-            if (fact.phrase, is_so) in words.always:
-                continue  # it rules out nothing
-            self._said.append(self._said_of(fact, is_so))
-            self._prices.append(self._price(fact, is_so))
-        plain = dict(_plain(tuple(self._elements), words))
-        self._said += plain.keys()
-        self._prices += plain.values()
+        self._literals: list[ClauseLiteral] = []
+        self._costs: list[float] = []
+        for atom, polarity in cube:
+            if (atom.phrase, polarity) in table.always:
+                continue  # it excludes no reachable state
+            self._literals.append(self._said_of(atom, polarity))
+            self._costs.append(self._price(atom, polarity))
+        rigid = dict(_plain(tuple(self._elements), table))
+        self._literals += rigid.keys()
+        self._costs += rigid.values()
 
-    def _said_of(self, fact: GroundPredicate, is_so: bool) -> ClauseLiteral:
-        """Say a fact of variables, one for each element, member and number."""
-        given = (
+    def _said_of(self, atom: GroundPredicate, polarity: bool) -> ClauseLiteral:
+        """Abstract an atom by replacing each element, member and number with a variable."""
+        arguments = (
             value
             if value is None or isinstance(value, bool)
             else self._elements.setdefault(value, BoundVariable(len(self._elements)))
-            for value in fact.values
+            for value in atom.values
         )
-        return ClauseLiteral(fact.phrase, tuple(given), is_so)
+        return ClauseLiteral(atom.phrase, tuple(arguments), polarity)
 
-    def _price(self, fact: GroundPredicate, is_so: bool) -> float:
-        column = fact.column if is_so else fact.column ^ self._words.full
-        # What is so more often rules out more.
-        rare = 1 - column.bit_count() / max(1, self._words.full.bit_count())
-        return template_cost(self._words.phrases[fact.phrase]) + _RARE * rare
+    def _price(self, atom: GroundPredicate, polarity: bool) -> float:
+        column = atom.column if polarity else atom.column ^ self._table.full
+        # A literal that is true more often blocks more states.
+        rare = 1 - column.bit_count() / max(1, self._table.full.bit_count())
+        return template_cost(self._table.phrases[atom.phrase]) + _RARE * rare
 
     def clauses(self) -> Iterator[Clause]:
-        """Give a few clauses, the cheapest first; where these are hard to find, any that is."""
-        is_none = True
-        for price, chosen in islice(minimal_hitting_sets(self._prices, self._example), _FEW):
-            is_none = False
-            yield self._clause([self._said[at] for at in chosen], price)
-        if is_none and (left := self._shrunk()):
-            price = sum(self._prices[at] for at in left)
-            yield self._clause([self._said[at] for at in left], price)
+        """Yield the cheapest clauses, or a greedily minimised one if that search finds none."""
+        is_empty = True
+        for cost, chosen in islice(minimal_hitting_sets(self._costs, self._example), _FEW):
+            is_empty = False
+            yield self._clause([self._literals[index] for index in chosen], cost)
+        if is_empty and (remaining := self._shrunk()):
+            cost = sum(self._costs[index] for index in remaining)
+            yield self._clause([self._literals[index] for index in remaining], cost)
 
     def _shrunk(self) -> Sequence[int]:
-        """Leave out one fact after the other, the dear ones first, as long as not all are so."""
-        left = sorted(range(len(self._said)), key=lambda at: -self._prices[at])
-        if self._example(left) is not None:
+        """Drop literals greedily, costliest first, while the cube stays unreachable."""
+        remaining = sorted(range(len(self._literals)), key=lambda index: -self._costs[index])
+        if self._example(remaining) is not None:
             return ()
-        for each in tuple(left):
-            fewer = [other for other in left if other != each]
+        for each in tuple(remaining):
+            fewer = [other for other in remaining if other != each]
             if self._example(fewer) is None:
-                left = fewer
-        return left
+                remaining = fewer
+        return remaining
 
-    def _example(self, places: Sequence[int]) -> Sequence[bool] | None:
-        """Find elements and a state of which all of this is so; tell what else is."""
-        said = [self._said[at] for at in places]
-        types = self._types(said)
+    def _example(self, indexes: Sequence[int]) -> Sequence[bool] | None:
+        """Find a reachable instance of these literals; return the truth of every literal in it."""
+        literals = [self._literals[index] for index in indexes]
+        types = self._types(literals)
         values = [*self._elements]
-        pinned = {slot.number: value for each in said for slot, value in self._pinned(each)}
-        ways = ((pinned[at],) if at in pinned else enumerate_type(of) for at, of in types.items())
-        for chosen in product(*ways):
-            for at, value in zip(types, chosen, strict=True):
-                values[at] = value
-            common = self._words.full
-            for each in said:
+        pinned = {
+            variable.number: value for each in literals for variable, value in self._pinned(each)
+        }
+        domains = (
+            (pinned[index],) if index in pinned else enumerate_type(of)
+            for index, of in types.items()
+        )
+        for chosen in product(*domains):
+            for index, value in zip(types, chosen, strict=True):
+                values[index] = value
+            common = self._table.full
+            for each in literals:
                 common &= self._column(each, values)
                 if not common:
                     break
@@ -172,65 +178,71 @@ class _ReachabilityOracle:
                 return self._most_so(values, common)
         return None
 
-    def _types(self, said: Iterable[ClauseLiteral]) -> dict[int, Kind]:
-        """Give the variables that are spoken of, with all that they may be."""
-        found: dict[int, Kind] = {}
-        for each in said:
-            parameters = self._words.phrases[each.phrase].parameters
-            for given, parameter in zip(each.arguments, parameters, strict=True):
-                if isinstance(given, BoundVariable):
-                    known = found.get(given.number, parameter.type)
-                    found[given.number] = _narrower(known, parameter.type)
-        return found
+    def _types(self, literals: Iterable[ClauseLiteral]) -> dict[int, Kind]:
+        """Return the type of each variable that occurs in `literals`."""
+        types: dict[int, Kind] = {}
+        for each in literals:
+            parameters = self._table.phrases[each.phrase].parameters
+            for argument, parameter in zip(each.arguments, parameters, strict=True):
+                if isinstance(argument, BoundVariable):
+                    previous = types.get(argument.number, parameter.type)
+                    types[argument.number] = _narrower(previous, parameter.type)
+        return types
 
-    def _column(self, said: ClauseLiteral, values: Sequence[Value]) -> BitSlice:
-        """Give where something is so of these values; nowhere if it cannot be said of them."""
-        given = (values[x.number] if isinstance(x, BoundVariable) else x for x in said.arguments)
-        fact = self._words.said.get((said.phrase, tuple(given)))
-        if fact is None:
+    def _column(self, literal: ClauseLiteral, values: Sequence[Value]) -> BitSlice:
+        """Return the states where `literal` holds for `values`; none if it is ill-typed."""
+        arguments = (
+            values[x.number] if isinstance(x, BoundVariable) else x for x in literal.arguments
+        )
+        atom = self._table.said.get((literal.phrase, tuple(arguments)))
+        if atom is None:
             return 0
-        return fact.column if said.is_so else fact.column ^ self._words.full
+        return atom.column if literal.is_so else atom.column ^ self._table.full
 
     def _most_so(self, values: Sequence[Value], states: BitSlice) -> Sequence[bool]:
-        """Tell what is so of these elements in one of the states: the more, the more it says."""
-        so: list[bool] = []
-        for each in self._said:
+        """Greedily pick one of `states` that satisfies many literals; return their truth in it."""
+        truths: list[bool] = []
+        for each in self._literals:
             fewer = states & self._column(each, values)
             states = fewer or states
-            so.append(bool(fewer))
-        return so
+            truths.append(bool(fewer))
+        return truths
 
-    def _pinned(self, said: ClauseLiteral) -> Iterator[tuple[BoundVariable, Value]]:
-        """Give a variable of which it is said which member or number it is, and that."""
-        if self._words.phrases[said.phrase].is_equality:
-            slot, value = said.arguments
-            if isinstance(slot, BoundVariable) and not isinstance(value, BoundVariable):
-                yield slot, value
+    def _pinned(self, literal: ClauseLiteral) -> Iterator[tuple[BoundVariable, Value]]:
+        """Yield the variable and value if `literal` fixes a variable to a constant."""
+        if self._table.phrases[literal.phrase].is_equality:
+            variable, value = literal.arguments
+            if isinstance(variable, BoundVariable) and not isinstance(value, BoundVariable):
+                yield variable, value
 
-    def _clause(self, said: Sequence[ClauseLiteral], price: float) -> Clause:
-        """Give the clause with the variables that it has, what is plain first."""
-        types = self._types(said)
-        known: dict[_Argument, _Argument] = {}
-        known |= {slot: value for each in said for slot, value in self._pinned(each)}
-        said = [each for each in said if not any(self._pinned(each))]
-        plain = [each for each in said if self._words.phrases[each.phrase].is_plain]
-        ordered = [*plain, *(each for each in said if each not in plain)]
+    def _clause(self, literals: Sequence[ClauseLiteral], cost: float) -> Clause:
+        """Build a clause: inline fixed variables, renumber the rest, rigid literals first."""
+        types = self._types(literals)
+        renaming: dict[_Argument, _Argument] = {}
+        renaming |= {variable: value for each in literals for variable, value in self._pinned(each)}
+        literals = [each for each in literals if not any(self._pinned(each))]
+        rigid = [each for each in literals if self._table.phrases[each.phrase].is_plain]
+        ordered = [*rigid, *(each for each in literals if each not in rigid)]
         variables: list[Kind] = []
 
-        def renumbered(given: _Argument) -> _Argument:
-            if isinstance(given, BoundVariable) and given not in known:
-                known[given] = BoundVariable(len(variables))
-                variables.append(types[given.number])
-            return known.get(given, given) if isinstance(given, BoundVariable) else given
+        def renumbered(argument: _Argument) -> _Argument:
+            if isinstance(argument, BoundVariable) and argument not in renaming:
+                renaming[argument] = BoundVariable(len(variables))
+                variables.append(types[argument.number])
+            return (
+                renaming.get(argument, argument)
+                if isinstance(argument, BoundVariable)
+                else argument
+            )
 
-        told = tuple(
+        renamed = tuple(
             replace(each, arguments=tuple(map(renumbered, each.arguments))) for each in ordered
         )
-        return Clause(tuple(variables), told, price)
+        return Clause(tuple(variables), renamed, cost)
 
 
 def _narrower(one: Type, other: Type) -> Kind:
-    """Give the type of what is of both."""
+    """Return the intersection of two variable types."""
     match one, other:
         case IntType(int(low), int(high)), IntType(int(least), int(most)):
             return IntType(max(low, least), min(high, most))
@@ -241,22 +253,22 @@ def _narrower(one: Type, other: Type) -> Kind:
             raise TypeError(message)
 
 
-def _plain(elements: Sequence[Value], words: AtomTable) -> Iterator[tuple[ClauseLiteral, float]]:
-    """Give what is so of these elements in every state, with its price."""
-    slots = [*map(BoundVariable, range(len(elements)))]
-    for number, phrase in enumerate(words.phrases):
-        if not phrase.is_plain or any(each.type == BOOL for each in phrase.parameters):
-            continue  # the numbers 0 and 1 would be taken for truths
-        for chosen in permutations(slots, len(phrase.parameters)):
-            fact = words.said.get((number, tuple(elements[each.number] for each in chosen)))
-            if fact is not None and isinstance(fact.formula, bool):
-                yield ClauseLiteral(number, chosen, fact.formula), _PLAIN
-        if phrase.is_equality:
-            for slot, value in zip(slots, elements, strict=True):
-                if (number, (value, value)) in words.said and not _is_element(value, phrase):
-                    yield ClauseLiteral(number, (slot, value), is_so=True), _CONSTANT_COST
+def _plain(elements: Sequence[Value], table: AtomTable) -> Iterator[tuple[ClauseLiteral, float]]:
+    """Yield the state-independent literals that hold of `elements`, with their costs."""
+    variables = [*map(BoundVariable, range(len(elements)))]
+    for number, template in enumerate(table.phrases):
+        if not template.is_plain or any(each.type == BOOL for each in template.parameters):
+            continue  # 0 and 1 would collide with `False` and `True`
+        for chosen in permutations(variables, len(template.parameters)):
+            atom = table.said.get((number, tuple(elements[each.number] for each in chosen)))
+            if atom is not None and isinstance(atom.formula, bool):
+                yield ClauseLiteral(number, chosen, atom.formula), _PLAIN
+        if template.is_equality:
+            for variable, value in zip(variables, elements, strict=True):
+                if (number, (value, value)) in table.said and not _is_element(value, template):
+                    yield ClauseLiteral(number, (variable, value), is_so=True), _CONSTANT_COST
 
 
-def _is_element(value: Value, phrase: Template) -> bool:
-    """Tell whether a value is an element of a sort, which has no name in the source."""
-    return isinstance(value, Atom) and isinstance(phrase.parameters[0].type, SortType)
+def _is_element(value: Value, template: Template) -> bool:
+    """Return whether `value` is a sort element, which has no name in the source."""
+    return isinstance(value, Atom) and isinstance(template.parameters[0].type, SortType)

@@ -1,10 +1,10 @@
 """Enumerate minimal hitting sets by cost, guided by counterexamples (Reiter 1987).
 
-A set that the examples do not rule out is asked about; what is said against it is one more example.
-So few examples are enough, however many there are to choose from.
+A candidate that hits all known conflict sets is passed to an oracle, whose counterexample adds a
+conflict set.  Few oracle calls are needed, however many counterexamples exist.
 
 Source: R. Reiter, "A theory of diagnosis from first principles", Artificial Intelligence 32(1),
-1987, for sets that have something of each of others.
+1987.
 """
 
 from __future__ import annotations
@@ -21,48 +21,55 @@ _MAX_EXPANSIONS: Final = 50_000
 
 
 def minimal_hitting_sets(
-    prices: Sequence[float], example: Callable[[Indexes], Sequence[bool] | None]
+    costs: Sequence[float], find_example: Callable[[Indexes], Sequence[bool] | None]
 ) -> Iterator[tuple[float, Indexes]]:
-    """Give sets of facts that are never all so: their price and their places, the cheapest first.
+    """Yield the cost and indexes of minimal unsatisfiable sets of literals, cheapest first.
 
-    An `example` is asked for in which all facts of a set are so: it tells of every fact whether it
-    is.  No set has another one in it.  The search ends after some thousand steps.
+    `find_example` returns the truth of every literal in some example that satisfies the given set,
+    or `None`.  The search stops after `_MAX_EXPANSIONS` nodes.
     """
-    number = count()
-    least = min(prices, default=0.0)
-    waiting: list[tuple[float, int, Indexes]] = [(0.0, 0, ())]
-    """Sets by the least that they cost, with what must be added to them."""
+    tiebreak = count()
+    min_cost = min(costs, default=0.0)
+    heap: list[tuple[float, int, Indexes]] = [(0.0, 0, ())]
+    """A heap of candidate sets, ordered by a lower bound on the cost of their completion."""
     seen: set[Indexes] = set()
-    found: list[set[int]] = []
-    so = [0] * len(prices)
-    """For each fact a bit for each example."""
-    false: list[Indexes] = []
-    """For each example the facts that are not so."""
+    solutions: list[set[int]] = []
+    satisfied_by = [0] * len(costs)
+    """For each literal, a bit mask of the examples that satisfy it."""
+    conflict_sets: list[Indexes] = []
+    """For each example, the literals that it falsifies."""
     for _ in range(_MAX_EXPANSIONS):
-        if not waiting:
+        if not heap:
             return
-        cost, _, chosen = heappop(waiting)
-        if any(other.issubset(chosen) for other in found):
+        lower_bound, _, chosen = heappop(heap)
+        if any(other.issubset(chosen) for other in solutions):
             continue
-        common = reduce(int.__and__, (so[at] for at in chosen), (1 << len(false)) - 1)
-        price = sum(prices[at] for at in chosen)
-        if common and cost < price + least:
-            heappush(waiting, (price + least, next(number), chosen))
+        unhit = reduce(
+            int.__and__, (satisfied_by[index] for index in chosen), (1 << len(conflict_sets)) - 1
+        )
+        cost = sum(costs[index] for index in chosen)
+        if unhit and lower_bound < cost + min_cost:
+            heappush(heap, (cost + min_cost, next(tiebreak), chosen))
             continue
-        if not common:
-            new = example(chosen)
+        if not unhit:
+            new = find_example(chosen)
             if new is None:
-                found.append({*chosen})
-                yield price, chosen
+                solutions.append({*chosen})
+                yield cost, chosen
                 continue
-            common = 1 << len(false)
-            false.append(tuple(at for at, is_so in enumerate(new) if not is_so))
-            so = [each | common if is_so else each for each, is_so in zip(so, new, strict=True)]
-        # In each example that all others have in common one more must be false: where few are.
-        examples = (false[at] for at in range(len(false)) if common >> at & 1)
-        for at in min(examples, key=len):
-            larger = tuple(sorted((*chosen, at)))
+            unhit = 1 << len(conflict_sets)
+            conflict_sets.append(tuple(index for index, is_true in enumerate(new) if not is_true))
+            satisfied_by = [
+                each | unhit if is_true else each
+                for each, is_true in zip(satisfied_by, new, strict=True)
+            ]
+        # Branch on the unhit example that falsifies the fewest literals.
+        examples = (
+            conflict_sets[index] for index in range(len(conflict_sets)) if unhit >> index & 1
+        )
+        for index in min(examples, key=len):
+            larger = tuple(sorted((*chosen, index)))
             if larger not in seen:
                 seen.add(larger)
-                more = least if common & so[at] else 0.0
-                heappush(waiting, (price + prices[at] + more, next(number), larger))
+                more = min_cost if unhit & satisfied_by[index] else 0.0
+                heappush(heap, (cost + costs[index] + more, next(tiebreak), larger))

@@ -1,7 +1,7 @@
 """Build the lemma dependency graph from minimal unsat cores and prune unused lemmas.
 
-Each goal, and each lemma that one of them needs, is asked for lemmas that are enough to keep it, of
-which none is to spare.  What nothing needs is left out.
+Starting from the goals, each node is given a minimal set of lemmas relative to which it is
+inductive.
 """
 
 from __future__ import annotations
@@ -19,43 +19,42 @@ from modelcheck.symbolic.strengthening.search import Lemma
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ProofGraph:
-    """The lemmas that goals need, each before those that it needs itself."""
+    """The lemmas that the goals need, in breadth-first order from the goals."""
 
     needed: tuple[Lemma, ...]
     below: Mapping[str, tuple[str, ...]]
-    """For each goal and lemma the names of the lemmas that it needs itself."""
+    """The direct dependencies of each goal and lemma, by name."""
 
     def under(self, goal: str) -> tuple[Lemma, ...]:
-        """Give all that a goal rests on."""
-        names, waiting = set[str](), [goal]
-        while waiting:
-            more = [each for each in self.below.get(waiting.pop(), ()) if each not in names]
+        """Return the lemmas that `goal` depends on, transitively."""
+        names, worklist = set[str](), [goal]
+        while worklist:
+            more = [each for each in self.below.get(worklist.pop(), ()) if each not in names]
             names.update(more)
-            waiting += more
+            worklist += more
         return tuple(each for each in self.needed if each.goal.name in names)
 
 
 def build_proof_graph(
-    theory: ProofContext, goals: Sequence[Goal], lemmas: Sequence[Lemma]
+    context: ProofContext, goals: Sequence[Goal], lemmas: Sequence[Lemma]
 ) -> ProofGraph:
-    """Give what the goals need of the lemmas.
+    """Compute which lemmas the goals depend on.
 
-    Where the goals and the lemmas are not inductive together, or the time is up, more may be
-    needed than is known.
+    The graph may be incomplete if goals and lemmas are not mutually inductive, or time runs out.
     """
-    return _SupportFinder(theory, goals, lemmas).result()
+    return _SupportFinder(context, goals, lemmas).result()
 
 
 class _SupportFinder:
     def __init__(
-        self, theory: ProofContext, goals: Sequence[Goal], lemmas: Sequence[Lemma]
+        self, context: ProofContext, goals: Sequence[Goal], lemmas: Sequence[Lemma]
     ) -> None:
-        self._theory, self._goals, self._lemmas = theory, goals, lemmas
-        self._unrolling = theory.unrolling
-        at, system = self._unrolling.at, theory.system
+        self._context, self._goals, self._lemmas = context, goals, lemmas
+        self._unrolling = context.unrolling
+        at, system = self._unrolling.at, context.system
         self._names = [z3.Bool(f"the lemma/{number}") for number, _ in enumerate(lemmas)]
-        self._states, self._steps = theory.solver(), theory.solver()
-        known = [*theory.known, *(each for each in goals if _is_state_predicate(each))]
+        self._states, self._steps = context.solver(), context.solver()
+        known = [*context.known, *(each for each in goals if _is_state_predicate(each))]
         for solver in (self._states, self._steps):
             solver.add(at(system.domain, 0), *(at(each.formula, 0) for each in known))
             pairs = zip(self._names, lemmas, strict=True)
@@ -63,47 +62,47 @@ class _SupportFinder:
         self._steps.add(at(system.step, 0), at(system.domain, 1))
 
     def result(self) -> ProofGraph:
-        """Go from the goals to what they need, and from there on."""
-        found: dict[int, Lemma] = {}
-        below: dict[str, tuple[str, ...]] = {}
-        waiting = deque(self._goals)
-        while waiting:
-            goal = waiting.popleft()
-            needed = self._needed_for(goal, [*found])
-            below[goal.name] = tuple(self._lemmas[at].goal.name for at, _ in needed)
-            for at, action in needed:
-                if at not in found:
-                    found[at] = replace(self._lemmas[at], claim=goal.name, action=action)
-                    waiting.append(self._lemmas[at].goal)
-        return ProofGraph(tuple(found.values()), below)
+        """Traverse the dependencies breadth-first from the goals."""
+        reached: dict[int, Lemma] = {}
+        dependencies: dict[str, tuple[str, ...]] = {}
+        worklist = deque(self._goals)
+        while worklist:
+            goal = worklist.popleft()
+            needed = self._needed_for(goal, [*reached])
+            dependencies[goal.name] = tuple(self._lemmas[index].goal.name for index, _ in needed)
+            for index, action in needed:
+                if index not in reached:
+                    reached[index] = replace(self._lemmas[index], claim=goal.name, action=action)
+                    worklist.append(self._lemmas[index].goal)
+        return ProofGraph(tuple(reached.values()), dependencies)
 
     def _needed_for(self, goal: Goal, taken: Sequence[int]) -> list[tuple[int, str | None]]:
-        """Give the lemmas that a goal needs, those that are `taken` rather than others."""
-        solver, broken = self._steps, self._unrolling.at(neg(goal.formula), 1)
+        """Return a minimal support of `goal`, preferring lemmas that are already `taken`."""
+        solver, violation = self._steps, self._unrolling.at(neg(goal.formula), 1)
         if goal.name == EVALUATION:
-            solver, broken = self._states, self._unrolling.at(neg(goal.formula), 0)
+            solver, violation = self._states, self._unrolling.at(neg(goal.formula), 0)
         elif goal.over_steps:
-            broken = self._unrolling.at(neg(goal.formula), 0)
-        question = z3.FreshConst(z3.BoolSort(), "question")
-        solver.add(disj(neg(question), broken))
-        rest = [at for at, _ in enumerate(self._lemmas) if at not in taken]
-        left = self._among(solver, question, [*taken, *rest])
-        found: list[tuple[int, str | None]] = []
-        for each in reversed(left):
-            fewer = [other for other in left if other != each]
-            answer = solver.unsat_core(question, [self._names[at] for at in fewer])
+            violation = self._unrolling.at(neg(goal.formula), 0)
+        query = z3.FreshConst(z3.BoolSort(), "question")
+        solver.add(disj(neg(query), violation))
+        rest = [index for index, _ in enumerate(self._lemmas) if index not in taken]
+        core = self._among(solver, query, [*taken, *rest])
+        support: list[tuple[int, str | None]] = []
+        for each in reversed(core):
+            fewer = [other for other in core if other != each]
+            answer = solver.unsat_core(query, [self._names[index] for index in fewer])
             if isinstance(answer, tuple):
-                left = fewer
+                core = fewer
             elif isinstance(answer, Sat):
-                found.append((each, Cti(goal, answer.model).action(self._unrolling)))
+                support.append((each, Cti(goal, answer.model).action(self._unrolling)))
             else:
-                found.append((each, self._lemmas[each].action))
-        solver.add(neg(question))
-        return found[::-1]
+                support.append((each, self._lemmas[each].action))
+        solver.add(neg(query))
+        return support[::-1]
 
-    def _among(self, solver: Solver, question: Term, places: list[int]) -> list[int]:
-        answer = solver.unsat_core(question, [self._names[at] for at in places])
-        return [places[at] for at in answer] if isinstance(answer, tuple) else places
+    def _among(self, solver: Solver, query: Term, indexes: list[int]) -> list[int]:
+        answer = solver.unsat_core(query, [self._names[index] for index in indexes])
+        return [indexes[index] for index in answer] if isinstance(answer, tuple) else indexes
 
 
 def _is_state_predicate(goal: Goal) -> bool:

@@ -61,9 +61,9 @@ _Variable: TypeAlias = tuple[str, Kind]
 _Named: TypeAlias = tuple[str, SortType | EnumType]
 
 _WIDTH: Final = 76
-"""With its place in a class, a method fits into 80 columns."""
+"""Leaves room for class indentation within 80 columns."""
 _FEW: Final = 2
-"""So many words on each side are enough for a name."""
+"""The number of words on each side of an implication that go into a lemma's name."""
 _EQUALITY: Final = {Relation.EQ, Relation.NE}
 _OPPOSITE: Final = {
     Relation.EQ: Relation.NE,
@@ -77,60 +77,62 @@ _OPPOSITE: Final = {
 
 @dataclass(frozen=True, slots=True)
 class LemmaSource:
-    """A lemma as text, and as the claim that this text is."""
+    """An inferred lemma as source text and as an IR claim."""
 
     found: InferredLemma
     claim: Claim
 
 
 def print_lemmas(
-    lemmas: Sequence[Lemma], phrases: Sequence[Template], module: Module
+    lemmas: Sequence[Lemma], templates: Sequence[Template], module: Module
 ) -> tuple[LemmaSource, ...]:
-    """Give the lemmas that are clauses as methods, with names that nothing in the spec has."""
+    """Print the lemmas that have clauses as methods, with names that the spec does not use."""
     taken = {each.name for each in (*module.claims, *module.actions, *module.fields)}
     names: dict[str, str] = {}
-    found: list[LemmaSource] = []
+    sources: list[LemmaSource] = []
     for each in lemmas:
         clause = each.clause
         if clause is None:
             continue
         bound = {
             name
-            for said in clause.said
-            for node in walk(phrases[said.phrase].condition)
+            for source in clause.said
+            for node in walk(templates[source.phrase].condition)
             if isinstance(node, Generator)
             for name in node.targets
         }
-        every = _variables(clause.variables, module, bound)
-        operands = _operands(clause, every, phrases)
+        all_variables = _variables(clause.variables, module, bound)
+        operands = _operands(clause, all_variables, templates)
         names[each.goal.name] = name = _name(operands, taken)
-        condition = _of_numbers(_disjunction(operands), every)
-        variables = [(each, of) for each, of in every if not isinstance(of, IntType)]
+        condition = _of_numbers(_disjunction(operands), all_variables)
+        variables = [
+            (each, type_) for each, type_ in all_variables if not isinstance(type_, IntType)
+        ]
         taken.add(name)
-        said = _method(name, rewrite(condition, _in_python), variables)
+        source = _method(name, rewrite(condition, _in_python), variables)
         claim = names.get(each.claim, each.claim)
-        for_what = f"`{each.action}` could break" if each.action else "a state could break"
-        numbers = [name for name, of in every if isinstance(of, IntType)]
-        what = describe_clause(*_split_implication(operands), numbers)
-        method = said.format(_documented(what, f"If this were not so, {for_what} `{claim}`."))
+        cause = f"`{each.action}` could break" if each.action else "a state could break"
+        numbers = [name for name, type_ in all_variables if isinstance(type_, IntType)]
+        summary = describe_clause(*_split_implication(operands), numbers)
+        method = source.format(_documented(summary, f"If this were not so, {cause} `{claim}`."))
         lemma = InferredLemma(name, method, _alone(condition, variables), claim, each.action)
         parameters = tuple(starmap(Parameter, variables))
         function = Function(name, parameters, (Return(condition),), BOOL)
-        found.append(
+        sources.append(
             LemmaSource(lemma, Claim(ClaimKind.INVARIANT, function, over_steps=False, lemma=True))
         )
-    return tuple(found)
+    return tuple(sources)
 
 
 def _method(name: str, condition: Expr, variables: Sequence[_Named]) -> str:
-    """Give a method, with a place for its docstring."""
-    given = ", ".join(["self", *(f"{each}: {type_.name}" for each, type_ in variables)])
-    head = [f"def {name}({given}) -> bool:"]
+    """Return a method's source as a format string with a slot for its docstring."""
+    parameters = ", ".join(["self", *(f"{each}: {type_.name}" for each, type_ in variables)])
+    head = [f"def {name}({parameters}) -> bool:"]
     if len(head[0]) > _WIDTH:
-        head = [f"def {name}(", f"    {given}", ") -> bool:"]
+        head = [f"def {name}(", f"    {parameters}", ") -> bool:"]
     first, *others = render(expr_doc(condition), _WIDTH - len("return "))
     body = [f"return {first}", *others]
-    if others and not isinstance(condition, Quantified | Not):  # which have brackets of their own
+    if others and not isinstance(condition, Quantified | Not):  # these are already parenthesised
         body = ["return (", *(f"    {line}" for line in (first, *others)), ")"]
     lines = [
         "@invariant(lemma=True)",
@@ -141,15 +143,17 @@ def _method(name: str, condition: Expr, variables: Sequence[_Named]) -> str:
     return "\n".join(lines)
 
 
-def _documented(what: str, why: str) -> str:
-    """Give a docstring, as wide as the rest."""
-    first, *others = wrap(what, _WIDTH - len('"""'), break_long_words=False, break_on_hyphens=False)
+def _documented(summary: str, why: str) -> str:
+    """Format an indented, wrapped docstring."""
+    first, *others = wrap(
+        summary, _WIDTH - len('"""'), break_long_words=False, break_on_hyphens=False
+    )
     reason = wrap(why, _WIDTH, break_long_words=False, break_on_hyphens=False)
     return indent("\n".join([f'"""{first}', *others, "", *reason, '"""']), "    ")
 
 
 def _of_numbers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
-    """Give the condition for all numbers that its variables may be."""
+    """Wrap `condition` in `all(...)` over its integer variables."""
     generators: list[Generator] = []
     for name, type_ in variables:
         if isinstance(type_, IntType):
@@ -162,14 +166,14 @@ def _of_numbers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
 
 
 def _alone(condition: Expr, variables: Sequence[_Named]) -> str:
-    """Give the condition as one expression."""
+    """Format `condition` as one closed expression, quantified over `variables`."""
     text = show_expr(rewrite(condition, _in_python))
-    rounds = "".join(f" for {each} in {type_.name}" for each, type_ in variables)
-    return f"all({text}{rounds})" if rounds else text
+    generators = "".join(f" for {each} in {type_.name}" for each, type_ in variables)
+    return f"all({text}{generators})" if generators else text
 
 
 def _variables(kinds: Sequence[Kind], module: Module, taken: Iterable[str]) -> list[_Variable]:
-    """Name variables as the author does, the most common name of a sort first."""
+    """Name the variables after the spec's commonest parameter names for their types."""
     functions = [each.function for each in (*module.claims, *module.actions)]
     used = Counter(
         (parameter.type, parameter.name)
@@ -177,70 +181,70 @@ def _variables(kinds: Sequence[Kind], module: Module, taken: Iterable[str]) -> l
         for parameter in each.parameters
         if "." not in parameter.name
     )
-    found: list[_Variable] = []
+    variables: list[_Variable] = []
     names = {*taken}
     for kind in kinds:
-        known = [name for (type_, name), _ in used.most_common() if type_ == kind]
+        preferred = [name for (type_, name), _ in used.most_common() if type_ == kind]
         initial = "n" if isinstance(kind, IntType) else kind.name[0].lower()
-        more = (f"{initial}{number}" for number in range(1, len(kinds) + len(names) + 2))
-        name = next(each for each in (*known, initial, *more) if each not in names)
+        numbered = (f"{initial}{number}" for number in range(1, len(kinds) + len(names) + 2))
+        name = next(each for each in (*preferred, initial, *numbered) if each not in names)
         names.add(name)
-        found.append((name, kind))
-    return found
+        variables.append((name, kind))
+    return variables
 
 
 # The condition
 
 
 def _operands(
-    clause: Clause, variables: Sequence[_Variable], phrases: Sequence[Template]
+    clause: Clause, variables: Sequence[_Variable], templates: Sequence[Template]
 ) -> tuple[Expr, ...]:
-    """Give conditions of which one is so: first those on what it asks of, then the others."""
+    """Return the clause's disjuncts: rigid literals, then premises, then conclusions."""
 
-    def of(said: ClauseLiteral) -> Expr:
-        def put(expr: Expr) -> Expr:
+    def to_disjunct(literal: ClauseLiteral) -> Expr:
+        def substitute(expr: Expr) -> Expr:
             match expr:
-                case Local(name, type_) if name in places:
-                    given = said.arguments[places[name]]
-                    if isinstance(given, BoundVariable):
-                        return Local(variables[given.number][0], type_)
-                    return Literal(given, type_)
+                case Local(name, type_) if name in indexes:
+                    argument = literal.arguments[indexes[name]]
+                    if isinstance(argument, BoundVariable):
+                        return Local(variables[argument.number][0], type_)
+                    return Literal(argument, type_)
                 case _:
                     return expr
 
-        phrase = phrases[said.phrase]
-        places = {each.name: at for at, each in enumerate(phrase.parameters)}
-        condition = rewrite(phrase.condition, put)
-        return _negate(condition) if said.is_so else condition
+        template = templates[literal.phrase]
+        indexes = {each.name: index for index, each in enumerate(template.parameters)}
+        condition = rewrite(template.condition, substitute)
+        return _negate(condition) if literal.is_so else condition
 
     ordered_ = sorted(
-        clause.said, key=lambda each: (not phrases[each.phrase].is_plain, not each.is_so)
+        clause.said, key=lambda each: (not templates[each.phrase].is_plain, not each.is_so)
     )
-    operands = tuple(map(of, ordered_))
+    operands = tuple(map(to_disjunct, ordered_))
     return tuple(
         part for each in operands for part in (each.operands if isinstance(each, Or) else (each,))
     )
 
 
 def _disjunction(operands: tuple[Expr, ...]) -> Expr:
-    """Give that one of the conditions is so; of what is never so together, say that."""
+    """Join the disjuncts, as `not (a and b)` if all of them are negative."""
     if len(operands) == 1:
         return operands[0]
-    never, otherwise = _split_implication(operands)
-    return Or(operands) if otherwise else Not(And(tuple(never)))
+    premises, conclusions = _split_implication(operands)
+    return Or(operands) if conclusions else Not(And(tuple(premises)))
 
 
 def _split_implication(operands: Iterable[Expr]) -> tuple[list[Expr], list[Expr]]:
-    """Give the opposite of what is denied, and the rest."""
+    """Split disjuncts into premises (the negative ones, negated) and conclusions."""
     parts: tuple[list[Expr], list[Expr]] = ([], [])
     for each in operands:
-        is_denied = _is_denied(each)
-        parts[not is_denied].append(_negate(each) if is_denied else each)
+        is_negative = _is_denied(each)
+        parts[not is_negative].append(_negate(each) if is_negative else each)
     return parts
 
 
 def _negate(condition: Expr) -> Expr:
-    """Give the opposite of a condition, as a person writes it."""
+    """Negate `condition` in its most readable form."""
     match condition:
         case Not(operand):
             return operand
@@ -253,7 +257,7 @@ def _negate(condition: Expr) -> Expr:
 
 
 def _in_python(expr: Expr) -> Expr:
-    """Give names as they are in the source: `self.tm` for a field, `Coordinator.INIT`."""
+    """Qualify names as in Python source: `self.tm`, `Coordinator.INIT`."""
     match expr:
         case FieldRead(name, old, type_):
             return FieldRead(f"self.{name}", old, type_)
@@ -270,13 +274,13 @@ def _in_python(expr: Expr) -> Expr:
 
 
 def _name(operands: Sequence[Expr], taken: set[str]) -> str:
-    """Give a name that says the same in short: `never_committed_and_working`."""
+    """Derive an unused method name, such as `never_committed_and_working`."""
     words = [(_is_denied(each), _word(each)) for each in operands]
-    denied, so = (
+    premises, conclusions = (
         [*dict.fromkeys(word for is_not, word in words if word and is_not is each)]
         for each in (True, False)
     )
-    first, then = "_and_".join(denied[:_FEW]), "_or_".join(so[:_FEW])
+    first, then = "_and_".join(premises[:_FEW]), "_or_".join(conclusions[:_FEW])
     if first and not then and any(map(_is_variable_equality, operands)):
         then, first = f"only_one_{first}", ""
     name = f"{first}_only_if_{then}" if first and then else then or f"never_{first}"
@@ -285,7 +289,7 @@ def _name(operands: Sequence[Expr], taken: set[str]) -> str:
 
 
 def _is_variable_equality(condition: Expr) -> bool:
-    """Tell whether it is `p == q`."""
+    """Return whether `condition` has the form `p == q`."""
     match condition:
         case Compare(Relation.EQ, Local(), Local()):
             return True
@@ -294,9 +298,9 @@ def _is_variable_equality(condition: Expr) -> bool:
 
 
 def _is_denied(condition: Expr) -> bool:
-    """Tell whether a condition reads as that something is not so.
+    """Return whether `condition` reads best as a negated premise.
 
-    That is also said of a number that is small, as `len(log) < 2`, and of an order of elements.
+    This includes upper bounds, such as `len(log) < 2`, and order constraints on elements.
     """
     match condition:
         case Not() | Compare(Relation.NE):
@@ -314,7 +318,7 @@ def _is_denied(condition: Expr) -> bool:
 
 
 def _word(condition: Expr) -> str:
-    """Give what a condition speaks of: a member of an enum, a record, or else a field."""
+    """Return the enum member, record or else field that `condition` mentions, in snake case."""
     nodes = [*walk(condition)]
     named = [
         *(

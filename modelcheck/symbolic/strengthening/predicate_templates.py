@@ -4,7 +4,7 @@
     messages: set[Prepared | Decision]          Prepared(r) in messages, v in messages
     require(len(self.prepared) == len(...))     len(prepared) == len(ResourceManager)
 
-The first come from the types of the fields, the others from the spec's own guards and claims.
+The first two come from field types, the last from a guard.
 """
 
 from __future__ import annotations
@@ -78,45 +78,45 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import Atom
 
 MOST_INSTANCES: Final = 256
-"""A condition with more values of its parameters is not looked at."""
+"""Templates with more ground instances are discarded."""
 
 _MOST_PLACES: Final = 3
-"""Of a list, so many elements are looked at."""
+"""The number of leading list items that get templates of their own."""
 
 _EXCLUDED_NODES: Final = (Fold, Let, Store, Removed, OneOf, Subsets, Happened, Possible)
-"""What Python has no short expression for, or what is not a fact about a state."""
+"""Nodes with no short Python form, or that are not state predicates."""
 
 _RAISING: Final = (UniqueElement, IndexOf, MinMax, Arith)
-"""What may raise where no key is missing."""
+"""Nodes that can raise for reasons other than a missing key."""
 
 _Pattern: TypeAlias = tuple[Expr, tuple[Parameter, ...]]
 
 
 @dataclass(frozen=True)
 class Template:
-    """A condition on a state, for every value of its parameters."""
+    """A state predicate with parameters."""
 
     condition: Expr
     parameters: tuple[Parameter, ...]
 
     @cached_property
     def length(self) -> int:
-        """How many expressions it is made of."""
+        """The number of IR nodes."""
         return sum(1 for _ in walk(self.condition))
 
     @cached_property
     def rounds(self) -> int:
-        """How many loops there are in it."""
+        """The number of generators."""
         return sum(isinstance(each, Generator) for each in walk(self.condition))
 
     @cached_property
     def is_plain(self) -> bool:
-        """Whether it says nothing of the state, as `p != q` does."""
+        """Whether it is independent of the state, like `p != q`."""
         return not any(isinstance(each, FieldRead) for each in walk(self.condition))
 
     @cached_property
     def is_equality(self) -> bool:
-        """Whether it is `p == q`."""
+        """Whether it has the form `p == q`."""
         match self.condition:
             case Compare(Relation.EQ, Local(), Local()):
                 return True
@@ -125,54 +125,58 @@ class Template:
 
     @property
     def instances(self) -> int:
-        """How many values the parameters have."""
+        """The number of ground instances."""
         return prod(cardinality(each.type) for each in self.parameters)
 
 
 def mine_templates(normal: NormalModule) -> tuple[Template, ...]:
-    """Give the conditions that are worth looking at, the shorter ones first."""
-    found = chain(_of_fields(normal), _of_bodies(normal))
-    few = [each for each in map(_named, found) if each.instances <= MOST_INSTANCES]
-    elements = chain(_of_elements(normal.module, _hull(few)), _of_constants(normal))
-    plain = [each for each in map(_named, elements) if each.instances <= MOST_INSTANCES]
-    few = dict.fromkeys((*plain, *few))
-    return tuple(sorted(few, key=lambda each: each.length))
+    """Return the candidate templates of a spec, shortest first."""
+    mined = chain(_of_fields(normal), _of_bodies(normal))
+    templates = [each for each in map(_named, mined) if each.instances <= MOST_INSTANCES]
+    elements = chain(_of_elements(normal.module, _hull(templates)), _of_constants(normal))
+    rigid = [each for each in map(_named, elements) if each.instances <= MOST_INSTANCES]
+    templates = dict.fromkeys((*rigid, *templates))
+    return tuple(sorted(templates, key=lambda each: each.length))
 
 
-def as_claims(phrases: Iterable[Template], module: Typed) -> tuple[Claim, ...]:
-    """Give the phrases as claims, which they need not be, so that formulas are made of them."""
+def as_claims(templates: Iterable[Template], module: Typed) -> tuple[Claim, ...]:
+    """Wrap the templates as pseudo-invariants so that the encoder translates them."""
     taken = {each.name for each in module.claims}
-    names = (f"phrase {at}" for at, _ in enumerate(phrases))
+    names = (f"phrase {index}" for index, _ in enumerate(templates))
     return tuple(
         Claim(
             ClaimKind.INVARIANT,
             Function(name, each.parameters, (Return(each.condition),), BOOL),
             over_steps=False,
         )
-        for name, each in zip(names, phrases, strict=False)
+        for name, each in zip(names, templates, strict=False)
         if name not in taken
     )
 
 
-# Of elements alone
+# State-independent templates
 
 
-def _of_elements(module: Typed, whole: IntType) -> Iterator[Template]:
-    for of in (*(each.type for each in module.named), whole):
-        if not isinstance(of, SortType | EnumType | IntType):
+def _of_elements(module: Typed, int_type: IntType) -> Iterator[Template]:
+    for inner_type in (*(each.type for each in module.named), int_type):
+        if not isinstance(inner_type, SortType | EnumType | IntType):
             continue
-        (one, other), given = _two(of)
-        yield Template(Compare(Relation.EQ, one, other), given)
-        if isinstance(of, IntType) or (isinstance(of, SortType) and not of.symmetric):
-            yield Template(Compare(Relation.LT, one, other), given)
+        (left, right), parameters = _two(inner_type)
+        yield Template(Compare(Relation.EQ, left, right), parameters)
+        if isinstance(inner_type, IntType) or (
+            isinstance(inner_type, SortType) and not inner_type.symmetric
+        ):
+            yield Template(Compare(Relation.LT, left, right), parameters)
         for each in module.constants:
-            if isinstance(each.value, Atom) and each.value.type_name == getattr(of, "name", None):
-                named = Constant(each.name, each.value, of)
-                yield Template(Compare(Relation.EQ, one, named), given[:1])
+            if isinstance(each.value, Atom) and each.value.type_name == getattr(
+                inner_type, "name", None
+            ):
+                named = Constant(each.name, each.value, inner_type)
+                yield Template(Compare(Relation.EQ, left, named), parameters[:1])
 
 
 def _of_constants(normal: NormalModule) -> Iterator[Template]:
-    """Give what the tables of the spec say of elements: `K[p] == 2`."""
+    """Yield templates over the constant sets and dicts, such as `K[p] == 2`."""
     bodies = [each.condition for each in normal.claims]
     for step in normal.actions:
         bodies += [each.test for each in step.clauses if isinstance(each, Guard)]
@@ -183,21 +187,21 @@ def _of_constants(normal: NormalModule) -> Iterator[Template]:
             yield from _of_place(each, each.type, ())
 
 
-def _two(of: Type) -> tuple[tuple[Expr, Expr], tuple[Parameter, ...]]:
-    ((one, first),) = _patterns(of, ())
-    ((other, both),) = _patterns(of, first)
-    return (one, other), both
+def _two(inner_type: Type) -> tuple[tuple[Expr, Expr], tuple[Parameter, ...]]:
+    ((left, first),) = _patterns(inner_type, ())
+    ((right, both),) = _patterns(inner_type, first)
+    return (left, right), both
 
 
-def _hull(phrases: Iterable[Template]) -> IntType:
-    """Give the type of all integers that some phrase has a parameter for."""
-    types = [parameter.type for each in phrases for parameter in each.parameters]
+def _hull(templates: Iterable[Template]) -> IntType:
+    """Return the smallest integer type that covers all integer parameters."""
+    types = [parameter.type for each in templates for parameter in each.parameters]
     lows = [each.low for each in types if isinstance(each, IntType) and each.low is not None]
     highs = [each.high for each in types if isinstance(each, IntType) and each.high is not None]
     return IntType(min(lows, default=0), max(highs, default=0))
 
 
-# From the types of the fields
+# Templates from field types
 
 
 def _of_fields(normal: NormalModule) -> Iterator[Template]:
@@ -205,107 +209,111 @@ def _of_fields(normal: NormalModule) -> Iterator[Template]:
         yield from _of_place(FieldRead(each.name, old=False, type=each.type), each.type, ())
 
 
-def _of_place(place: Expr, type_: Type, given: tuple[Parameter, ...]) -> Iterator[Template]:
-    """Give what can be said of a part of the state, itself found with parameters."""
+def _of_place(place: Expr, type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[Template]:
+    """Yield the templates for `place`, a part of the state indexed by `parameters`."""
     match type_:
         case BoolType():
-            yield Template(place, given)
+            yield Template(place, parameters)
         case EnumType() | SortType():
-            for value, more in _patterns(type_, given):
-                yield Template(Compare(Relation.EQ, place, value), more)
+            for value, extended in _patterns(type_, parameters):
+                yield Template(Compare(Relation.EQ, place, value), extended)
         case IntType():
-            for value, more in _patterns(type_, given):
-                yield Template(Compare(Relation.EQ, place, value), more)
-                yield Template(Compare(Relation.LT, place, value), more)
+            for value, extended in _patterns(type_, parameters):
+                yield Template(Compare(Relation.EQ, place, value), extended)
+                yield Template(Compare(Relation.LT, place, value), extended)
         case RecordType(fields=fields):
-            for name, of in fields:
-                yield from _of_place(Attribute(place, name, of), of, given)
+            for name, inner_type in fields:
+                yield from _of_place(Attribute(place, name, inner_type), inner_type, parameters)
         case UnionType():
-            for value, more in _patterns(type_, given):
-                yield Template(Compare(Relation.EQ, place, value), more)
+            for value, extended in _patterns(type_, parameters):
+                yield Template(Compare(Relation.EQ, place, value), extended)
         case SetType(element):
-            for value, more in _patterns(element, given):
-                yield Template(Membership(value, place), more)
-            yield from _of_some_element(place, element, given)
-        case MapType(key, held):
-            for under, more in _patterns(key, given):
-                yield Template(Membership(under, place), more)
-                yield from _of_place(Lookup(place, under, held), held, more)
-        case ListType(element, most):
-            for value, more in _patterns(element, given):
-                yield Template(Membership(value, place), more)
-            for at in range(min(most or 0, _MOST_PLACES)):
-                longer = Compare(Relation.GT, Size(place), Literal(at, INT))
-                item = Index(place, Literal(at, INT), element)
-                for phrase in _of_place(item, element, given):
-                    yield Template(And((longer, phrase.condition)), phrase.parameters)
-            for length, more in _patterns(IntType(0, most), given):
-                yield Template(Compare(Relation.LT, Size(place), length), more)
+            for value, extended in _patterns(element, parameters):
+                yield Template(Membership(value, place), extended)
+            yield from _of_some_element(place, element, parameters)
+        case MapType(key, value_type):
+            for key_pattern, extended in _patterns(key, parameters):
+                yield Template(Membership(key_pattern, place), extended)
+                yield from _of_place(Lookup(place, key_pattern, value_type), value_type, extended)
+        case ListType(element, max_length):
+            for value, extended in _patterns(element, parameters):
+                yield Template(Membership(value, place), extended)
+            for index in range(min(max_length or 0, _MOST_PLACES)):
+                longer = Compare(Relation.GT, Size(place), Literal(index, INT))
+                item = Index(place, Literal(index, INT), element)
+                for template in _of_place(item, element, parameters):
+                    yield Template(And((longer, template.condition)), template.parameters)
+            for length, extended in _patterns(IntType(0, max_length), parameters):
+                yield Template(Compare(Relation.LT, Size(place), length), extended)
         case BagType(element):
-            for value, more in _patterns(element, given):
+            for value, extended in _patterns(element, parameters):
                 count = CountOf(place, value)
-                yield Template(Compare(Relation.EQ, count, Literal(0, INT)), more)
+                yield Template(Compare(Relation.EQ, count, Literal(0, INT)), extended)
         case _:
             return
 
 
 def _of_some_element(
-    place: Expr, element: Type, given: tuple[Parameter, ...]
+    place: Expr, element: Type, outer_parameters: tuple[Parameter, ...]
 ) -> Iterator[Template]:
-    """Give what can be said of records that have sets in them: that one has this in it."""
+    """Yield existential templates for a set of records that themselves contain sets."""
     options = element.options if isinstance(element, UnionType) else (element,)
     for record in options:
         if not isinstance(record, RecordType) or any(_patterns(record, ())):
             continue
         name = record.name.lower()
         some = Narrow(Local(name, element), record)
-        parts = [(Attribute(some, each, of), of) for each, of in record.fields]
+        parts = [
+            (Attribute(some, each, inner_type), inner_type) for each, inner_type in record.fields
+        ]
         conditions: list[Expr] = []
         if isinstance(element, UnionType):
             conditions.append(IsInstance(Local(name, element), (record,)))
-        more = given
-        for part, of in parts:
-            if isinstance(of, EnumType | SortType | IntType | BoolType):
-                ((value, more),) = _patterns(of, more)
+        extended = outer_parameters
+        for part, inner_type in parts:
+            if isinstance(inner_type, EnumType | SortType | IntType | BoolType):
+                ((value, extended),) = _patterns(inner_type, extended)
                 conditions.append(Compare(Relation.EQ, part, value))
-        found = [(conditions, more)]
-        for part, of in parts:
-            if isinstance(of, SetType):
-                for value, others in _patterns(of.element, more):
-                    held = Membership(value, part)
-                    found += [([*conditions, each], others) for each in (held, Not(held))]
-        for each, parameters in found:
+        variants = [(conditions, extended)]
+        for part, inner_type in parts:
+            if isinstance(inner_type, SetType):
+                for value, others in _patterns(inner_type.element, extended):
+                    membership = Membership(value, part)
+                    variants += [
+                        ([*conditions, each], others) for each in (membership, Not(membership))
+                    ]
+        for each, parameters in variants:
             generators = (Generator((name,), unpack=False, iterable=place, conditions=()),)
             body = each[0] if len(each) == 1 else And(tuple(each))
             yield Template(Quantified(Quantifier.ANY, body, generators), parameters)
 
 
-def _patterns(type_: Type, given: tuple[Parameter, ...]) -> Iterator[_Pattern]:
-    """Give expressions that are every value of the type, with new parameters behind the given."""
+def _patterns(type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[_Pattern]:
+    """Yield patterns that cover `type_`, each with `parameters` extended by its own."""
     match type_:
         case EnumType() | SortType() | IntType() | BoolType():
-            name = f"_{len(given)}"
-            yield Local(name, type_), (*given, Parameter(name, type_))
+            name = f"_{len(parameters)}"
+            yield Local(name, type_), (*parameters, Parameter(name, type_))
         case NoneType():
-            yield Literal(None, type_), given
+            yield Literal(None, type_), parameters
         case RecordType(fields=fields):
-            found: list[tuple[tuple[Expr, ...], tuple[Parameter, ...]]] = [((), given)]
-            for _, of in fields:
-                found = [
-                    ((*values, value), more)
-                    for values, known in found
-                    for value, more in _patterns(of, known)
+            combinations: list[tuple[tuple[Expr, ...], tuple[Parameter, ...]]] = [((), parameters)]
+            for _, inner_type in fields:
+                combinations = [
+                    ((*values, value), extended)
+                    for values, so_far in combinations
+                    for value, extended in _patterns(inner_type, so_far)
                 ]
-            for values, more in found:
-                yield MakeRecord(values, type_), more
+            for values, extended in combinations:
+                yield MakeRecord(values, type_), extended
         case UnionType(options):
             for each in options:
-                yield from _patterns(each, given)
+                yield from _patterns(each, parameters)
         case _:
             return
 
 
-# From what the spec says itself
+# Templates from guards and claims
 
 
 def _of_bodies(normal: NormalModule) -> Iterator[Template]:
@@ -319,7 +327,7 @@ def _of_bodies(normal: NormalModule) -> Iterator[Template]:
 
 
 def _of_condition(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Template]:
-    """Give the conditions that one is made of, with the parameters that they read."""
+    """Yield the atoms of `condition` as templates over the parameters that they read."""
     match condition:
         case And(operands) | Or(operands):
             for each in operands:
@@ -341,77 +349,83 @@ def _of_condition(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterato
 def _flatten_record_parameters(
     condition: Expr, parameters: tuple[Parameter, ...]
 ) -> Iterator[Template]:
-    """Give a condition in which parameters that are records are made of their fields."""
-    plain = rewrite(condition, _unmarked)
-    if any(isinstance(each, _EXCLUDED_NODES) or _is_old(each) for each in walk(plain)):
+    """Yield `condition` with each record parameter replaced by one parameter per field."""
+    stripped = rewrite(condition, _unmarked)
+    if any(isinstance(each, _EXCLUDED_NODES) or _is_old(each) for each in walk(stripped)):
         return
-    plain, members = _without_members(plain)
+    stripped, members = _without_members(stripped)
     parameters = (*parameters, *members)
-    free = _free_names(plain)
+    free = _free_names(stripped)
     read = [each for each in parameters if each.name in free]
     if free - {each.name for each in read}:
-        return  # it reads a name that the body has made
-    found: list[tuple[dict[str, Expr], tuple[Parameter, ...]]] = [({}, ())]
+        return  # it reads a local of the enclosing body
+    expansions: list[tuple[dict[str, Expr], tuple[Parameter, ...]]] = [({}, ())]
     for parameter in read:
-        found = [
-            ({**known, parameter.name: value}, more)
-            for known, given in found
-            for value, more in _patterns(parameter.type, given)
+        expansions = [
+            ({**bindings, parameter.name: value}, extended)
+            for bindings, declared in expansions
+            for value, extended in _patterns(parameter.type, declared)
         ]
-    for known, given in found:
+    for bindings, declared in expansions:
 
-        def put(expr: Expr, known: dict[str, Expr] = known) -> Expr:
+        def substitute(expr: Expr, bindings: dict[str, Expr] = bindings) -> Expr:
             match expr:
-                case Local(name) if name in known:
-                    return known[name]
+                case Local(name) if name in bindings:
+                    return bindings[name]
                 case Attribute(MakeRecord(values, type_), name):
                     return values[[each for each, _ in type_.fields].index(name)]
                 case _:
                     return expr
 
-        yield Template(rewrite(plain, put), given)
+        yield Template(rewrite(stripped, substitute), declared)
 
 
 def _without_members(condition: Expr) -> tuple[Expr, tuple[Parameter, ...]]:
-    """Give what is said of one member of an enum as it is said of all, with a parameter."""
-    found: dict[Expr, Parameter] = {}
+    """Replace each enum member on the right of a comparison by a new parameter."""
+    parameters: dict[Expr, Parameter] = {}
 
-    def put(expr: Expr) -> Expr:
+    def abstract(expr: Expr) -> Expr:
         match expr:
-            case Compare(_, _, Literal(Atom(), EnumType() as of) as member):
-                parameter = found.setdefault(member, Parameter(f"member {len(found)}", of))
-                return replace(expr, right=Local(parameter.name, of))
+            case Compare(_, _, Literal(Atom(), EnumType() as inner_type) as member):
+                parameter = parameters.setdefault(
+                    member, Parameter(f"member {len(parameters)}", inner_type)
+                )
+                return replace(expr, right=Local(parameter.name, inner_type))
             case _:
                 return expr
 
-    return rewrite(condition, put), tuple(found.values())
+    return rewrite(condition, abstract), tuple(parameters.values())
 
 
-def add_definedness_guards(phrase: Template, whole: Container[Expr]) -> Template | None:
-    """Give the phrase with what makes it one that does not raise; `None` where that is not known.
+def add_definedness_guards(template: Template, total_maps: Container[Expr]) -> Template | None:
+    """Guard the dict lookups so that the template cannot raise; `None` if impossible.
 
-    `latest[p] == v` is said as `p in latest and latest[p] == v`.  The dicts in `whole` have every
-    key.
+    `latest[p] == v` becomes `p in latest and latest[p] == v`.  The dicts in `total_maps` need no
+    guard.
     """
-    if any(isinstance(each, _RAISING) for each in walk(phrase.condition)):
+    if any(isinstance(each, _RAISING) for each in walk(template.condition)):
         return None
-    looked = [each for each in walk(phrase.condition) if isinstance(each, Lookup)]
+    lookups = [each for each in walk(template.condition) if isinstance(each, Lookup)]
     bound = {
         name
-        for each in walk(phrase.condition)
+        for each in walk(template.condition)
         if isinstance(each, Generator)
         for name in each.targets
     }
     if any(
         isinstance(inner, Local) and inner.name in bound
-        for each in looked
+        for each in lookups
         for inner in walk(each.key)
     ):
         return None
-    partial = [each for each in reversed(looked) if each.operand not in whole]
-    there = dict.fromkeys(Membership(each.key, each.operand) for each in partial)
-    inner = phrase.condition.operands if isinstance(phrase.condition, And) else (phrase.condition,)
-    return Template(And((*there, *inner)), phrase.parameters) if there else None
+    partial = [each for each in reversed(lookups) if each.operand not in total_maps]
+    guards = dict.fromkeys(Membership(each.key, each.operand) for each in partial)
+    inner = (
+        template.condition.operands
+        if isinstance(template.condition, And)
+        else (template.condition,)
+    )
+    return Template(And((*guards, *inner)), template.parameters) if guards else None
 
 
 def _unmarked(expr: Expr) -> Expr:
@@ -423,21 +437,21 @@ def _is_old(node: Node) -> bool:
 
 
 def _free_names(expr: Expr) -> set[str]:
-    """Give the locals that an expression reads and does not bind.
+    """Return the free locals of `expr`.
 
-    Requires: no name is bound twice, as in every normal form.
+    Requires: no name is bound twice, as in normal form.
     """
     nodes = [*walk(expr)]
     bound = {name for each in nodes if isinstance(each, Generator) for name in each.targets}
     return {each.name for each in nodes if isinstance(each, Local)} - bound
 
 
-def _named(phrase: Template) -> Template:
-    """Give the phrase with parameters that are named alike in all phrases, in order of use."""
-    order = [each.name for each in walk(phrase.condition) if isinstance(each, Local)]
-    used = [name for name in dict.fromkeys(order) if name in {p.name for p in phrase.parameters}]
-    types = {each.name: each.type for each in phrase.parameters}
-    names = {old: f"_{at}" for at, old in enumerate(used)}
+def _named(template: Template) -> Template:
+    """Rename the parameters canonically, in order of first use."""
+    order = [each.name for each in walk(template.condition) if isinstance(each, Local)]
+    used = [name for name in dict.fromkeys(order) if name in {p.name for p in template.parameters}]
+    types = {each.name: each.type for each in template.parameters}
+    names = {old: f"_{index}" for index, old in enumerate(used)}
 
     def renamed(expr: Expr) -> Expr:
         if isinstance(expr, Local) and expr.name in names:
@@ -445,4 +459,4 @@ def _named(phrase: Template) -> Template:
         return expr
 
     parameters = tuple(Parameter(names[old], types[old]) for old in used)
-    return Template(rewrite(phrase.condition, renamed), parameters)
+    return Template(rewrite(template.condition, renamed), parameters)

@@ -1,10 +1,9 @@
 """IC3-style inductive strengthening: block each counterexample to induction by a lemma.
 
-    1. z3 gives a step from a state in which all that is known holds to one in which a claim does
-       not.  No run reaches that state.
-    2. Which facts about it are enough for the step?  Those that are true together in no state
-       that a run reaches make a lemma.
-    3. The lemma is known from now on, and is itself to be kept by all steps.
+    1. Find a counterexample to induction.  Its pre-state is unreachable.
+    2. Lift the pre-state to a cube, and generalise that to a clause that holds in all reachable
+       states.
+    3. Assume the clause from now on, and add it to the goals.
 
 Sources: A. Bradley, "SAT-based model checking without unrolling", VMCAI 2011; W. Schultz,
 I. Dardik and S. Tripakis, "Plain and simple inductive invariant inference for distributed
@@ -27,15 +26,15 @@ from modelcheck.symbolic.strengthening.generalisation import Clause, generalise
 from modelcheck.symbolic.strengthening.lifting import Cti, Lifter
 
 _INDUCTIVE_COST_SLACK: Final = 0.9
-"""How much more a lemma may cost that no step breaks."""
+"""The extra cost accepted for a lemma that is already relatively inductive."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Lemma:
-    """A goal that helps; without a `clause`, one that was there before the search.
+    """An auxiliary invariant: an inferred `clause`, or else one of the hints.
 
-    It is needed for `claim`, a goal or another lemma, which a step of `action` could break without
-    it; without an action, a state could.
+    Without it, a step of `action` could violate `claim`, a goal or another lemma.  If `action` is
+    `None`, a state could.
     """
 
     goal: Goal
@@ -46,9 +45,9 @@ class Lemma:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class StrengtheningResult:
-    """The lemmas that were found; with `open`, some step still breaks that goal, or may.
+    """The lemmas found.  `open` is a goal that is still not inductive, if any.
 
-    `why` says why that is not known.
+    `why` is set if the solver gave up on it.
     """
 
     lemmas: tuple[Lemma, ...]
@@ -57,97 +56,96 @@ class StrengtheningResult:
 
 
 def strengthen(
-    theory: ProofContext, words: AtomTable, goals: Sequence[Goal], hints: Sequence[Goal] = ()
+    context: ProofContext, table: AtomTable, goals: Sequence[Goal], hints: Sequence[Goal] = ()
 ) -> StrengtheningResult:
-    """Find lemmas with which no step breaks a goal, or a lemma; the `hints` are tried first.
+    """Find lemmas that make `goals` inductive, trying the `hints` first.
 
-    Requires: every goal and hint, and what the theory knows, is true in all states of the
-    vocabulary.
+    Requires: all goals, hints and known invariants hold in every state of `table`.
     """
-    return _Search(theory, words, goals, hints).result()
+    return _Search(context, table, goals, hints).result()
 
 
 class _Search:
     def __init__(
-        self, theory: ProofContext, words: AtomTable, goals: Sequence[Goal], hints: Sequence[Goal]
+        self, context: ProofContext, table: AtomTable, goals: Sequence[Goal], hints: Sequence[Goal]
     ) -> None:
-        self._theory, self._words, self._hints = theory, words, [*hints]
-        self._unrolling = theory.unrolling
-        self._lifting = Lifter(theory, words)
-        self._steps = theory.solver()
-        at, system = self._unrolling.at, theory.system
+        self._context, self._table, self._hints = context, table, [*hints]
+        self._unrolling = context.unrolling
+        self._lifter = Lifter(context, table)
+        self._steps = context.solver()
+        at, system = self._unrolling.at, context.system
         self._steps.add(at(system.domain, 0), at(system.step, 0), at(system.domain, 1))
-        self._states = theory.solver()
+        self._states = context.solver()
         self._states.add(at(system.domain, 0))
         self._lemmas: list[Lemma] = []
-        self._open = deque[Goal]()
-        for each in theory.known:
+        self._pending = deque[Goal]()
+        for each in context.known:
             self._know(each)
         for each in goals:
-            self._open.append(each)
+            self._pending.append(each)
             if each.name != EVALUATION and not each.over_steps:
                 self._know(each)
 
     def _know(self, goal: Goal) -> None:
         formula = self._unrolling.at(goal.formula, 0)
-        for solver in (self._steps, self._states, self._lifting.solver):
+        for solver in (self._steps, self._states, self._lifter.solver):
             solver.add(formula)
 
     def result(self) -> StrengtheningResult:
-        """Go on until no step breaks anything, or there is no more to say."""
+        """Search until all goals are inductive or no lemma blocks a counterexample."""
         try:
             return self._result()
         except KeyboardInterrupt:
             why = Unknown(Reason.INTERRUPTED, "")
-            return StrengtheningResult(tuple(self._lemmas), self._open[0], why)
+            return StrengtheningResult(tuple(self._lemmas), self._pending[0], why)
 
     def _result(self) -> StrengtheningResult:
-        while self._open:
-            goal = self._open[0]
+        while self._pending:
+            goal = self._pending[0]
             answer = self._ask(goal)
             match answer:
                 case Unsat():
-                    self._open.popleft()
+                    self._pending.popleft()
                 case Unknown():
                     return StrengtheningResult(tuple(self._lemmas), goal, answer)
                 case Sat(model):
-                    found = self._ruling_out(Cti(goal, model))
-                    if isinstance(found, Unknown | None):
-                        return StrengtheningResult(tuple(self._lemmas), goal, found)
-                    self._lemmas.append(found)
-                    self._know(found.goal)
-                    self._open.append(found.goal)
+                    lemma = self._ruling_out(Cti(goal, model))
+                    if isinstance(lemma, Unknown | None):
+                        return StrengtheningResult(tuple(self._lemmas), goal, lemma)
+                    self._lemmas.append(lemma)
+                    self._know(lemma.goal)
+                    self._pending.append(lemma.goal)
         return StrengtheningResult(tuple(self._lemmas))
 
     def _ask(self, goal: Goal) -> Answer:
-        """Look for a step, or a state, that breaks the goal though all that is known holds."""
+        """Search for a counterexample to induction, relative to all known invariants."""
         at = self._unrolling.at
         if goal.name == EVALUATION:
             return self._states.check(at(neg(goal.formula), 0))
         return self._steps.check(at(neg(goal.formula), 0 if goal.over_steps else 1))
 
-    def _ruling_out(self, broken: Cti) -> Lemma | Unknown | None:
-        """Give the cheapest lemma that is false before the step; one that no step breaks first."""
-        claim, action = broken.goal.name, broken.action(self._unrolling)
+    def _ruling_out(self, cti: Cti) -> Lemma | Unknown | None:
+        """Return a cheap lemma that excludes the pre-state, preferring an inductive one."""
+        claim, action = cti.goal.name, cti.action(self._unrolling)
         for hint in self._hints:
-            if not is_true_in(broken.model, self._unrolling.at(hint.formula, 0)):
+            if not is_true_in(cti.model, self._unrolling.at(hint.formula, 0)):
                 self._hints.remove(hint)
                 return Lemma(hint, None, claim, action)
-        facts = self._lifting.lift(broken)
-        if isinstance(facts, Unknown):
-            return facts
-        found = generalise(facts, self._words)
-        for each in found:
-            if each.price > found[0].price + _INDUCTIVE_COST_SLACK:
+        cube = self._lifter.lift(cti)
+        if isinstance(cube, Unknown):
+            return cube
+        clauses = generalise(cube, self._table)
+        for each in clauses:
+            if each.price > clauses[0].price + _INDUCTIVE_COST_SLACK:
                 break
             goal = self._goal(each)
-            now, then = (self._unrolling.at(goal.formula, place) for place in (0, 1))
+            now, then = (self._unrolling.at(goal.formula, frame) for frame in (0, 1))
             answer = self._steps.check(now, neg(then))
             if isinstance(answer, Unsat):
                 return Lemma(goal, each, claim, action)
             if isinstance(answer, Unknown):
                 return answer
-        return Lemma(self._goal(found[0]), found[0], claim, action) if found else None
+        return Lemma(self._goal(clauses[0]), clauses[0], claim, action) if clauses else None
 
     def _goal(self, clause: Clause) -> Goal:
-        return Goal(f"lemma {len(self._lemmas) + 1}", clause.formula(self._words))
+        return Goal(f"lemma {len(self._lemmas) + 1}", clause.formula(self._table))

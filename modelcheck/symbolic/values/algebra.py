@@ -39,48 +39,48 @@ from modelcheck.symbolic.values.types import (
 )
 
 MAX_CASES: Final = 4096
-"""Of how many values the cases of one are listed."""
+"""The limit on the number of cases in a case split."""
 
 
 class EncodingError(Exception):
-    """What no formula is made of here: `why` says what it is."""
+    """A construct cannot be encoded as a formula; `why` describes it."""
 
     def __init__(self, why: str) -> None:
-        """Take what it is."""
+        """Record the description of the construct."""
         super().__init__(why)
         self.why = why
 
 
 @dataclass(frozen=True)
 class Algebra:
-    """Operations on symbolic values, over a way to write numbers and the sorts and enums."""
+    """Operations on symbolic values, given an integer encoding and the sorts and enums."""
 
     numbers: IntEncoding
     atoms: Mapping[str, tuple[Atom, ...]]
     tick: CancellationCheck = field(default=never_cancel, compare=False)
-    """Called between operations: those on one large value may take long."""
+    """Called between operations, which can be slow on large values."""
     _sizes: dict[Symbolic, SymbolicInt] = field(
         default_factory=dict[Symbolic, SymbolicInt], compare=False
     )
-    """Of values that are themselves only: a loop may ask for the size of one in every round."""
+    """A cache by identity, since a loop may take the same `len` on every iteration."""
 
     @staticmethod
     def over(
         numbers: IntEncoding,
         named: Iterable[SortType | EnumType],
-        tick: CancellationCheck = never_cancel,
+        check_cancelled: CancellationCheck = never_cancel,
     ) -> Algebra:
-        """Give the operations for these sorts and enums."""
+        """Return the algebra for these sorts and enums."""
         atoms = {
             each.name: tuple(atom for atom in enumerate_type(each) if isinstance(atom, Atom))
             for each in named
         }
-        return Algebra(numbers, atoms, tick)
+        return Algebra(numbers, atoms, check_cancelled)
 
-    # Choosing
+    # If-then-else
 
     def ite(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
-        """Give `then` where `test` is true, and else `otherwise`."""
+        """Encode `then if test else otherwise`."""
         self.tick()
         if isinstance(test, bool):
             return then if test else otherwise
@@ -114,8 +114,8 @@ class Algebra:
                 pairs = {key: (a.get(key, zero), b.get(key, zero)) for key in keys}
                 return Counts({key: self.numbers.either(test, *pairs[key]) for key in keys})
             case Stream(a), Stream(b):
-                first = tuple((conj(test, given), each) for given, each in a)
-                second = tuple((conj(neg(test), given), each) for given, each in b)
+                first = tuple((conj(test, present), each) for present, each in a)
+                second = tuple((conj(neg(test), present), each) for present, each in b)
                 return Stream(first + second)
             case _:
                 return self._kinds(test, then, otherwise)
@@ -124,7 +124,7 @@ class Algebra:
         self, test: Formula, then: tuple[Symbolic, ...], otherwise: tuple[Symbolic, ...]
     ) -> tuple[Symbolic, ...]:
         pairs = zip(then, otherwise, strict=True)
-        return tuple(self.ite(test, one, other) for one, other in pairs)
+        return tuple(self.ite(test, left_guard, other) for left_guard, other in pairs)
 
     def _tables(
         self,
@@ -135,11 +135,17 @@ class Algebra:
         absent: tuple[Formula, Symbolic] = (False, Nothing())
         merged: dict[Value, tuple[Formula, Symbolic]] = {}
         for key in dict.fromkeys((*then, *otherwise)):
-            (one, mine), (other, theirs) = then.get(key, absent), otherwise.get(key, absent)
-            if one is False or other is False:
-                merged[key] = (ite(test, one, other), theirs if one is False else mine)
+            (left_guard, left_item), (other, right_item) = (
+                then.get(key, absent),
+                otherwise.get(key, absent),
+            )
+            if left_guard is False or other is False:
+                merged[key] = (
+                    ite(test, left_guard, other),
+                    right_item if left_guard is False else left_item,
+                )
             else:
-                merged[key] = (ite(test, one, other), self.ite(test, mine, theirs))
+                merged[key] = (ite(test, left_guard, other), self.ite(test, left_item, right_item))
         return SymbolicMap(merged)
 
     def _rows(
@@ -151,48 +157,53 @@ class Algebra:
         merged: dict[int, tuple[Formula, tuple[Symbolic, ...]]] = {}
         for length in sorted({*then, *otherwise}):
             if length not in otherwise:
-                is_it, items = then[length]
-                merged[length] = (conj(test, is_it), items)
+                has_length, items = then[length]
+                merged[length] = (conj(test, has_length), items)
             elif length not in then:
-                is_it, items = otherwise[length]
-                merged[length] = (conj(neg(test), is_it), items)
+                has_length, items = otherwise[length]
+                merged[length] = (conj(neg(test), has_length), items)
             else:
-                (one, mine), (other, theirs) = then[length], otherwise[length]
-                merged[length] = (ite(test, one, other), self._each(test, mine, theirs))
+                (left_guard, left_item), (other, right_item) = then[length], otherwise[length]
+                merged[length] = (
+                    ite(test, left_guard, other),
+                    self._each(test, left_item, right_item),
+                )
         return SymbolicList(merged)
 
     def _kinds(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
         merged: dict[tuple[str, ...], tuple[Formula, Symbolic]] = {}
-        for way, value in ((test, then), (neg(test), otherwise)):
+        for branch, value in ((test, then), (neg(test), otherwise)):
             for guard, option in guarded_alternatives(value):
-                under = conj(way, guard)
-                if under is False:
+                path = conj(branch, guard)
+                if path is False:
                     continue
                 before = merged.get(kind(option))
                 if before is None:
-                    merged[kind(option)] = (under, option)
+                    merged[kind(option)] = (path, option)
                 else:
-                    guards = disj(before[0], under)
+                    guards = disj(before[0], path)
                     merged[kind(option)] = (guards, self.ite(before[0], before[1], option))
         return GuardedUnion(tuple(merged.values()))
 
     def first(self, cases: Iterable[tuple[Formula, Symbolic]], otherwise: Symbolic) -> Symbolic:
-        """Give the value of the first case that is true, and `otherwise` where none is."""
+        """Return the value of the first true case, or `otherwise`."""
         result = otherwise
         for test, value in reversed(list(cases)):
             result = self.ite(test, value, result)
         return result
 
-    # Comparing
+    # Comparisons
 
     def equal(self, left: Symbolic, right: Symbolic) -> Formula:
-        """Give `left == right`; records compare as the tuples that they are."""
+        """Encode `left == right`; records compare as tuples."""
         self.tick()
         if left is right:
             return True
         match [left, right]:
-            case GuardedUnion(some), _:
-                return disj_all(conj(guard, self.equal(each, right)) for guard, each in some)
+            case GuardedUnion(alternatives), _:
+                return disj_all(
+                    conj(guard, self.equal(each, right)) for guard, each in alternatives
+                )
             case _, GuardedUnion():
                 return self.equal(right, left)
             case Truth(a), Truth(b):
@@ -214,8 +225,8 @@ class Algebra:
                 return self._tables_equal(a, b)
             case SymbolicList(a), SymbolicList(b):
                 return disj_all(
-                    conj(one, other, conj_all(map(self.equal, mine, b[length][1])))
-                    for length, (one, mine) in a.items()
+                    conj(left_guard, other, conj_all(map(self.equal, left_item, b[length][1])))
+                    for length, (left_guard, left_item) in a.items()
                     if length in b
                     for other in (b[length][0],)
                 )
@@ -232,33 +243,37 @@ class Algebra:
         left: Mapping[Value, tuple[Formula, Symbolic]],
         right: Mapping[Value, tuple[Formula, Symbolic]],
     ) -> Formula:
-        alike: list[Formula] = []
+        conjuncts: list[Formula] = []
         for key in dict.fromkeys((*left, *right)):
-            one, other = left.get(key), right.get(key)
-            mine = False if one is None else one[0]
-            theirs = False if other is None else other[0]
-            alike.append(iff(mine, theirs))
-            if one is not None and other is not None:
-                alike.append(disj(neg(mine), neg(theirs), self.equal(one[1], other[1])))
-        return conj_all(alike)
+            left_entry, right_entry = left.get(key), right.get(key)
+            in_left = False if left_entry is None else left_entry[0]
+            in_right = False if right_entry is None else right_entry[0]
+            conjuncts.append(iff(in_left, in_right))
+            if left_entry is not None and right_entry is not None:
+                conjuncts.append(
+                    disj(neg(in_left), neg(in_right), self.equal(left_entry[1], right_entry[1]))
+                )
+        return conj_all(conjuncts)
 
     def is_value(self, value: Symbolic, wanted: Value) -> Formula:
-        """Give whether the value is `wanted`."""
+        """Encode equality with a concrete value."""
         return self.equal(value, lift(wanted))
 
     def less(self, left: Symbolic, right: Symbolic, *, or_equal: bool) -> Formula:
-        """Give `left < right` or `left <= right`.
+        """Encode `left < right`, or `left <= right` if `or_equal`.
 
-        Raises: `EncodingError` for kinds that have no order.
+        Raises: `EncodingError` for unordered types.
         """
         match [left, right]:
-            case GuardedUnion(some), _:
+            case GuardedUnion(alternatives), _:
                 return disj_all(
-                    conj(guard, self.less(each, right, or_equal=or_equal)) for guard, each in some
+                    conj(guard, self.less(each, right, or_equal=or_equal))
+                    for guard, each in alternatives
                 )
-            case _, GuardedUnion(some):
+            case _, GuardedUnion(alternatives):
                 return disj_all(
-                    conj(guard, self.less(left, each, or_equal=or_equal)) for guard, each in some
+                    conj(guard, self.less(left, each, or_equal=or_equal))
+                    for guard, each in alternatives
                 )
             case (SymbolicInt() | Truth(), SymbolicInt() | Truth()):
                 return self._before(self.number(left), self.number(right), or_equal=or_equal)
@@ -278,7 +293,7 @@ class Algebra:
                 )
                 return inside if or_equal else conj(inside, neg(self.equal(left, right)))
             case _:
-                message = f"an order of {kind(left)[0]} and {kind(right)[0]}"
+                message = f"ordering {kind(left)[0]} and {kind(right)[0]}"
                 raise EncodingError(message)
 
     def _before(self, left: SymbolicInt, right: SymbolicInt, *, or_equal: bool) -> Formula:
@@ -291,40 +306,40 @@ class Algebra:
     ) -> Formula:
         shorter = len(left) < len(right) or (or_equal and len(left) == len(right))
         result: Formula = shorter
-        for mine, theirs in reversed(list(zip(left, right, strict=False))):
-            alike = self.equal(mine, theirs)
-            if alike is True:
+        for left_item, right_item in reversed(list(zip(left, right, strict=False))):
+            is_equal = self.equal(left_item, right_item)
+            if is_equal is True:
                 continue
-            ahead = self.less(mine, theirs, or_equal=False)
-            result = disj(conj(neg(alike), ahead), conj(alike, result))
+            is_less = self.less(left_item, right_item, or_equal=False)
+            result = disj(conj(neg(is_equal), is_less), conj(is_equal, result))
         return result
 
     def _rows_before(self, left: SymbolicList, right: SymbolicList, *, or_equal: bool) -> Formula:
         nowhere: tuple[Formula, Symbolic] = (False, Nothing())
         places = zip_longest(self.elements(left), self.elements(right), fillvalue=nowhere)
         result: Formula = or_equal
-        for (one, mine), (other, theirs) in reversed(list(places)):
-            ends_first = conj(neg(one), disj(other, or_equal))
-            both = conj(one, other)
+        for (left_guard, left_item), (other, right_item) in reversed(list(places)):
+            ends_first = conj(neg(left_guard), disj(other, or_equal))
+            both = conj(left_guard, other)
             if both is not False:
-                alike = self.equal(mine, theirs)
-                ahead = self.less(mine, theirs, or_equal=False)
-                both = conj(both, disj(conj(neg(alike), ahead), conj(alike, result)))
+                is_equal = self.equal(left_item, right_item)
+                is_less = self.less(left_item, right_item, or_equal=False)
+                both = conj(both, disj(conj(neg(is_equal), is_less), conj(is_equal, result)))
             result = disj(ends_first, both)
         return result
 
-    # Numbers and truth
+    # Conversions
 
     def number(self, value: Symbolic) -> SymbolicInt:
-        """Give the value as a number, `True` being 1."""
+        """Convert an integer or Boolean value to an integer."""
         match value:
             case SymbolicInt():
                 return value
             case Truth(formula):
                 return truth_as_number(self.numbers, formula)
-            case GuardedUnion(some):
-                result = self.number(some[-1][1])
-                for guard, each in reversed(some[:-1]):
+            case GuardedUnion(alternatives):
+                result = self.number(alternatives[-1][1])
+                for guard, each in reversed(alternatives[:-1]):
                     result = self.numbers.either(guard, self.number(each), result)
                 return result
             case _:
@@ -332,12 +347,12 @@ class Algebra:
                 raise EncodingError(message)
 
     def truth(self, value: Symbolic) -> Formula:
-        """Give the value as a formula."""
+        """Convert a Boolean value to a formula."""
         match value:
             case Truth(formula):
                 return formula
-            case GuardedUnion(some):
-                return disj_all(conj(guard, self.truth(each)) for guard, each in some)
+            case GuardedUnion(alternatives):
+                return disj_all(conj(guard, self.truth(each)) for guard, each in alternatives)
             case _:
                 message = f"{kind(value)[0]} as True or False"
                 raise EncodingError(message)
@@ -345,31 +360,38 @@ class Algebra:
     # Containers
 
     def elements(self, value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
-        """Give what iterating over the value gives, in order, each with whether it is there.
+        """Return the elements in iteration order, each with its presence condition.
 
-        Raises: `EncodingError` for a range without bounds.
+        Raises: `EncodingError` for an unbounded range.
         """
         match value:
             case Stream(items):
                 return items
-            case SymbolicSet(of):
-                return tuple((of[key], lift(key)) for key in in_order(of) if of[key] is not False)
-            case SymbolicMap(of):
+            case SymbolicSet(contents):
                 return tuple(
-                    (of[key][0], lift(key)) for key in in_order(of) if of[key][0] is not False
+                    (contents[key], lift(key))
+                    for key in in_order(contents)
+                    if contents[key] is not False
                 )
-            case Counts(of):
+            case SymbolicMap(contents):
+                return tuple(
+                    (contents[key][0], lift(key))
+                    for key in in_order(contents)
+                    if contents[key][0] is not False
+                )
+            case Counts(contents):
                 zero = concrete(0)
                 return tuple(
-                    (neg(self.numbers.equal(of[key], zero)), lift(key)) for key in in_order(of)
+                    (neg(self.numbers.equal(contents[key], zero)), lift(key))
+                    for key in in_order(contents)
                 )
-            case SymbolicList(of):
-                return self._row_elements(of)
-            case GuardedUnion(some):
+            case SymbolicList(contents):
+                return self._row_elements(contents)
+            case GuardedUnion(alternatives):
                 return tuple(
-                    (conj(guard, given), each)
-                    for guard, option in some
-                    for given, each in self.elements(option)
+                    (conj(guard, present), each)
+                    for guard, option in alternatives
+                    for present, each in self.elements(option)
                 )
             case Interval(start, stop):
                 return self._interval(start, stop)
@@ -378,20 +400,26 @@ class Algebra:
                 raise EncodingError(message)
 
     def _row_elements(
-        self, of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
+        self, contents: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
     ) -> tuple[tuple[Formula, Symbolic], ...]:
-        found: list[tuple[Formula, Symbolic]] = []
-        for position in range(max(of, default=0)):
-            longer = [(is_it, items[position]) for n, (is_it, items) in of.items() if n > position]
+        elements: list[tuple[Formula, Symbolic]] = []
+        for position in range(max(contents, default=0)):
+            longer = [
+                (has_length, items[position])
+                for n, (has_length, items) in contents.items()
+                if n > position
+            ]
             *others, (_, last) = longer
-            found.append((disj_all(is_it for is_it, _ in longer), self.first(others, last)))
-        return tuple(found)
+            elements.append(
+                (disj_all(has_length for has_length, _ in longer), self.first(others, last))
+            )
+        return tuple(elements)
 
     def _interval(
         self, start: SymbolicInt, stop: SymbolicInt
     ) -> tuple[tuple[Formula, Symbolic], ...]:
         if start.low is None or stop.high is None:
-            message = "a loop over a range that has no bounds"
+            message = "a loop over an unbounded range"
             raise EncodingError(message)
         if stop.high - start.low > MAX_CASES:
             message = f"a range of more than {MAX_CASES} numbers"
@@ -408,30 +436,30 @@ class Algebra:
         )
 
     def size(self, value: Symbolic) -> SymbolicInt:
-        """Give `len(value)`."""
-        known_size = self._sizes.get(value)
-        if known_size is None:
-            known_size = self._sizes[value] = self._counted(value)
-        # A number of its own: a certificate has the text of formulas, in which `len(x) == len(x)`
-        # is not decided.
-        return SymbolicInt(known_size.term, known_size.low, known_size.high)
+        """Encode `len(value)`."""
+        cached = self._sizes.get(value)
+        if cached is None:
+            cached = self._sizes[value] = self._counted(value)
+        # Return a new object, so that `len(x) == len(x)` is not folded by identity.  That would
+        # change the text of certificates.
+        return SymbolicInt(cached.term, cached.low, cached.high)
 
     def _counted(self, value: Symbolic) -> SymbolicInt:
         match value:
-            case SymbolicList(of):
-                *others, last = of.items()
+            case SymbolicList(contents):
+                *others, last = contents.items()
                 result = concrete(last[0])
-                for length, (is_it, _) in reversed(others):
-                    result = self.numbers.either(is_it, concrete(length), result)
+                for length, (has_length, _) in reversed(others):
+                    result = self.numbers.either(has_length, concrete(length), result)
                 return result
             case _:
-                return count(self.numbers, [given for given, _ in self.elements(value)])
+                return count(self.numbers, [present for present, _ in self.elements(value)])
 
     def contains(self, container: Symbolic, element: Symbolic) -> Formula:
-        """Give `element in container`."""
+        """Encode `element in container`."""
         match container:
-            case SymbolicSet(of):
-                return self._under(element, lambda key: of.get(key, False), of)
+            case SymbolicSet(contents):
+                return self._under(element, lambda key: contents.get(key, False), contents)
             case SymbolicMap(entries):
                 absent: tuple[Formula, Symbolic] = (False, Nothing())
                 return self._under(element, lambda key: entries.get(key, absent)[0], entries)
@@ -445,27 +473,29 @@ class Algebra:
             case Interval(start, stop):
                 number = self.number(element)
                 return conj(neg(self.numbers.less(number, start)), self.numbers.less(number, stop))
-            case GuardedUnion(some):
-                return disj_all(conj(guard, self.contains(each, element)) for guard, each in some)
+            case GuardedUnion(alternatives):
+                return disj_all(
+                    conj(guard, self.contains(each, element)) for guard, each in alternatives
+                )
             case _:
                 return disj_all(
-                    conj(given, self.equal(each, element))
-                    for given, each in self.elements(container)
+                    conj(present, self.equal(each, element))
+                    for present, each in self.elements(container)
                 )
 
     def _under(
         self,
         element: Symbolic,
-        look: Callable[[Value], Formula],
+        test: Callable[[Value], Formula],
         keys: Mapping[Value, object],
     ) -> Formula:
         constant = self.constant(element)
         if constant is not None:
-            return look(constant[0])
-        return disj_all(conj(self.is_value(element, key), look(key)) for key in keys)
+            return test(constant[0])
+        return disj_all(conj(self.is_value(element, key), test(key)) for key in keys)
 
     def constant(self, value: Symbolic) -> tuple[Value] | None:
-        """Give the value, if all of it is known: in a tuple, since it may be `None`."""
+        """Return a fully concrete value in a 1-tuple, since it may be `None`; else `None`."""
         match value:
             case Truth(bool() as formula):
                 return (formula,)
@@ -476,9 +506,13 @@ class Algebra:
             case Nothing():
                 return (None,)
             case Struct(type_name, names, parts):
-                found = [self.constant(part) for part in parts]
-                values = tuple(each[0] for each in found if each is not None)
-                return (Record(type_name, names, values),) if len(values) == len(found) else None
+                concrete_parts = [self.constant(part) for part in parts]
+                values = tuple(each[0] for each in concrete_parts if each is not None)
+                return (
+                    (Record(type_name, names, values),)
+                    if len(values) == len(concrete_parts)
+                    else None
+                )
             case SymbolicSet() | SymbolicMap() | SymbolicList() | Counts():
                 return self._known_container(value)
             case _:
@@ -488,28 +522,30 @@ class Algebra:
         self, value: SymbolicSet | SymbolicMap | SymbolicList | Counts
     ) -> tuple[Value] | None:
         match value:
-            case SymbolicSet(of):
-                if all(isinstance(each, bool) for each in of.values()):
-                    return (frozenset(key for key, there in of.items() if there),)
-            case SymbolicMap(of):
+            case SymbolicSet(contents):
+                if all(isinstance(each, bool) for each in contents.values()):
+                    return (frozenset(key for key, is_present in contents.items() if is_present),)
+            case SymbolicMap(contents):
                 items = {
-                    key: self.constant(each) for key, (there, each) in of.items() if there is True
+                    key: self.constant(each)
+                    for key, (is_present, each) in contents.items()
+                    if is_present is True
                 }
-                if all(isinstance(there, bool) for there, _ in of.values()):
+                if all(isinstance(is_present, bool) for is_present, _ in contents.values()):
                     known_items = [(key, each[0]) for key, each in items.items() if each]
                     return (MapValue(known_items),) if len(known_items) == len(items) else None
-            case SymbolicList(of):
-                certain = [items for is_it, items in of.values() if is_it is True]
+            case SymbolicList(contents):
+                certain = [items for has_length, items in contents.values() if has_length is True]
                 if certain:
-                    found = [self.constant(each) for each in certain[0]]
-                    values = tuple(each[0] for each in found if each is not None)
-                    return (values,) if len(values) == len(found) else None
-            case Counts(of):
-                if all(each.known is not None for each in of.values()):
-                    return (BagValue((key, each.known or 0) for key, each in of.items()),)
+                    concrete_parts = [self.constant(each) for each in certain[0]]
+                    values = tuple(each[0] for each in concrete_parts if each is not None)
+                    return (values,) if len(values) == len(concrete_parts) else None
+            case Counts(contents):
+                if all(each.known is not None for each in contents.values()):
+                    return (BagValue((key, each.known or 0) for key, each in contents.items()),)
         return None
 
 
 def guarded_alternatives(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
-    """Give the kinds that the value may be of, each with whether it is."""
+    """Return the guarded non-union alternatives of `value`."""
     return value.options if isinstance(value, GuardedUnion) else ((True, value),)

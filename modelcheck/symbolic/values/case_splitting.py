@@ -26,66 +26,66 @@ from modelcheck.symbolic.values.types import (
 
 
 def case_split(value: Symbolic, algebra: Algebra) -> list[tuple[Formula, Value]]:
-    """Give all that the value can be, each with the formula that it is this.
+    """Return each concrete value that `value` can take, with its condition.
 
-    Raises: `EncodingError` where these are too many.
+    Raises: `EncodingError` if there are more than `MAX_CASES`.
     """
-    found = list(_cases(value, algebra))
-    if len(found) > MAX_CASES:
+    cases = list(_cases(value, algebra))
+    if len(cases) > MAX_CASES:
         message = f"a value with more than {MAX_CASES} cases"
         raise EncodingError(message)
-    return found
+    return cases
 
 
 def _cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
     match value:
         case Truth(formula):
-            every = _bool_cases(formula)
+            cases = _bool_cases(formula)
         case SymbolicInt(low=int() as low, high=int() as high) if high - low <= MAX_CASES:
             numbers = range(low, high + 1)
-            every = [(algebra.numbers.equal(value, concrete(each)), each) for each in numbers]
+            cases = [(algebra.numbers.equal(value, concrete(each)), each) for each in numbers]
         case SymbolicEnum(type_name, index):
-            every = [
-                (algebra.numbers.equal(index, concrete(at)), atom)
-                for at, atom in enumerate(algebra.atoms[type_name])
+            cases = [
+                (algebra.numbers.equal(index, concrete(position)), atom)
+                for position, atom in enumerate(algebra.atoms[type_name])
             ]
         case Nothing():
-            every = [(True, None)]
+            cases = [(True, None)]
         case Struct(type_name, names, parts):
-            every = [
+            cases = [
                 (guard, Record(type_name, names, values))
                 for guard, values in _products(parts, algebra)
             ]
         case Parts(items):
-            every = [(guard, values) for guard, values in _products(items, algebra)]
-        case GuardedUnion(some):
-            every = [
+            cases = [(guard, values) for guard, values in _products(items, algebra)]
+        case GuardedUnion(alternatives):
+            cases = [
                 (conj(guard, inner), each)
-                for guard, option in some
+                for guard, option in alternatives
                 for inner, each in _cases(option, algebra)
             ]
-        case SymbolicSet(of):
-            every = _sets(of)
-        case SymbolicMap(of):
-            every = _maps(of, algebra)
-        case SymbolicList(of):
-            every = [
-                (conj(is_it, guard), values)
-                for is_it, items in of.values()
+        case SymbolicSet(contents):
+            cases = _sets(contents)
+        case SymbolicMap(contents):
+            cases = _maps(contents, algebra)
+        case SymbolicList(contents):
+            cases = [
+                (conj(has_length, guard), values)
+                for has_length, items in contents.values()
                 for guard, values in _products(items, algebra)
             ]
-        case Counts(of):
-            every = [
+        case Counts(contents):
+            cases = [
                 (
                     guard,
-                    BagValue(zip(of, (n for n in values if isinstance(n, int)), strict=True)),
+                    BagValue(zip(contents, (n for n in values if isinstance(n, int)), strict=True)),
                 )
-                for guard, values in _products(tuple(of.values()), algebra)
+                for guard, values in _products(tuple(contents.values()), algebra)
             ]
         case _:
             message = f"the cases of {kind(value)[0]}"
             raise EncodingError(message)
-    return [(guard, each) for guard, each in every if guard is not False]
+    return [(guard, each) for guard, each in cases if guard is not False]
 
 
 def _bool_cases(formula: Formula) -> list[tuple[Formula, Value]]:
@@ -95,36 +95,38 @@ def _bool_cases(formula: Formula) -> list[tuple[Formula, Value]]:
 def _products(
     parts: tuple[Symbolic, ...], algebra: Algebra
 ) -> Iterable[tuple[Formula, tuple[Value, ...]]]:
-    each = [case_split(part, algebra) for part in parts]
-    _check_case_limit(map(len, each))
-    for chosen in product(*each):
+    per_item = [case_split(part, algebra) for part in parts]
+    _check_case_limit(map(len, per_item))
+    for chosen in product(*per_item):
         guard = conj_all(formula for formula, _ in chosen)
         if guard is not False:
             yield guard, tuple(value for _, value in chosen)
 
 
-def _sets(of: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
-    ways = [_bool_cases(each) for each in of.values()]
-    lists = [list(way) for way in ways]
+def _sets(contents: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
+    branches = [_bool_cases(each) for each in contents.values()]
+    lists = [list(branch) for branch in branches]
     _check_case_limit(map(len, lists))
     return [
         (
             conj_all(formula for formula, _ in chosen),
-            frozenset(key for key, (_, there) in zip(of, chosen, strict=True) if there),
+            frozenset(key for key, (_, present) in zip(contents, chosen, strict=True) if present),
         )
         for chosen in product(*lists)
     ]
 
 
 def _maps(
-    of: Mapping[Value, tuple[Formula, Symbolic]], algebra: Algebra
+    contents: Mapping[Value, tuple[Formula, Symbolic]], algebra: Algebra
 ) -> list[tuple[Formula, Value]]:
     lists: list[list[tuple[Formula, tuple[tuple[Value, Value], ...]]]] = []
-    for key, (there, value) in of.items():
-        ways = [(conj(there, guard), ((key, each),)) for guard, each in case_split(value, algebra)]
+    for key, (present, value) in contents.items():
+        branches = [
+            (conj(present, guard), ((key, each),)) for guard, each in case_split(value, algebra)
+        ]
         absent: tuple[tuple[Value, Value], ...] = ()
-        every = [(neg(there), absent), *ways]
-        lists.append([way for way in every if way[0] is not False])
+        cases = [(neg(present), absent), *branches]
+        lists.append([branch for branch in cases if branch[0] is not False])
     _check_case_limit(map(len, lists))
     return [
         (

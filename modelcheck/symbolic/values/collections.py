@@ -34,18 +34,22 @@ from modelcheck.symbolic.values.types import (
 
 
 def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
-    """Give what unpacking takes a tuple or record apart into."""
+    """Return the items of a tuple or record, or of a union of them."""
     match value:
         case Struct(parts=parts) | Parts(parts):
             return parts
         case _:
-            found = guarded_alternatives(value)
-            every = [(guard, unpack(each, algebra)) for guard, each in found if len(found) > 1]
-            if len({len(parts) for _, parts in every}) != 1:
-                message = f"taking {kind(value)[0]} apart"
+            alternatives = guarded_alternatives(value)
+            unpacked = [
+                (guard, unpack(each, algebra))
+                for guard, each in alternatives
+                if len(alternatives) > 1
+            ]
+            if len({len(parts) for _, parts in unpacked}) != 1:
+                message = f"unpacking {kind(value)[0]}"
                 raise EncodingError(message)
-            columns = zip(*(parts for _, parts in every), strict=True)
-            guards = [guard for guard, _ in every]
+            columns = zip(*(parts for _, parts in unpacked), strict=True)
+            guards = [guard for guard, _ in unpacked]
             return tuple(
                 algebra.first(zip(guards[:-1], column[:-1], strict=True), column[-1])
                 for column in columns
@@ -53,7 +57,7 @@ def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
 
 
 def attribute(value: Symbolic, name: str, algebra: Algebra) -> PartialValue:
-    """Give `value.name` of a record."""
+    """Encode the record access `value.name`."""
     having = [
         (guard, each.parts[each.names.index(name)])
         for guard, each in guarded_alternatives(value)
@@ -67,28 +71,28 @@ def attribute(value: Symbolic, name: str, algebra: Algebra) -> PartialValue:
 
 
 def lookup(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
-    """Give `container[key]` of a map, list or bag."""
+    """Encode `container[key]` for a map, list or bag."""
     match container:
-        case SymbolicMap(of):
-            return _entry(of, key, algebra)
-        case Counts(of):
-            return PartialValue(_count_under(of, key, algebra))
-        case SymbolicList(of):
-            return item(of, algebra.number(key), algebra)
+        case SymbolicMap(contents):
+            return _entry(contents, key, algebra)
+        case Counts(contents):
+            return PartialValue(_count_under(contents, key, algebra))
+        case SymbolicList(contents):
+            return item(contents, algebra.number(key), algebra)
         case _:
-            found = [
+            results = [
                 (guard, lookup(each, key, algebra))
                 for guard, each in _union_alternatives(container)
             ]
-            fault = disj_all(conj(guard, each.fault) for guard, each in found)
-            *others, (_, last) = [each for each in found if each[1].fault is not True] or found
+            fault = disj_all(conj(guard, each.fault) for guard, each in results)
+            *others, (_, last) = [each for each in results if each[1].fault is not True] or results
             return PartialValue(
                 algebra.first([(g, each.value) for g, each in others], last.value), fault
             )
 
 
 def get(container: Symbolic, key: Symbolic, default: Symbolic, algebra: Algebra) -> Symbolic:
-    """Give `container.get(key, default)` of a map."""
+    """Encode `container.get(key, default)` for a map."""
     if isinstance(container, SymbolicMap):
         return algebra.first(_entries(container.of, key, algebra), default)
     cases = [
@@ -98,9 +102,9 @@ def get(container: Symbolic, key: Symbolic, default: Symbolic, algebra: Algebra)
 
 
 def _entry(
-    of: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
+    contents: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
 ) -> PartialValue:
-    entries = _entries(of, key, algebra)
+    entries = _entries(contents, key, algebra)
     if not entries:
         return PartialValue(Parts(()), fault=True)
     *others, (_, last) = entries
@@ -108,87 +112,92 @@ def _entry(
 
 
 def _entries(
-    of: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
+    contents: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
 ) -> list[tuple[Formula, Symbolic]]:
-    """Give what may stand under the key, each with whether it does."""
+    """Return the values that may be stored under `key`, each with its condition."""
     constant = algebra.constant(key)
-    wanted = of if constant is None else [each for each in constant if each in of]
-    found = [(conj(algebra.is_value(key, each), of[each][0]), of[each][1]) for each in wanted]
-    return [(test, value) for test, value in found if test is not False]
+    wanted = contents if constant is None else [each for each in constant if each in contents]
+    results = [
+        (conj(algebra.is_value(key, each), contents[each][0]), contents[each][1]) for each in wanted
+    ]
+    return [(test, value) for test, value in results if test is not False]
 
 
-def _count_under(of: Mapping[Value, SymbolicInt], key: Symbolic, algebra: Algebra) -> SymbolicInt:
+def _count_under(
+    contents: Mapping[Value, SymbolicInt], key: Symbolic, algebra: Algebra
+) -> SymbolicInt:
     result = concrete(0)
-    for each, number in of.items():
+    for each, number in contents.items():
         result = algebra.numbers.either(algebra.is_value(key, each), number, result)
     return result
 
 
 def store(container: Symbolic, key: Symbolic, value: Symbolic, algebra: Algebra) -> PartialValue:
-    """Give what `container[key] = value` makes of a map, list or bag."""
+    """Return the map, list or bag after `container[key] = value`."""
     match container:
-        case SymbolicMap(of):
-            return PartialValue(_with_entry(of, key, value, algebra, under=True))
-        case Counts(of):
-            counts = dict(of)
+        case SymbolicMap(contents):
+            return PartialValue(_with_entry(contents, key, value, algebra, under=True))
+        case Counts(contents):
+            counts = dict(contents)
             number = algebra.number(value)
             for test, each in case_split(key, algebra):
                 before = counts.get(each, concrete(0))
                 counts[each] = algebra.numbers.either(test, number, before)
             return PartialValue(Counts(counts))
-        case SymbolicList(of):
-            return with_item(of, algebra.number(key), value, algebra)
+        case SymbolicList(contents):
+            return with_item(contents, algebra.number(key), value, algebra)
         case _:
             return _of_each(container, lambda each: store(each, key, value, algebra), algebra)
 
 
 def _with_entry(
-    of: Mapping[Value, tuple[Formula, Symbolic]],
+    contents: Mapping[Value, tuple[Formula, Symbolic]],
     key: Symbolic,
     value: Symbolic,
     algebra: Algebra,
     *,
     under: Formula,
 ) -> SymbolicMap:
-    """Give the map with `value` under `key` where `under` is true, and otherwise as it is."""
-    merged = dict(of)
+    """Return the map with `key` set to `value` if `condition` holds."""
+    merged = dict(contents)
     for is_key, each in case_split(key, algebra):
         test = conj(under, is_key)
-        there, before = merged.get(each, (False, value))
-        now = value if there is False else algebra.ite(test, value, before)
+        present, before = merged.get(each, (False, value))
+        updated = value if present is False else algebra.ite(test, value, before)
         if test is not False:
-            merged[each] = (disj(test, there), now)
+            merged[each] = (disj(test, present), updated)
     return SymbolicMap(merged)
 
 
 def removed(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
-    """Give the container without a member, key or index."""
+    """Return the container without a member, key or index."""
     match container:
-        case SymbolicSet(of):
+        case SymbolicSet(contents):
             fault = neg(algebra.contains(container, key))
-            kept = {
-                each: conj(there, neg(algebra.is_value(key, each))) for each, there in of.items()
+            remaining = {
+                each: conj(present, neg(algebra.is_value(key, each)))
+                for each, present in contents.items()
             }
-            return PartialValue(SymbolicSet(kept), fault)
-        case SymbolicMap(of):
+            return PartialValue(SymbolicSet(remaining), fault)
+        case SymbolicMap(contents):
             fault = neg(algebra.contains(container, key))
             entries = {
-                each: (conj(there, neg(algebra.is_value(key, each))), value)
-                for each, (there, value) in of.items()
+                each: (conj(present, neg(algebra.is_value(key, each))), value)
+                for each, (present, value) in contents.items()
             }
             return PartialValue(SymbolicMap(entries), fault)
-        case SymbolicList(of):
-            return without_item(of, algebra.number(key), algebra)
+        case SymbolicList(contents):
+            return without_item(contents, algebra.number(key), algebra)
         case _:
             return _of_each(container, lambda each: removed(each, key, algebra), algebra)
 
 
 def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> SymbolicSet:
-    """Give `left op right` of two sets."""
-    mine, theirs = _members(left), _members(right)
+    """Encode `left op right` for sets."""
+    left_contents, right_contents = _members(left), _members(right)
     result: dict[Value, Formula] = {}
-    for key in dict.fromkeys((*mine, *theirs)):
-        a, b = mine.get(key, False), theirs.get(key, False)
+    for key in dict.fromkeys((*left_contents, *right_contents)):
+        a, b = left_contents.get(key, False), right_contents.get(key, False)
         match op:
             case SetOp.UNION:
                 result[key] = disj(a, b)
@@ -198,7 +207,7 @@ def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> SymbolicSet:
                 result[key] = conj(a, neg(b))
             case SetOp.SYMMETRIC:
                 result[key] = ite(a, neg(b), b)
-    return SymbolicSet({key: there for key, there in result.items() if there is not False})
+    return SymbolicSet({key: present for key, present in result.items() if present is not False})
 
 
 def _members(value: Symbolic) -> Mapping[Value, Formula]:
@@ -206,30 +215,30 @@ def _members(value: Symbolic) -> Mapping[Value, Formula]:
         return value.of
     merged: dict[Value, Formula] = {}
     for guard, each in _union_alternatives(value):
-        for key, there in _members(each).items():
-            merged[key] = disj(merged.get(key, False), conj(guard, there))
+        for key, present in _members(each).items():
+            merged[key] = disj(merged.get(key, False), conj(guard, present))
     return merged
 
 
 def bag_operation(op: BagOp, left: Symbolic, right: Symbolic, algebra: Algebra) -> Counts:
-    """Give `left op right` of two bags; only `update` keeps counts below zero."""
-    mine, theirs = _counts(left), _counts(right)
+    """Encode `left op right` for bags; only `update` keeps negative counts."""
+    left_contents, right_contents = _counts(left), _counts(right)
     numbers, zero = algebra.numbers, concrete(0)
     result: dict[Value, SymbolicInt] = {}
-    for key in dict.fromkeys((*mine, *theirs)):
-        a, b = mine.get(key, zero), theirs.get(key, zero)
+    for key in dict.fromkeys((*left_contents, *right_contents)):
+        a, b = left_contents.get(key, zero), right_contents.get(key, zero)
         match op:
             case BagOp.SUM | BagOp.UPDATE:
-                made = numbers.plus(a, b)
+                combined = numbers.plus(a, b)
             case BagOp.DIFFERENCE:
-                made = numbers.minus(a, b)
+                combined = numbers.minus(a, b)
             case BagOp.MAXIMUM:
-                made = numbers.either(numbers.less(a, b), b, a)
+                combined = numbers.either(numbers.less(a, b), b, a)
             case BagOp.MINIMUM:
-                made = numbers.either(numbers.less(b, a), b, a)
+                combined = numbers.either(numbers.less(b, a), b, a)
         if op is not BagOp.UPDATE:
-            made = numbers.either(numbers.less(made, zero), zero, made)
-        result[key] = made
+            combined = numbers.either(numbers.less(combined, zero), zero, combined)
+        result[key] = combined
     return Counts(result)
 
 
@@ -241,18 +250,15 @@ def _counts(value: Symbolic) -> Mapping[Value, SymbolicInt]:
 
 
 def merge_maps(left: Symbolic, right: Symbolic, algebra: Algebra) -> SymbolicMap:
-    """Give `left | right` of two maps."""
+    """Encode `left | right` for maps."""
     result = as_map(left)
-    for key, (there, value) in as_map(right).of.items():
-        result = _with_entry(result.of, lift(key), value, algebra, under=there)
+    for key, (present, value) in as_map(right).of.items():
+        result = _with_entry(result.of, lift(key), value, algebra, under=present)
     return result
 
 
 def as_map(value: Symbolic) -> SymbolicMap:
-    """Give a value that is a map as one.
-
-    Raises: `EncodingError` for any other.
-    """
+    """Return `value`, which must be a map; otherwise raise `EncodingError`."""
     if isinstance(value, SymbolicMap):
         return value
     message = f"{kind(value)[0]} as a dict"
@@ -260,38 +266,38 @@ def as_map(value: Symbolic) -> SymbolicMap:
 
 
 def make_map(entries: list[tuple[Formula, Symbolic, Symbolic]], algebra: Algebra) -> SymbolicMap:
-    """Give the map of these keys and values, each there or not; of one key the last counts."""
+    """Build a map from guarded entries; the last of equal keys wins."""
     result = SymbolicMap({})
-    for given, key, value in entries:
-        result = _with_entry(result.of, key, value, algebra, under=given)
+    for guard, key, value in entries:
+        result = _with_entry(result.of, key, value, algebra, under=guard)
     return result
 
 
 def set_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> SymbolicSet:
-    """Give the set of these elements, each there or not."""
-    found: dict[Value, list[Formula]] = {}
-    for given, element in elements:
+    """Build a set from guarded elements."""
+    conditions: dict[Value, list[Formula]] = {}
+    for guard, element in elements:
         for test, value in case_split(element, algebra):
-            found.setdefault(value, []).append(conj(given, test))
-    merged = {value: disj_all(tests) for value, tests in found.items()}
+            conditions.setdefault(value, []).append(conj(guard, test))
+    merged = {value: disj_all(tests) for value, tests in conditions.items()}
     return SymbolicSet({value: test for value, test in merged.items() if test is not False})
 
 
 def bag_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Counts:
-    """Give the bag of these elements, each there or not."""
-    found: dict[Value, list[Formula]] = {}
-    for given, element in elements:
+    """Build a bag from guarded elements."""
+    conditions: dict[Value, list[Formula]] = {}
+    for guard, element in elements:
         for test, value in case_split(element, algebra):
-            found.setdefault(value, []).append(conj(given, test))
-    return Counts({value: count(algebra.numbers, tests) for value, tests in found.items()})
+            conditions.setdefault(value, []).append(conj(guard, test))
+    return Counts({value: count(algebra.numbers, tests) for value, tests in conditions.items()})
 
 
 def count_of(container: Symbolic, element: Symbolic, algebra: Algebra) -> SymbolicInt:
-    """Give how often the element is in a list or bag."""
+    """Count the occurrences of `element` in a list or bag."""
     if isinstance(container, Counts):
         return _count_under(container.of, element, algebra)
     items = algebra.elements(container)
-    tests = [conj(given, algebra.equal(item, element)) for given, item in items]
+    tests = [conj(guard, algebra.equal(item, element)) for guard, item in items]
     return count(algebra.numbers, tests)
 
 
@@ -301,42 +307,46 @@ def subsets(
     maximum: SymbolicInt | None,
     algebra: Algebra,
 ) -> Stream:
-    """Give the subsets of elements that are known, each with whether it is one."""
+    """Enumerate the subsets of concrete elements, each guarded by presence and size."""
     members = _distinct(elements, algebra)
     if (1 << min(len(members), 64)) > MAX_CASES:
         message = f"the subsets of {len(members)} elements"
         raise EncodingError(message)
-    found: list[tuple[Formula, Symbolic]] = []
+    results: list[tuple[Formula, Symbolic]] = []
     for size in range(len(members) + 1):
-        enough = neg(algebra.numbers.less(concrete(size), minimum))
-        few = True if maximum is None else neg(algebra.numbers.less(maximum, concrete(size)))
+        is_large_enough = neg(algebra.numbers.less(concrete(size), minimum))
+        is_small_enough = (
+            True if maximum is None else neg(algebra.numbers.less(maximum, concrete(size)))
+        )
         for chosen in combinations(members, size):
-            given = conj(enough, few, conj_all(members[each] for each in chosen))
-            found.append((given, lift(frozenset(chosen))))
-    return Stream(tuple((given, each) for given, each in found if given is not False))
+            guard = conj(
+                is_large_enough, is_small_enough, conj_all(members[each] for each in chosen)
+            )
+            results.append((guard, lift(frozenset(chosen))))
+    return Stream(tuple((guard, each) for guard, each in results if guard is not False))
 
 
 def _distinct(
     elements: tuple[tuple[Formula, Symbolic], ...], algebra: Algebra
 ) -> Mapping[Value, Formula]:
-    """Give whether each of the elements is there, in the order of their first places.
+    """Return each distinct element's presence condition, in order of first occurrence.
 
-    Raises: `EncodingError` where that order is not known.
+    Raises: `EncodingError` if that order is symbolic.
     """
-    found: dict[Value, Formula] = {}
-    for given, element in elements:
+    presence: dict[Value, Formula] = {}
+    for guard, element in elements:
         value = algebra.constant(element)
-        if value is None or found.get(value[0], True) is not True:
-            message = "the subsets of elements that are not known"
+        if value is None or presence.get(value[0], True) is not True:
+            message = "the subsets of symbolic elements"
             raise EncodingError(message)
-        found.setdefault(value[0], given)
-    return found
+        presence.setdefault(value[0], guard)
+    return presence
 
 
 def converted(
     value: Symbolic, type_: SetType | ListType | MapType | BagType, algebra: Algebra
 ) -> Symbolic:
-    """Give `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, as `type_` says."""
+    """Encode `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, by `type_`."""
     match type_:
         case SetType():
             if isinstance(value, SymbolicSet):
@@ -353,8 +363,8 @@ def converted(
                 zero = concrete(0)
                 return Counts(
                     {
-                        key: algebra.numbers.either(there, algebra.number(each), zero)
-                        for key, (there, each) in value.of.items()
+                        key: algebra.numbers.either(present, algebra.number(each), zero)
+                        for key, (present, each) in value.of.items()
                     }
                 )
             return bag_of(list(algebra.elements(value)), algebra)
@@ -362,30 +372,27 @@ def converted(
             if isinstance(value, SymbolicMap):
                 return value
             entries: list[tuple[Formula, Symbolic, Symbolic]] = []
-            for given, pair in algebra.elements(value):
-                key, held = unpack(pair, algebra)
-                entries.append((given, key, held))
+            for guard, pair in algebra.elements(value):
+                key, entry_value = unpack(pair, algebra)
+                entries.append((guard, key, entry_value))
             return make_map(entries, algebra)
 
 
 def _union_alternatives(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]:
-    """Give the kinds of a value that is of several.
-
-    Raises: `EncodingError` for any other.
-    """
-    found = guarded_alternatives(value)
-    if len(found) == 1:
+    """Return the alternatives of a union; raise `EncodingError` for any other value."""
+    results = guarded_alternatives(value)
+    if len(results) == 1:
         message = f"{kind(value)[0]} as a container"
         raise EncodingError(message)
-    return found
+    return results
 
 
 def _of_each(
     value: Symbolic, make: Callable[[Symbolic], PartialValue], algebra: Algebra
 ) -> PartialValue:
-    found = [(guard, make(each)) for guard, each in _union_alternatives(value)]
-    *others, (_, last) = found
-    fault = disj_all(conj(guard, each.fault) for guard, each in found)
+    results = [(guard, make(each)) for guard, each in _union_alternatives(value)]
+    *others, (_, last) = results
+    fault = disj_all(conj(guard, each.fault) for guard, each in results)
     return PartialValue(
         algebra.first([(guard, each.value) for guard, each in others], last.value), fault
     )

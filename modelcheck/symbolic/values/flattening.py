@@ -1,7 +1,7 @@
 """Flatten typed values to canonical vectors of Boolean and integer variables.
 
-Every value has one way only to be written: what is not there (under a key without a value,
-behind the end of a list, in an option that is not taken) is written as the least of its kind.
+Each value has exactly one encoding: unused leaves (under an absent key, past the end of a list, in
+an inactive union member) are padded with their least value.
 """
 
 from __future__ import annotations
@@ -47,19 +47,19 @@ from modelcheck.symbolic.values.types import (
 )
 
 MOST_KEYS: Final = 4096
-"""How many values the elements of a set, or the keys of a map, may have."""
+"""The largest domain allowed for set elements and map keys."""
 
 
 @dataclass(frozen=True, slots=True)
 class BoolLeaf:
-    """A leaf that is true or false."""
+    """A Boolean leaf."""
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class IntLeaf:
-    """A leaf that is an integer from `low` to `high`; `None` is no bound."""
+    """An integer leaf with inclusive bounds; `None` is unbounded."""
 
     name: str
     low: int | None
@@ -67,25 +67,27 @@ class IntLeaf:
 
 
 Leaf: TypeAlias = BoolLeaf | IntLeaf
-"""What a value is made of; its name says where in the value it stands."""
+"""A scalar component of a flattened value, named by its path."""
 
 LeafTerm: TypeAlias = Formula | SymbolicInt
-"""What stands in a leaf: a formula in a bit, and in the others a number."""
+"""The content of a leaf: a formula or an integer."""
 
 
 def leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
-    """Give the leaves of a value of this type that is called `name`, each with a name of its own.
+    """Return the uniquely named leaves of a variable `name` of type `type_`.
 
-    Raises: `EncodingError` for types with too many keys, or that no field has.
+    Raises: `EncodingError` if the type has too many keys or is not a valid field type.
     """
-    found: list[Leaf] = []
-    alike: Counter[str] = Counter()
+    result: list[Leaf] = []
+    occurrences: Counter[str] = Counter()
     for each in _leaves(type_, name):
-        # Members of two enums may be shown alike; see NOTE(constants-by-name) in `system`.
-        alike[each.name] += 1
-        many = alike[each.name]
-        found.append(each if many == 1 else replace(each, name=f"{each.name} ({many})"))
-    return tuple(found)
+        # Members of two enums may print the same; see NOTE(constants-by-name).
+        occurrences[each.name] += 1
+        occurrence = occurrences[each.name]
+        result.append(
+            each if occurrence == 1 else replace(each, name=f"{each.name} ({occurrence})")
+        )
+    return tuple(result)
 
 
 def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
@@ -99,8 +101,8 @@ def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
         case EnumType() | SortType():
             yield IntLeaf(name, 0, cardinality(type_) - 1)
         case RecordType(fields=fields):
-            for part, of in fields:
-                yield from _leaves(of, f"{name}.{part}")
+            for part, inner_type in fields:
+                yield from _leaves(inner_type, f"{name}.{part}")
         case UnionType(kinds):
             yield IntLeaf(f"kind of {name}", 0, len(kinds) - 1)
             for each in kinds:
@@ -108,17 +110,17 @@ def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
         case SetType(element):
             for key in keys(element):
                 yield BoolLeaf(f"{format_value(key)} in {name}")
-        case MapType(of, held):
-            for key in keys(of):
+        case MapType(inner_type, value_type):
+            for key in keys(inner_type):
                 yield BoolLeaf(f"{format_value(key)} in {name}")
-                yield from _leaves(held, f"{name}[{format_value(key)}]")
-        case ListType(element, int(most)):
-            yield IntLeaf(f"len({name})", 0, most)
-            for at in range(most):
-                yield from _leaves(element, f"{name}[{at}]")
-        case BagType(element, int(most)):
+                yield from _leaves(value_type, f"{name}[{format_value(key)}]")
+        case ListType(element, int(capacity)):
+            yield IntLeaf(f"len({name})", 0, capacity)
+            for position in range(capacity):
+                yield from _leaves(element, f"{name}[{position}]")
+        case BagType(element, int(capacity)):
             for key in keys(element):
-                yield IntLeaf(f"{name}[{format_value(key)}]", 0, most)
+                yield IntLeaf(f"{name}[{format_value(key)}]", 0, capacity)
         case _:
             message = f"a field of type {show_type(type_)}"
             raise EncodingError(message)
@@ -126,9 +128,9 @@ def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
 
 @cache
 def keys(type_: Type) -> tuple[Value, ...]:
-    """Give all values of a type, in canonical order.
+    """Return all values of a type, in canonical order.
 
-    Raises: `EncodingError` where these are too many.
+    Raises: `EncodingError` if there are more than `MAX_KEYS`.
     """
     if cardinality(type_) > MOST_KEYS:
         message = f"a set or dict over {show_type(type_)}, which has more than {MOST_KEYS} values"
@@ -140,22 +142,24 @@ def _values(type_: Type) -> Iterable[Value]:
     match type_:
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            parts = product(*(_values(of) for _, of in fields))
+            parts = product(*(_values(inner_type) for _, inner_type in fields))
             return (Record(name, names, each) for each in parts)
         case UnionType(kinds):
             return (value for each in kinds for value in _values(each))
         case SetType(element):
             chosen = _choices(dict.fromkeys(keys(element), (True,)))
             return (frozenset(key for key, _ in each) for each in chosen)
-        case MapType(of, held):
-            return map(MapValue, _choices({key: _values(held) for key in keys(of)}))
-        case ListType(element, int(most)):
-            every = tuple(_values(element))
-            return (each for length in range(most + 1) for each in product(every, repeat=length))
-        case BagType(element, int(most)):
+        case MapType(inner_type, value_type):
+            return map(MapValue, _choices({key: _values(value_type) for key in keys(inner_type)}))
+        case ListType(element, int(capacity)):
+            domain = tuple(_values(element))
+            return (
+                each for length in range(capacity + 1) for each in product(domain, repeat=length)
+            )
+        case BagType(element, int(capacity)):
             counts = (
                 [(key, count) for key, count in each if isinstance(count, int)]
-                for each in _choices({key: range(1, most + 1) for key in keys(element)})
+                for each in _choices({key: range(1, capacity + 1) for key in keys(element)})
             )
             return map(BagValue, counts)
         case _:
@@ -163,17 +167,17 @@ def _values(type_: Type) -> Iterable[Value]:
 
 
 def _choices(
-    under: Mapping[Value, Iterable[Value]],
+    candidates: Mapping[Value, Iterable[Value]],
 ) -> Iterator[tuple[tuple[Value, Value], ...]]:
-    """Give the ways to have something, or nothing, under each key."""
-    ways = [[(), *(((key, value),) for value in values)] for key, values in under.items()]
-    for chosen in product(*ways):
+    """Yield every partial assignment of the candidate values to their keys."""
+    options = [[(), *(((key, value),) for value in values)] for key, values in candidates.items()]
+    for chosen in product(*options):
         yield tuple(item for items in chosen for item in items)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Origin:
-    """What a value was read from: of which type, which pieces, under a key also if it is there."""
+    """The type and leaves that a value was read from, and its key's presence condition."""
 
     value: Symbolic
     type: Type
@@ -183,87 +187,94 @@ class Origin:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Origins:
-    """What values were read from, by their identity: to write one back is to leave it alone."""
+    """Maps values, by identity, to their leaves, so that writing one back changes nothing."""
 
     of: dict[int, Origin] = field(default_factory=dict[int, Origin])
 
     def note(self, origin: Origin) -> None:
-        """Note what a value was read from."""
-        self.of[id(origin.value)] = origin  # which is kept, so that no other has its id
+        """Record an origin."""
+        self.of[id(origin.value)] = origin  # pins the value, so its id stays unique
 
     def find(self, type_: Type, value: Symbolic) -> Origin | None:
-        """Give what the value was read from, if that was one of this type."""
-        found = self.of.get(id(value))
-        return found if found is not None and found.type == type_ else None
+        """Return the origin of `value` if it was read as a `type_`."""
+        origin = self.of.get(id(value))
+        return origin if origin is not None and origin.type == type_ else None
 
 
 NO_ORIGINS: Final = Origins()
-"""Of values that were read nowhere; nothing is noted in it."""
+"""An empty table, which must never be written to."""
 
 
 def unflatten(
-    type_: Type, pieces: Iterator[LeafTerm], algebra: Algebra, origins: Origins | None = None
+    type_: Type, leaf_values: Iterator[LeafTerm], algebra: Algebra, origins: Origins | None = None
 ) -> Symbolic:
-    """Give the value of this type that is written in the next pieces; note parts in `origins`."""
+    """Read a value of `type_` from the next leaves, recording its parts in `origins`."""
 
-    def inner(of: Type, *, there: Formula) -> Symbolic:
+    def inner(inner_type: Type, *, there: Formula) -> Symbolic:
         if origins is None:
-            return unflatten(of, pieces, algebra)
-        mine = tuple(islice(pieces, len(leaves(of, ""))))
-        value = unflatten(of, iter(mine), algebra, origins)
-        origins.note(Origin(value, of, mine, there))
+            return unflatten(inner_type, leaf_values, algebra)
+        own_leaves = tuple(islice(leaf_values, len(leaves(inner_type, ""))))
+        value = unflatten(inner_type, iter(own_leaves), algebra, origins)
+        origins.note(Origin(value, inner_type, own_leaves, there))
         return value
 
     match type_:
         case BoolType():
-            return Truth(next(pieces))
+            return Truth(next(leaf_values))
         case IntType():
-            return _number(next(pieces))
+            return _number(next(leaf_values))
         case NoneType():
             return Nothing()
         case EnumType(name) | SortType(name):
-            return SymbolicEnum(name, _number(next(pieces)))
+            return SymbolicEnum(name, _number(next(leaf_values)))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            return Struct(name, names, tuple(inner(of, there=True) for _, of in fields))
+            return Struct(
+                name, names, tuple(inner(inner_type, there=True) for _, inner_type in fields)
+            )
         case UnionType(kinds):
-            tag = _number(next(pieces))
-            found = [unflatten(each, pieces, algebra) for each in kinds]
-            guards = [algebra.numbers.equal(tag, concrete(at)) for at in range(len(kinds))]
-            result = found[0]
-            for guard, each in zip(guards[1:], found[1:], strict=True):
+            tag = _number(next(leaf_values))
+            results = [unflatten(each, leaf_values, algebra) for each in kinds]
+            guards = [
+                algebra.numbers.equal(tag, concrete(position)) for position in range(len(kinds))
+            ]
+            result = results[0]
+            for guard, each in zip(guards[1:], results[1:], strict=True):
                 result = algebra.ite(neg(guard), result, each)
             return result
         case SetType(element):
-            return SymbolicSet({key: next(pieces) for key in keys(element)})
-        case MapType(of, held):
+            return SymbolicSet({key: next(leaf_values) for key in keys(element)})
+        case MapType(inner_type, value_type):
             return SymbolicMap(
-                {key: (there := next(pieces), inner(held, there=there)) for key in keys(of)}
+                {
+                    key: (present := next(leaf_values), inner(value_type, there=present))
+                    for key in keys(inner_type)
+                }
             )
-        case ListType(element, int(most)):
-            length = _number(next(pieces))
-            items = tuple(unflatten(element, pieces, algebra) for _ in range(most))
-            lengths = range(most + 1)
+        case ListType(element, int(capacity)):
+            length = _number(next(leaf_values))
+            items = tuple(unflatten(element, leaf_values, algebra) for _ in range(capacity))
+            lengths = range(capacity + 1)
             return SymbolicList(
                 {n: (algebra.numbers.equal(length, concrete(n)), items[:n]) for n in lengths}
             )
         case BagType(element):
-            return Counts({key: _number(next(pieces)) for key in keys(element)})
+            return Counts({key: _number(next(leaf_values)) for key in keys(element)})
         case _:
             message = f"a field of type {show_type(type_)}"
             raise EncodingError(message)
 
 
-def _number(piece: LeafTerm) -> SymbolicInt:
-    if isinstance(piece, SymbolicInt):
-        return piece
-    message = f"{piece} stands where a number does"
+def _number(leaf_value: LeafTerm) -> SymbolicInt:
+    if isinstance(leaf_value, SymbolicInt):
+        return leaf_value
+    message = f"{leaf_value} is not an integer leaf"
     raise TypeError(message)
 
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """A value in pieces, and whether it is of the type that they are for."""
+    """The leaves of a value, and the condition that it belongs to the target type."""
 
     pieces: tuple[LeafTerm, ...]
     fits: Formula
@@ -272,15 +283,15 @@ class Written:
 def flatten(
     type_: Type, value: Symbolic, algebra: Algebra, origins: Origins = NO_ORIGINS
 ) -> Written:
-    """Give a value as pieces of this type; what has an origin is the pieces it was read from.
+    """Flatten `value` to the leaves of `type_`, reusing those that it was read from.
 
-    Where it does not fit, the pieces are anything.
+    The leaves are unspecified where the value does not fit the type.
     """
     return _Writer(algebra, origins).write(type_, value)
 
 
 def padding(type_: Type) -> tuple[LeafTerm, ...]:
-    """Give the pieces of what is not there."""
+    """Return the canonical leaves of an absent value."""
     return tuple(
         False if isinstance(leaf, BoolLeaf) else concrete(0 if leaf.low is None else leaf.low)
         for leaf in _leaves(type_, "")
@@ -300,41 +311,41 @@ class _Writer:
             case UnionType():
                 return self._union(type_, value)
             case _:
-                found = [
+                results = [
                     (guard, self._option(type_, option))
                     for guard, option in guarded_alternatives(value)
                 ]
-                fits = disj_all(conj(guard, each.fits) for guard, each in found)
-                *others, (_, last) = [(g, each) for g, each in found if each.fits is not False] or [
-                    (True, Written(padding(type_), fits=False))
-                ]
-                pieces = last.pieces
+                fits = disj_all(conj(guard, each.fits) for guard, each in results)
+                *others, (_, last) = [
+                    (g, each) for g, each in results if each.fits is not False
+                ] or [(True, Written(padding(type_), fits=False))]
+                leaf_values = last.pieces
                 for guard, each in reversed(others):
-                    pieces = self._either(guard, each.pieces, pieces)
-                return Written(pieces, fits)
+                    leaf_values = self._either(guard, each.pieces, leaf_values)
+                return Written(leaf_values, fits)
 
     def _either(
         self, test: Formula, then: tuple[LeafTerm, ...], otherwise: tuple[LeafTerm, ...]
     ) -> tuple[LeafTerm, ...]:
         return tuple(
-            self.algebra.numbers.either(test, one, other)
-            if isinstance(one, SymbolicInt) and isinstance(other, SymbolicInt)
-            else ite(test, one, other)
-            for one, other in zip(then, otherwise, strict=True)
+            self.algebra.numbers.either(test, if_true, other)
+            if isinstance(if_true, SymbolicInt) and isinstance(other, SymbolicInt)
+            else ite(test, if_true, other)
+            for if_true, other in zip(then, otherwise, strict=True)
         )
 
     def _union(self, type_: UnionType, value: Symbolic) -> Written:
-        """Write the value as the first option that it fits."""
-        found = [self.write(each, value) for each in type_.options]
+        """Flatten `value` as the first union member that it fits."""
+        results = [self.write(each, value) for each in type_.options]
         tag = concrete(0)
         before: Formula = False
-        pieces: list[LeafTerm] = []
-        for at, (each, written) in enumerate(zip(type_.options, found, strict=True)):
-            taken = conj(written.fits, neg(before))
-            tag = self.algebra.numbers.either(taken, concrete(at), tag)
-            before = disj_all((before, written.fits))
-            pieces += self._either(taken, written.pieces, padding(each))
-        return Written((tag, *pieces), before)
+        leaf_values: list[LeafTerm] = []
+        for position, (each, flattened) in enumerate(zip(type_.options, results, strict=True)):
+            taken = conj(flattened.fits, neg(before))
+            tag = self.algebra.numbers.either(taken, concrete(position), tag)
+            before = disj_all((before, flattened.fits))
+            leaf_values += self._either(taken, flattened.pieces, padding(each))
+        return Written((tag, *leaf_values), before)
 
     def _option(self, type_: Type, value: Symbolic) -> Written:
         numbers = self.algebra.numbers
@@ -350,82 +361,88 @@ class _Writer:
             case (EnumType(name) | SortType(name), SymbolicEnum(other, index)) if name == other:
                 return Written((index,), fits=True)
             case RecordType(name, fields), Struct(other, _, parts) if name == other:
-                types = [of for _, of in fields]
-                found = [self.write(of, part) for of, part in zip(types, parts, strict=True)]
-                return _joined(found)
-            case SetType(element), SymbolicSet(of):
-                every = dict.fromkeys(keys(element))
-                outside = conj_all(neg(each) for key, each in of.items() if key not in every)
-                return Written(tuple(of.get(key, False) for key in every), outside)
-            case MapType() as map_type, SymbolicMap(of):
-                return self._map(map_type, of)
-            case ListType(element, int(most)), SymbolicList(of):
-                return self._list(element, most, of)
-            case BagType(element, int(most)), Counts(of):
-                return self._bag(element, most, of)
+                types = [contents for _, contents in fields]
+                results = [
+                    self.write(contents, part) for contents, part in zip(types, parts, strict=True)
+                ]
+                return _joined(results)
+            case SetType(element), SymbolicSet(contents):
+                domain = dict.fromkeys(keys(element))
+                outside = conj_all(neg(each) for key, each in contents.items() if key not in domain)
+                return Written(tuple(contents.get(key, False) for key in domain), outside)
+            case MapType() as map_type, SymbolicMap(contents):
+                return self._map(map_type, contents)
+            case ListType(element, int(capacity)), SymbolicList(contents):
+                return self._list(element, capacity, contents)
+            case BagType(element, int(capacity)), Counts(contents):
+                return self._bag(element, capacity, contents)
             case _:
                 return Written(padding(type_), fits=False)
 
-    def _map(self, type_: MapType, of: Mapping[Value, tuple[Formula, Symbolic]]) -> Written:
-        every, nothing = dict.fromkeys(keys(type_.key)), padding(type_.value)
-        fits = [neg(there) for key, (there, _) in of.items() if key not in every]
-        pieces: list[LeafTerm] = []
-        for key in every:
-            there, value = of.get(key, (False, Nothing()))
-            if there is False:
-                pieces += [False, *nothing]
+    def _map(self, type_: MapType, entries: Mapping[Value, tuple[Formula, Symbolic]]) -> Written:
+        domain, pad = dict.fromkeys(keys(type_.key)), padding(type_.value)
+        fits = [neg(present) for key, (present, _) in entries.items() if key not in domain]
+        leaf_values: list[LeafTerm] = []
+        for key in domain:
+            present, value = entries.get(key, (False, Nothing()))
+            if present is False:
+                leaf_values += [False, *pad]
                 continue
             origin = self.origins.find(type_.value, value)
-            if origin is not None and origin.there is there:
-                pieces += [there, *origin.pieces]
+            if origin is not None and origin.there is present:
+                leaf_values += [present, *origin.pieces]
                 continue
-            held = self.write(type_.value, value)
-            fits.append(disj_all((neg(there), held.fits)))
-            pieces += [there, *self._either(there, held.pieces, nothing)]
-        return Written(tuple(pieces), conj_all(fits))
+            flattened = self.write(type_.value, value)
+            fits.append(disj_all((neg(present), flattened.fits)))
+            leaf_values += [present, *self._either(present, flattened.pieces, pad)]
+        return Written(tuple(leaf_values), conj_all(fits))
 
     def _list(
-        self, element: Type, most: int, of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
+        self,
+        element: Type,
+        capacity: int,
+        by_length: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]],
     ) -> Written:
         numbers = self.algebra.numbers
-        length, nothing = concrete(0), padding(element)
-        items = [nothing] * most
+        length, pad = concrete(0), padding(element)
+        items = [pad] * capacity
         fits: list[Formula] = []
-        for count, (is_it, parts) in of.items():
-            if count > most:
-                fits.append(neg(is_it))
+        for count, (has_length, parts) in by_length.items():
+            if count > capacity:
+                fits.append(neg(has_length))
                 continue
-            length = numbers.either(is_it, concrete(count), length)
-            for at, part in enumerate(parts):
-                held = self.write(element, part)
-                fits.append(disj_all((neg(is_it), held.fits)))
-                items[at] = self._either(is_it, held.pieces, items[at])
-        flat = [piece for item in items for piece in item]
+            length = numbers.either(has_length, concrete(count), length)
+            for position, part in enumerate(parts):
+                flattened = self.write(element, part)
+                fits.append(disj_all((neg(has_length), flattened.fits)))
+                items[position] = self._either(has_length, flattened.pieces, items[position])
+        flat = [leaf_value for item in items for leaf_value in item]
         return Written((length, *flat), conj_all(fits))
 
-    def _bag(self, element: Type, most: int, of: Mapping[Value, SymbolicInt]) -> Written:
+    def _bag(self, element: Type, capacity: int, counts: Mapping[Value, SymbolicInt]) -> Written:
         numbers = self.algebra.numbers
-        every = dict.fromkeys(keys(element))
+        domain = dict.fromkeys(keys(element))
         fits: list[Formula] = []
-        for key, number in of.items():
-            if key in every:
+        for key, number in counts.items():
+            if key in domain:
                 fits.append(at_most(numbers, concrete(0), number))
-                fits.append(at_most(numbers, number, concrete(most)))
+                fits.append(at_most(numbers, number, concrete(capacity)))
             else:
                 fits.append(numbers.equal(number, concrete(0)))
-        return Written(tuple(of.get(key, concrete(0)) for key in every), conj_all(fits))
+        return Written(tuple(counts.get(key, concrete(0)) for key in domain), conj_all(fits))
 
 
-def _joined(found: list[Written]) -> Written:
-    pieces = tuple(piece for each in found for piece in each.pieces)
-    return Written(pieces, conj_all(each.fits for each in found))
+def _joined(results: list[Written]) -> Written:
+    leaf_values = tuple(leaf_value for each in results for leaf_value in each.pieces)
+    return Written(leaf_values, conj_all(each.fits for each in results))
 
 
 def decode(type_: Type, parts: Iterator[bool | int], atom: Callable[[str, int], Value]) -> Value:
-    """Give the value that is written in the next parts: `bool` for bits, `int` for figures.
+    """Decode a concrete value from the next leaf values.
 
-    `atom` gives an element of a sort or enum by its index.
-    Requires: the parts are written as `write` does.
+    `atom` looks up a sort element or enum member by index.
+
+    Requires: the leaves are laid out as by `flatten`.
     """
     match type_:
         case BoolType():
@@ -438,18 +455,22 @@ def decode(type_: Type, parts: Iterator[bool | int], atom: Callable[[str, int], 
             return atom(name, int(next(parts)))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            return Record(name, names, tuple(decode(of, parts, atom) for _, of in fields))
+            return Record(
+                name, names, tuple(decode(inner_type, parts, atom) for _, inner_type in fields)
+            )
         case UnionType(kinds):
             tag = int(next(parts))
             return [decode(each, parts, atom) for each in kinds][tag]
         case SetType(element):
             return frozenset([key for key in keys(element) if next(parts)])
-        case MapType(of, held):
-            found = [(key, next(parts), decode(held, parts, atom)) for key in keys(of)]
-            return MapValue([(key, value) for key, there, value in found if there])
-        case ListType(element, int(most)):
+        case MapType(inner_type, value_type):
+            results = [
+                (key, next(parts), decode(value_type, parts, atom)) for key in keys(inner_type)
+            ]
+            return MapValue([(key, value) for key, present, value in results if present])
+        case ListType(element, int(capacity)):
             length = int(next(parts))
-            return tuple([decode(element, parts, atom) for _ in range(most)])[:length]
+            return tuple([decode(element, parts, atom) for _ in range(capacity)])[:length]
         case BagType(element):
             return BagValue([(key, int(next(parts))) for key in keys(element)])
         case _:

@@ -26,16 +26,16 @@ from modelcheck.symbolic.values.types import (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ModelEvaluator:
-    """How formulas and numbers are read off a model."""
+    """Evaluates symbolic values, given functions that read formulas and integers from a model."""
 
     algebra: Algebra
     truth: Callable[[Formula], bool]
     figure: Callable[[Term], int]
 
     def value(self, value: Symbolic) -> Value:
-        """Give what the value is in the model.
+        """Return the concrete value in the model.
 
-        Raises: `EncodingError` for what no field or choice is.
+        Raises: `EncodingError` for a value that no field or choice can hold.
         """
         match value:
             case Truth(formula):
@@ -43,24 +43,28 @@ class ModelEvaluator:
             case SymbolicInt():
                 return self.figure(value.term) if value.known is None else value.known
             case SymbolicEnum(name, index):
-                at = self.value(index)
-                return self.algebra.atoms[name][at if isinstance(at, int) else 0]
+                position = self.value(index)
+                return self.algebra.atoms[name][position if isinstance(position, int) else 0]
             case Nothing():
                 return None
             case Struct(name, names, parts):
                 return Record(name, names, tuple(map(self.value, parts)))
             case GuardedUnion(options):
                 return next(self.value(each) for guard, each in options if self.truth(guard))
-            case SymbolicSet(of):
-                return frozenset(key for key, there in of.items() if self.truth(there))
-            case SymbolicMap(of):
-                found = [(key, each) for key, (there, each) in of.items() if self.truth(there)]
-                return MapValue([(key, self.value(each)) for key, each in found])
-            case SymbolicList(of):
-                items = next(items for is_it, items in of.values() if self.truth(is_it))
+            case SymbolicSet(contents):
+                return frozenset(key for key, present in contents.items() if self.truth(present))
+            case SymbolicMap(contents):
+                entries = [
+                    (key, each) for key, (present, each) in contents.items() if self.truth(present)
+                ]
+                return MapValue([(key, self.value(each)) for key, each in entries])
+            case SymbolicList(contents):
+                items = next(
+                    items for has_length, items in contents.values() if self.truth(has_length)
+                )
                 return tuple(map(self.value, items))
-            case Counts(of):
-                counts = [(key, self.value(each)) for key, each in of.items()]
+            case Counts(contents):
+                counts = [(key, self.value(each)) for key, each in contents.items()]
                 return BagValue([(key, n) for key, n in counts if isinstance(n, int)])
             case _:
                 message = f"the value of {kind(value)[0]}"

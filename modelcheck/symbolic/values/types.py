@@ -1,7 +1,6 @@
 """Symbolic values: finite structures with z3 terms at their leaves.
 
-Containers have a formula or number for every key that they could have: their elements are
-values, known, and whether they are there is not.
+A container's possible keys are concrete; only their presence and associated values are symbolic.
 """
 
 from __future__ import annotations
@@ -54,7 +53,7 @@ class Nothing:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicEnum:
-    """An element of a sort, or a member of an enum, by its index."""
+    """A sort element or enum member, by index."""
 
     type_name: str
     index: SymbolicInt
@@ -71,35 +70,35 @@ class Struct:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class GuardedUnion:
-    """A value of one of several kinds: exactly one of the formulas is true."""
+    """A union of values of different kinds: exactly one guard is true."""
 
     options: tuple[tuple[Formula, Symbolic], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicSet:
-    """A set: whether each value is in it; those without a formula are not."""
+    """A set: the membership condition of each possible element."""
 
     of: Mapping[Value, Formula]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicMap:
-    """A map: whether there is something under each key, and what."""
+    """A map: the presence condition and value of each possible key."""
 
     of: Mapping[Value, tuple[Formula, Symbolic]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicList:
-    """A list: for every length that it may have, whether it has that, and its elements then."""
+    """A list: for each possible length, its condition and the elements."""
 
     of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Counts:
-    """A bag: how often each value is there."""
+    """A bag: the count of each possible element."""
 
     of: Mapping[Value, SymbolicInt]
 
@@ -113,14 +112,14 @@ class Parts:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Stream:
-    """What can be iterated: elements in order, each with whether it is given."""
+    """An iterable: elements in order, each with its presence condition."""
 
     items: tuple[tuple[Formula, Symbolic], ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Interval:
-    """A range of step 1 between numbers that may have no bounds."""
+    """A range with step 1, whose ends may be unbounded."""
 
     start: SymbolicInt
     stop: SymbolicInt
@@ -145,14 +144,14 @@ Symbolic: TypeAlias = (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PartialValue:
-    """A value, and where there is none: `fault` says when CPython raises."""
+    """The result of a partial operation, and the condition under which CPython raises."""
 
     value: Symbolic
     fault: Formula = False
 
 
 def lift(value: Value) -> Symbolic:
-    """Give a value, all of which is known."""
+    """Convert a concrete value to a symbolic one."""
     match value:
         case bool():
             return Truth(value)
@@ -175,7 +174,7 @@ def lift(value: Value) -> Symbolic:
 
 
 def some_value(type_: Type) -> Symbolic:
-    """Give a value of the type, whichever: for where there is none, since CPython has raised."""
+    """Return an arbitrary value of `type_`, for paths on which CPython has raised."""
     match type_:
         case BoolType():
             return Truth(formula=False)
@@ -185,7 +184,7 @@ def some_value(type_: Type) -> Symbolic:
             return SymbolicEnum(name, concrete(0))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            return Struct(name, names, tuple(some_value(of) for _, of in fields))
+            return Struct(name, names, tuple(some_value(field_type) for _, field_type in fields))
         case UnionType(kinds):
             return some_value(kinds[0])
         case SetType():
@@ -207,12 +206,12 @@ def some_value(type_: Type) -> Symbolic:
 
 
 def in_order(keys: Mapping[Value, object]) -> list[Value]:
-    """Give the keys in canonical order."""
+    """Return the keys in canonical order."""
     return sorted(keys, key=canonical_key)
 
 
 def kind(value: Symbolic) -> tuple[str, ...]:
-    """Give what a value must share with another to be put into one of its kind."""
+    """Return a tag that is equal for values that `ite` can merge without a union."""
     match value:
         case SymbolicEnum(type_name):
             return ("pick", type_name)
