@@ -1,1 +1,1 @@
-"""The work of `mc prove`: searches for proofs, certificates, and what stands in the way."""
+"""The implementation of `mc prove`: proof search, certificates and counterexamples."""

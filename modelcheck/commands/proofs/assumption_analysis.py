@@ -1,7 +1,7 @@
 """Find which assumptions a proof needs by dropping or weakening each in turn.
 
-A proof that fails without an assumption shows that the proof needs it.  That the claim needs it
-shows a run: of sizes that satisfy all other assumptions, found by z3 and taken by the class.
+A failed proof shows only that the proof needs the assumption.  That the claim needs it is shown by
+a replayed counterexample whose parameters satisfy all the other assumptions.
 """
 
 from __future__ import annotations
@@ -34,12 +34,11 @@ from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, neg
 
 _LONGEST: Final = 8
-"""Runs of up to so many steps are looked for."""
 
 
 @dataclass(frozen=True, eq=False)
 class Assumption:
-    """An assumption, as a condition and as a formula."""
+    """An assumption as an IR condition and as a formula."""
 
     name: str
     condition: Expr
@@ -48,7 +47,7 @@ class Assumption:
 
 @dataclass(frozen=True, eq=False)
 class _DroppedAssumption:
-    """What is known where an assumption is left out; why that could not be told, if so."""
+    """The proof context without one assumption; `unknown` is set if Houdini gave up."""
 
     assumption: Assumption
     others: Formula
@@ -58,45 +57,46 @@ class _DroppedAssumption:
 
 @dataclass(frozen=True, eq=False)
 class AssumptionAnalysis:
-    """What it takes to prove goals without an assumption."""
+    """The state needed to retry proofs without each assumption."""
 
     theory: ProofContext
     candidates: tuple[Goal, ...]
     most_k: int
     replayed: Callable[[dict[str, int], str, Trace], Trace | None]
-    """Takes a run under these values by the class; `None` where it cannot be run."""
+    """Replays a trace in CPython with these parameters; `None` if that is impossible."""
 
     @cached_property
     def each(self) -> tuple[_DroppedAssumption, ...]:
-        """What is known without each assumption in turn."""
+        """The proof context without each assumption in turn."""
         return tuple(map(self._without, spec_assumptions(self.theory.system)))
 
     def _without(self, assumption: Assumption) -> _DroppedAssumption:
         others = _others(self.theory.system, assumption)
-        theory = replace(self.theory, assumed=others, known=())
-        lemmas, unknown = houdini(theory, self.candidates)
-        return _DroppedAssumption(assumption, others, replace(theory, known=lemmas), unknown)
+        context = replace(self.theory, assumed=others, known=())
+        lemmas, unknown = houdini(context, self.candidates)
+        return _DroppedAssumption(assumption, others, replace(context, known=lemmas), unknown)
 
 
 def required_assumptions(
-    leaving: AssumptionAnalysis, goal: Goal
+    analysis: AssumptionAnalysis, goal: Goal
 ) -> tuple[AssumptionNecessity, ...]:
-    """Say of each assumption whether the proof of the goal needs it, as far as there is time."""
-    if leaving.theory.clock.is_over:
-        return unknown_needs(leaving)
-    return tuple(_need(leaving, goal, each) for each in leaving.each)
+    """Report for each assumption whether the proof of `goal` needs it, as time permits."""
+    if analysis.theory.clock.is_over:
+        return unknown_needs(analysis)
+    return tuple(_need(analysis, goal, each) for each in analysis.each)
 
 
-def unknown_needs(leaving: AssumptionAnalysis) -> tuple[AssumptionNecessity, ...]:
+def unknown_needs(analysis: AssumptionAnalysis) -> tuple[AssumptionNecessity, ...]:
     """Return every assumption as undecided: an empty result would say that none is needed."""
-    every = spec_assumptions(leaving.theory.system)
+    assumptions = spec_assumptions(analysis.theory.system)
     return tuple(
-        AssumptionNecessity(each.name, show_expr(each.condition), is_needed=None) for each in every
+        AssumptionNecessity(each.name, show_expr(each.condition), is_needed=None)
+        for each in assumptions
     )
 
 
 def spec_assumptions(system: TransitionSystem) -> tuple[Assumption, ...]:
-    """Give the assumptions of a spec."""
+    """Return the spec's assumptions."""
     conditions = {
         each.name: each.condition for each in system.normal.claims if each.kind is ClaimKind.ASSUME
     }
@@ -107,22 +107,24 @@ def spec_assumptions(system: TransitionSystem) -> tuple[Assumption, ...]:
 
 
 def _need(
-    leaving: AssumptionAnalysis, goal: Goal, without: _DroppedAssumption
+    analysis: AssumptionAnalysis, goal: Goal, dropped: _DroppedAssumption
 ) -> AssumptionNecessity:
-    name, text = without.assumption.name, show_expr(without.assumption.condition)
-    clock = without.theory.clock
-    if clock.is_over:
+    name, text = dropped.assumption.name, show_expr(dropped.assumption.condition)
+    deadline = dropped.theory.clock
+    if deadline.is_over:
         return AssumptionNecessity(name, text, is_needed=None)
-    proof = without.unknown or prove(without.theory, goal, leaving.most_k)
+    proof = dropped.unknown or prove(dropped.theory, goal, analysis.most_k)
     if isinstance(proof, Proved):
         return AssumptionNecessity(name, text, is_needed=False)
-    shown = _shown(leaving, goal, without.assumption, without.others)
-    is_told = shown is not None or not (_is_open(proof) or clock.is_over)
-    return AssumptionNecessity(name, text, is_needed=True if is_told else None, shown_by=shown)
+    counterexample = _shown(analysis, goal, dropped.assumption, dropped.others)
+    is_decided = counterexample is not None or not (_is_open(proof) or deadline.is_over)
+    return AssumptionNecessity(
+        name, text, is_needed=True if is_decided else None, shown_by=counterexample
+    )
 
 
 def _is_open(proof: Proof) -> bool:
-    """Tell whether z3 could not say; that only runs which leave bounds break a claim, it did."""
+    """Return whether the solver gave up; a violation outside the bounds is conclusive."""
     return isinstance(proof, Unknown) and proof.reason is not Reason.CONSTRAINT
 
 
@@ -133,33 +135,33 @@ def _others(system: TransitionSystem, assumption: Assumption) -> Formula:
 
 
 def _shown(
-    leaving: AssumptionAnalysis, goal: Goal, assumption: Assumption, others: Formula
+    analysis: AssumptionAnalysis, goal: Goal, assumption: Assumption, others: Formula
 ) -> ParameterCounterexample | None:
-    """Give a run that breaks the goal where the assumption is false, the nearest such."""
-    for text, instead in _weakenings(leaving, assumption):
-        given = conj_all((others, neg(assumption.formula), instead))
-        theory = replace(leaving.theory, assumed=given, known=())
-        for found in small_counterexamples(theory, goal):
-            run = leaving.replayed(dict(found.values), goal.name, found.trace)
-            if run is not None:
-                return ParameterCounterexample(text, tuple(found.values.items()), run)
+    """Find a counterexample that violates only `assumption`, and as slightly as possible."""
+    for text, weakened in _weakenings(analysis, assumption):
+        assumed = conj_all((others, neg(assumption.formula), weakened))
+        context = replace(analysis.theory, assumed=assumed, known=())
+        for refuted in small_counterexamples(context, goal):
+            trace = analysis.replayed(dict(refuted.values), goal.name, refuted.trace)
+            if trace is not None:
+                return ParameterCounterexample(text, tuple(refuted.values.items()), trace)
     return None
 
 
-def small_counterexamples(theory: ProofContext, goal: Goal) -> Iterator[Refuted]:
-    """Give runs that break the goal, of small sizes, the smallest first."""
-    for least, most in SIZES:
-        if theory.clock.is_over:
+def small_counterexamples(context: ProofContext, goal: Goal) -> Iterator[Refuted]:
+    """Yield counterexamples to `goal` for increasing parameter ranges."""
+    for low, high in SIZES:
+        if context.clock.is_over:
             return
-        small = parameter_range(theory.system, least, most)
-        found = refute(replace(theory, assumed=conj(theory.assumed, small)), goal, _LONGEST)
-        if found is not None:
-            yield found
+        small = parameter_range(context.system, low, high)
+        refuted = refute(replace(context, assumed=conj(context.assumed, small)), goal, _LONGEST)
+        if refuted is not None:
+            yield refuted
 
 
 def _weakenings(
-    leaving: AssumptionAnalysis, assumption: Assumption
+    analysis: AssumptionAnalysis, assumption: Assumption
 ) -> Iterator[tuple[str | None, Formula]]:
     for condition in weakenings(assumption.condition):
-        yield show_expr(condition), leaving.theory.system.of_constants(condition)
+        yield show_expr(condition), analysis.theory.system.of_constants(condition)
     yield None, True

@@ -29,37 +29,37 @@ from modelcheck.source.diagnostic import ConfigError
 _SCHEMA: Final = "modelcheck/certificate/{version}"
 _VERSIONS: Final = (1, 2, 3)
 _MAX_ELEMENTS: Final = 1000
-"""More than any search for a proof introduces; the text of an axiom is quadratic in it."""
+"""More than any proof search introduces; an axiom's text is quadratic in this number."""
 
 
 def serialize_certificate(certificate: Certificate) -> str:
-    """Give a certificate as it stands in a file; the same one gives the same bytes."""
+    """Serialise a certificate to deterministic JSON, including its digest."""
     content = _content(certificate)
     digest = hashlib.sha256(_rendered(content).encode()).hexdigest()
     return _rendered({**content, "digest": f"sha256:{digest}"})
 
 
 def relative_spec_path(spec: str) -> str:
-    """Give the way to `path.py::Class` from the current folder; if there is none down, its name."""
+    """Make `path.py::Class` relative to the working directory, or keep only the file name."""
     path, separator, name = spec.rpartition("::")
     file = PurePath(path)
     if file.is_absolute():
-        here = Path.cwd()
-        file = file.relative_to(here) if file.is_relative_to(here) else PurePath(file.name)
+        cwd = Path.cwd()
+        file = file.relative_to(cwd) if file.is_relative_to(cwd) else PurePath(file.name)
     return f"{file.as_posix()}{separator}{name}"
 
 
 def read_certificate(path: Path) -> Certificate:
-    """Read a certificate that is as it was written, to the letter; ends of lines may differ.
+    """Read a certificate and check that it is unmodified, apart from line endings.
 
-    Raises: `ConfigError` when the file is none (MC357), or was changed (MC358).
+    Raises: `ConfigError` if the file is not a certificate (MC357) or was modified (MC358).
     """
     text = _read(path)
     try:
         certificate = _certificate(_object(json.loads(text), "the file"))
     except (ValueError, RecursionError) as error:
-        why = "it is not JSON" if isinstance(error, json.JSONDecodeError) else str(error)
-        raise ConfigError(UnreadableCertificate(str(path), why)) from error
+        reason = "it is not JSON" if isinstance(error, json.JSONDecodeError) else str(error)
+        raise ConfigError(UnreadableCertificate(str(path), reason)) from error
     if serialize_certificate(certificate) != text:
         raise ConfigError(CertificateDigestMismatch(str(path), certificate.spec))
     return certificate
@@ -69,8 +69,8 @@ def _read(path: Path) -> str:
     try:
         return read_text(path)
     except OSError as error:
-        why = error.strerror or str(error)
-        raise ConfigError(UnreadableCertificate(str(path), why)) from error
+        reason = error.strerror or str(error)
+        raise ConfigError(UnreadableCertificate(str(path), reason)) from error
     except ValueError as error:
         raise ConfigError(UnreadableCertificate(str(path), str(error))) from error
 
@@ -120,95 +120,95 @@ def _axiom(axiom: CardinalityAxiom) -> Json:
     }
 
 
-def _certificate(found: dict[str, object]) -> Certificate:
-    """Give what stands in the file.
+def _certificate(data: dict[str, object]) -> Certificate:
+    """Parse a certificate's JSON.
 
-    Raises: `ValueError` where that is not a certificate; the text says why.
+    Raises: `ValueError`, with the reason, if it is malformed.
     """
     schemas = {_SCHEMA.format(version=each): each for each in _VERSIONS}
-    version = schemas.get(_text(found, "schema"))
+    version = schemas.get(_text(data, "schema"))
     if version is None:
         message = f"its schema is not {' or '.join(schemas)}"
         raise ValueError(message)
     return Certificate(
-        spec=_text(found, "spec"),
-        spec_hash=_text(found, "spec_hash"),
-        parameters=_pairs(found, "parameters"),
-        unknowns=_texts(found, "for_all"),
-        assumptions=_pairs(found, "assumptions"),
-        claims=_texts(found, "claims"),
-        not_proved=_texts(found, "not_proved"),
-        sizes=tuple(map(_read_obligation, _list(found, "sizes"))),
-        inductions=tuple(map(_induction, _list(found, "inductions"))),
+        spec=_text(data, "spec"),
+        spec_hash=_text(data, "spec_hash"),
+        parameters=_pairs(data, "parameters"),
+        unknowns=_texts(data, "for_all"),
+        assumptions=_pairs(data, "assumptions"),
+        claims=_texts(data, "claims"),
+        not_proved=_texts(data, "not_proved"),
+        sizes=tuple(map(_read_obligation, _list(data, "sizes"))),
+        inductions=tuple(map(_induction, _list(data, "inductions"))),
         version=version,
     )
 
 
 def _induction(json: object) -> InductionProof:
-    found = _object(json, "an induction")
-    k = found.get("k")
-    obligations = tuple(map(_read_obligation, _list(found, "obligations")))
+    data = _object(json, "an induction")
+    k = data.get("k")
+    obligations = tuple(map(_read_obligation, _list(data, "obligations")))
     if type(k) is not int or not 1 <= k <= len(obligations):
-        message = "`k` of an induction does not fit its obligations"
+        message = "an induction's `k` does not match its obligations"
         raise ValueError(message)
-    return InductionProof(_texts(found, "claims"), k, obligations)
+    return InductionProof(_texts(data, "claims"), k, obligations)
 
 
 def _read_obligation(json: object) -> Obligation:
-    found: dict[str, object] = {"lemmas": [], "axioms": [], **_object(json, "an obligation")}
-    answer = ExpectedStatus(_text(found, "answer"))
-    hints = Hints(_texts(found, "lemmas"), tuple(map(_read_axiom, _list(found, "axioms"))))
-    return Obligation(_text(found, "name"), answer, _text(found, "smtlib"), hints)
+    data: dict[str, object] = {"lemmas": [], "axioms": [], **_object(json, "an obligation")}
+    answer = ExpectedStatus(_text(data, "answer"))
+    hints = Hints(_texts(data, "lemmas"), tuple(map(_read_axiom, _list(data, "axioms"))))
+    return Obligation(_text(data, "name"), answer, _text(data, "smtlib"), hints)
 
 
 def _read_axiom(json: object) -> CardinalityAxiom:
-    found = _object(json, "an axiom")
-    elements = found.get("elements")
+    data = _object(json, "an axiom")
+    elements = data.get("elements")
     if type(elements) is not int or not 0 <= elements <= _MAX_ELEMENTS:
         message = f"`elements` of an axiom is not a number from 0 to {_MAX_ELEMENTS}"
         raise ValueError(message)
-    sets = _texts(found, "inside"), _texts(found, "outside")
-    return CardinalityAxiom(_text(found, "schema"), _text(found, "sort"), *sets, elements)
+    sets = _texts(data, "inside"), _texts(data, "outside")
+    return CardinalityAxiom(_text(data, "schema"), _text(data, "sort"), *sets, elements)
 
 
-def _text(found: dict[str, object], key: str) -> str:
-    value = found.get(key)
+def _text(data: dict[str, object], key: str) -> str:
+    value = data.get(key)
     if isinstance(value, str):
         return value
-    message = f"its `{key}` is not text"
+    message = f"its `{key}` is not a string"
     raise ValueError(message)
 
 
-def _texts(found: dict[str, object], key: str) -> tuple[str, ...]:
-    values = _list(found, key)
+def _texts(data: dict[str, object], key: str) -> tuple[str, ...]:
+    values = _list(data, key)
     texts = tuple(each for each in values if isinstance(each, str))
     if len(texts) == len(values):
         return texts
-    message = f"its `{key}` has what is not text"
+    message = f"its `{key}` is not a list of strings"
     raise ValueError(message)
 
 
-def _pairs(found: dict[str, object], key: str) -> tuple[tuple[str, str], ...]:
-    inner = _object(found.get(key), f"its `{key}`")
+def _pairs(data: dict[str, object], key: str) -> tuple[tuple[str, str], ...]:
+    inner = _object(data.get(key), f"its `{key}`")
     return tuple((name, _text(inner, name)) for name in inner)
 
 
-def _list(found: dict[str, object], key: str) -> list[object]:
-    value = found.get(key)
+def _list(data: dict[str, object], key: str) -> list[object]:
+    value = data.get(key)
     if _is_list(value):
         return value
     message = f"its `{key}` is not a list"
     raise ValueError(message)
 
 
-def _object(json: object, what: str) -> dict[str, object]:
+def _object(json: object, description: str) -> dict[str, object]:
     if _is_object(json):
         return json
-    message = f"{what} is not an object"
+    message = f"{description} is not an object"
     raise ValueError(message)
 
 
-# JSON comes untyped from a file; these two say what its containers hold.
+# Type guards for parsed JSON containers.
 def _is_object(json: object) -> TypeGuard[dict[str, object]]:
     return isinstance(json, dict)
 

@@ -19,18 +19,18 @@ from modelcheck.symbolic.induction.k_induction import EVALUATION
 
 
 def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec:
-    """Give the spec under these values of constants."""
+    """Reload the spec with these parameter values."""
     if not values:
         return spec
     path, _, name = spec.spec.rpartition("::")
-    given = {**dict(spec.given), **{each: str(value) for each, value in values.items()}}
+    parameters = {**dict(spec.given), **{each: str(value) for each, value in values.items()}}
     target = Target(Path(path), name)
-    file, (cls,) = load_target(target, tuple(given.items()))
-    return prepare_spec(target, tuple(given.items()), file, cls)
+    file, (cls,) = load_target(target, tuple(parameters.items()))
+    return prepare_spec(target, tuple(parameters.items()), file, cls)
 
 
 def instance_at(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
-    """Return the spec with these parameters; `None` if it or an assumption rejects them."""
+    """Like `instantiate_spec`, but `None` if the spec or an assumption rejects the values."""
     try:
         instance = instantiate_spec(spec, values)
     except (SpecError, ConfigError):
@@ -39,49 +39,53 @@ def instance_at(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec |
 
 
 def violated(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
-    """Give what a run breaks, replayed by the class; `None` where the claim raises at its end.
+    """Replay `trace` and return its violation of `name`; `None` if the claim raises instead.
 
-    Raises: `InternalError` if the class does not take the run, or it breaks nothing there.
+    Raises: `InternalError` if the trace cannot be replayed or does not violate the claim.
     """
     replayed = replay(spec_model(spec.program), trace)
     if isinstance(replayed, Refused) and name == EVALUATION:
-        # It leaves a bound: the step is an evaluation error, and there is no state after it.
+        # An out-of-bounds step is an evaluation error and has no post-state.
         last = replace(trace.steps[-1], state=None, error="an evaluation error")
         replayed = replay(spec_model(spec.program), Trace((*trace.steps[:-1], last)))
     if isinstance(replayed, Refused):
-        message = f"step {replayed.step} of a run for {name}: {replayed.why.message}"
+        message = f"step {replayed.step} of the counterexample to {name}: {replayed.why.message}"
         raise InternalError(message)
-    run = replayed.trace
-    every = final_hits(spec_model(spec.program), run)
-    if any(each.raiser == name for each in every):
+    replayed_trace = replayed.trace
+    all_hits = final_hits(spec_model(spec.program), replayed_trace)
+    if any(each.raiser == name for each in all_hits):
         return None
-    hits = [each for each in every if each.name == name]
+    hits = [each for each in all_hits if each.name == name]
     if not hits and name == EVALUATION:
-        run = _append_failing_step(spec, run)
-        hits = [each for each in final_hits(spec_model(spec.program), run) if each.name == name]
+        replayed_trace = _append_failing_step(spec, replayed_trace)
+        hits = [
+            each
+            for each in final_hits(spec_model(spec.program), replayed_trace)
+            if each.name == name
+        ]
     if not hits:
-        message = f"a run for {name} does not show it when it is replayed"
+        message = f"the counterexample to {name} does not violate it when replayed"
         raise InternalError(message)
     (first, *_) = hits
-    return Violated(run, first.binding, first.message, first.raiser)
+    return Violated(replayed_trace, first.binding, first.message, first.raiser)
 
 
 def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
-    """Give a step that raises with the message of the class, from whatever state it is."""
+    """Fill in CPython's error message for a single step that raises."""
     before, last = trace.steps
-    taken = () if before.state is None else successors(spec.program, before.state)
-    for each in taken:
+    steps = () if before.state is None else successors(spec_model(spec.program), before.state)
+    for each in steps:
         if each.error and (each.action, each.arguments) == (last.action, last.arguments):
             return Trace((before, each))
     return trace
 
 
-def _append_failing_step(spec: PreparedSpec, run: Trace) -> Trace:
-    """Give the run with a step at its end that raises, or after which a claim does, if any."""
-    last = run.steps[-1].state
-    after = [] if last is None else list(successors(spec.program, last))
+def _append_failing_step(spec: PreparedSpec, trace: Trace) -> Trace:
+    """Extend `trace` by a step that raises, or after which a claim raises, if there is one."""
+    last = trace.steps[-1].state
+    after = [] if last is None else list(successors(spec_model(spec.program), last))
     for each in sorted(after, key=lambda step: step.error is None):
-        longer = Trace((*run.steps, each))
-        if any(hit.name == EVALUATION for hit in final_hits(spec_model(spec.program), longer)):
-            return longer
-    return run
+        extended = Trace((*trace.steps, each))
+        if any(hit.name == EVALUATION for hit in final_hits(spec_model(spec.program), extended)):
+            return extended
+    return trace

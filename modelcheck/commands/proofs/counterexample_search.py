@@ -14,19 +14,18 @@ from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason,
 from modelcheck.symbolic.smt.solver import Deadline
 
 SEARCH_TIMEOUT_S: Final = 5.0
-"""How long the explorer looks at most."""
 _SEARCH_STAGES: Final = (
     (EngineOptions(Engine.PYTHON), 300, 0.5),
     (DEFAULT_ENGINE_OPTIONS, 200_000, SEARCH_TIMEOUT_S),
 )
-"""What explores, how many states, and for how long: few are seen before code is compiled."""
+"""Engine, state limit and timeout of each stage.  The first avoids compile time."""
 
 
 @dataclass(frozen=True)
 class CounterexampleSearch:
-    """The claims that a run breaks, each with a shortest one.
+    """The violated claims, each with a shortest counterexample.
 
-    With `is_complete`, every state that a run reaches was seen: no run breaks the others.
+    If `is_complete`, the search was exhaustive and the other claims hold.
     """
 
     broken: Mapping[str, PropertyResult]
@@ -34,24 +33,24 @@ class CounterexampleSearch:
 
 
 def find_counterexamples(
-    spec: PreparedSpec, names: Iterable[str], clock: Deadline
+    spec: PreparedSpec, names: Iterable[str], deadline: Deadline
 ) -> CounterexampleSearch:
-    """Look for runs that break the claims named, until the clock is over.
+    """Search for counterexamples to the named claims until the deadline.
 
     Raises: `KeyboardInterrupt` after Ctrl-C.
     """
-    open_, broken = [*names], dict[str, PropertyResult]()
-    for means, states, most_seconds in _SEARCH_STAGES:
-        if clock.is_over:
+    pending, violations = [*names], dict[str, PropertyResult]()
+    for engine_options, states, timeout_s in _SEARCH_STAGES:
+        if deadline.is_over:
             break
-        limits = Limits(states=states, seconds=min(most_seconds, clock.seconds))
-        options = Options(limits, keep_going=True, properties=frozenset(open_))
-        found = explore(spec, options, means)
-        if found.stopped is Reason.INTERRUPTED:
+        limits = Limits(states=states, seconds=min(timeout_s, deadline.seconds))
+        options = Options(limits, keep_going=True, properties=frozenset(pending))
+        result = explore(spec, options, engine_options)
+        if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
-        violated = (each for each in found.properties if isinstance(each.verdict, Violated))
-        broken |= {each.name: each for each in violated if each.name in open_}
-        open_ = [each for each in open_ if each not in broken]
-        if found.complete or not open_:
-            return CounterexampleSearch(broken, found.complete)
-    return CounterexampleSearch(broken, is_complete=False)
+        violated = (each for each in result.properties if isinstance(each.verdict, Violated))
+        violations |= {each.name: each for each in violated if each.name in pending}
+        pending = [each for each in pending if each not in violations]
+        if result.complete or not pending:
+            return CounterexampleSearch(violations, result.complete)
+    return CounterexampleSearch(violations, is_complete=False)

@@ -50,9 +50,9 @@ class SmallModels:
 NO_MODELS: Final = SmallModels({})
 
 
-def search_counter_models(spec: PreparedSpec, theory: ProofContext) -> SmallModels:
-    """Search the smallest models of a theory whose symbolic parameters are all integers."""
-    return search_small_models(spec, theory.assumed, {}, theory.system.unknowns, theory.clock)
+def search_counter_models(spec: PreparedSpec, context: ProofContext) -> SmallModels:
+    """Search the smallest models of a system whose symbolic parameters are all integers."""
+    return search_small_models(spec, context.assumed, {}, context.system.unknowns, context.clock)
 
 
 def search_small_models(
@@ -60,21 +60,21 @@ def search_small_models(
     assumed: Formula,
     sorts: Mapping[str, Term],
     integers: Mapping[str, Term],
-    clock: Deadline,
+    deadline: Deadline,
 ) -> SmallModels:
-    """Search the smallest models in which the sizes of `sorts` and the `integers` are as assumed.
+    """Search the smallest models whose sort sizes and `integers` satisfy `assumed`.
 
-    Raises: `KeyboardInterrupt`; `StoppedError` if the clock has run out.
+    Raises: `KeyboardInterrupt`; `CancelledError` if the deadline has passed.
     """
     claims = [each.name for each in spec.loaded.module.claims if each.kind in _SEARCHED_KINDS]
     properties = frozenset((*claims, EVALUATION))
     violated: dict[str, Mapping[str, int]] = {}
-    for values in _smallest_parameters(assumed, sorts, integers, clock):
-        clock.tick()
+    for values in _smallest_parameters(assumed, sorts, integers, deadline):
+        deadline.tick()
         model = instance_at(spec, values)
         if model is None:
             continue
-        limits = Limits(states=_MAX_STATES, seconds=_budget_s(clock))
+        limits = Limits(states=_MAX_STATES, seconds=_budget_s(deadline))
         options = Options(limits, keep_going=True, properties=properties, is_read=False)
         result = explore(model, options, EngineOptions(Engine.PYTHON))
         if result.stopped is Reason.INTERRUPTED:
@@ -87,18 +87,18 @@ def search_small_models(
 
 
 def _smallest_parameters(
-    assumed: Formula, sorts: Mapping[str, Term], integers: Mapping[str, Term], clock: Deadline
+    assumed: Formula, sorts: Mapping[str, Term], integers: Mapping[str, Term], deadline: Deadline
 ) -> Iterator[Mapping[str, int]]:
     """Yield the least solutions with sorts of at least 1, 2 and 3, and integers of one less."""
     seen: list[Mapping[str, int]] = []
     for size in _SIZES:
         floors = {**dict.fromkeys(sorts, size), **dict.fromkeys(integers, size - 1)}
-        soon = Deadline.of(_budget_s(clock), clock.is_interrupted)
-        values = smallest_values(assumed, {**sorts, **integers}, floors, soon) or floors
+        short_deadline = Deadline.of(_budget_s(deadline), deadline.is_interrupted)
+        values = smallest_values(assumed, {**sorts, **integers}, floors, short_deadline) or floors
         if values not in seen:
             seen.append(values)
             yield values
 
 
-def _budget_s(clock: Deadline) -> float:
-    return min(_TIMEOUT_S, _TIME_FRACTION * clock.seconds)
+def _budget_s(deadline: Deadline) -> float:
+    return min(_TIMEOUT_S, _TIME_FRACTION * deadline.seconds)

@@ -19,44 +19,44 @@ class UnreadableCertificate(Diagnostic):
 
 
 class CertificateDigestMismatch(Diagnostic):
-    """A certificate is not what was written: its digest is that of another text."""
+    """A certificate's content does not match its digest."""
 
     code: ClassVar[str] = "MC358"
-    says: ClassVar[str] = "`{path}` was changed after it was written: its digest does not fit it"
-    advises: ClassVar[str] = "write it again: `mc prove {spec} --certificate {path}`"
+    says: ClassVar[str] = "`{path}` was modified after it was written: digest mismatch"
+    advises: ClassVar[str] = "regenerate it: `mc prove {spec} --certificate {path}`"
 
     path: str
     spec: str
 
 
 class CertificateSpecMismatch(Diagnostic):
-    """A certificate is of another spec than the call names."""
+    """A certificate belongs to a different spec than the one named on the command line."""
 
     code: ClassVar[str] = "MC359"
-    says: ClassVar[str] = "`{path}` is a certificate of `{then}`, which `{now}` is not"
-    advises: ClassVar[str] = "name the file of `{then}`, or leave SPEC out"
+    says: ClassVar[str] = "`{path}` is a certificate for `{certified}`, not `{requested}`"
+    advises: ClassVar[str] = "pass the file that defines `{certified}`, or omit SPEC"
 
     path: str
-    then: str
-    now: str
+    certified: str
+    requested: str
 
 
 class StaleCertificate(Diagnostic):
     """The spec has changed since the certificate was written."""
 
     code: ClassVar[str] = "MC360"
-    says: ClassVar[str] = "`{spec}` is no longer the spec that `{path}` is a certificate of"
-    advises: ClassVar[str] = "prove what it is now: `mc prove {spec} --certificate {path}`"
+    says: ClassVar[str] = "`{spec}` has changed since the certificate `{path}` was written"
+    advises: ClassVar[str] = "prove it again: `mc prove {spec} --certificate {path}`"
 
     path: str
     spec: str
 
 
 class ObligationMismatch(Diagnostic):
-    """A certificate says something else than what its inductions come down to."""
+    """A certificate differs from what is regenerated from the spec and its inductions."""
 
     code: ClassVar[str] = "MC361"
-    says: ClassVar[str] = "{what} in `{path}` is not what follows from `{spec}`"
+    says: ClassVar[str] = "{what} in `{path}` does not match `{spec}`"
     advises: ClassVar[str] = (
         "another version of the checker may have written it: prove the spec again, "
         "with `--certificate {path}`"
@@ -68,14 +68,14 @@ class ObligationMismatch(Diagnostic):
 
 
 class ObligationFailed(Diagnostic):
-    """A solver finds that an obligation of a certificate is not as the proof needs it."""
+    """An obligation of a certificate does not have its expected status."""
 
     code: ClassVar[str] = "MC362"
     says: ClassVar[str] = (
-        "`{path}` proves nothing of {claims}: a solver finds obligation `{obligation}` {found}, "
-        "and the proof needs {expected}"
+        "`{path}` does not prove {claims}: obligation `{obligation}` is {found}, "
+        "expected {expected}"
     )
-    advises: ClassVar[str] = "see with `mc check {spec}` whether the claim is true at all"
+    advises: ClassVar[str] = "run `mc check {spec}` to see whether the claim holds"
 
     path: str
     spec: str
@@ -96,11 +96,13 @@ CERTIFICATE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
 
 
 class ContradictoryAssumptions(Diagnostic):
-    """The assumptions contradict each other: everything would be true."""
+    """The assumptions are contradictory, so every claim would hold vacuously."""
 
     code: ClassVar[str] = "MC355"
-    says: ClassVar[str] = "no values of {names} make all assumptions of `{spec}` true"
-    advises: ClassVar[str] = "correct one of {assumptions}: of no sizes, everything could be proved"
+    says: ClassVar[str] = "no values of {names} satisfy all assumptions of `{spec}`"
+    advises: ClassVar[str] = (
+        "correct one of {assumptions}: contradictory assumptions prove any claim"
+    )
 
     names: str
     spec: str
@@ -108,23 +110,23 @@ class ContradictoryAssumptions(Diagnostic):
 
 
 class NotEncodable(Diagnostic):
-    """Something in the spec is more than formulas are made of."""
+    """The spec uses a construct that cannot be encoded for the SMT solver."""
 
     code: ClassVar[str] = "MC356"
-    says: ClassVar[str] = "no formula is made of {why}, which `{spec}` asks for"
-    advises: ClassVar[str] = "`mc check` explores it instead"
+    says: ClassVar[str] = "cannot encode `{spec}` for the SMT solver: it uses {why}"
+    advises: ClassVar[str] = "use `mc check` instead"
 
     why: str
     spec: str
 
 
 class SymbolicConstantFixed(Diagnostic):
-    """A variant sets a constant that is to stand for any integer."""
+    """A variant overrides a constant that `--for-all` makes symbolic."""
 
     code: ClassVar[str] = "MC363"
-    says: ClassVar[str] = "`{spec}` sets `{name}` to {own} itself, and `--for-all` leaves it open"
+    says: ClassVar[str] = "`{spec}` sets `{name}` to {own}, but `--for-all` makes it symbolic"
     advises: ClassVar[str] = (
-        "leave `{name}` out of it, or let `mc check` look at the variant as it is"
+        "remove `{name}` from `--for-all`, or check the variant with `mc check`"
     )
 
     spec: str
@@ -133,33 +135,37 @@ class SymbolicConstantFixed(Diagnostic):
 
 
 class SymbolicConstantGiven(Diagnostic):
-    """A constant that is to stand for any integer is given a value."""
+    """`-p` sets a constant that `--for-all` makes symbolic."""
 
     code: ClassVar[str] = "MC367"
-    says: ClassVar[str] = "`-p {name}={value}` sets what `--for-all {name}` leaves open"
-    advises: ClassVar[str] = "leave out one of the two"
+    says: ClassVar[str] = "`-p {name}={value}` conflicts with `--for-all {name}`"
+    advises: ClassVar[str] = "remove one of the two options"
 
     name: str
     value: str
 
 
 class NotAnInvariant(Diagnostic):
-    """A claim is to be proved that is not about every state or step by itself."""
+    """A selected claim is neither an invariant nor a step invariant."""
 
     code: ClassVar[str] = "MC366"
-    says: ClassVar[str] = "`{name}` of `{spec}` is not an invariant: induction proves only these"
-    advises: ClassVar[str] = "`mc check` looks for it"
+    says: ClassVar[str] = (
+        "`{name}` of `{spec}` is not an invariant; `mc prove` supports only invariants"
+    )
+    advises: ClassVar[str] = "use `mc check` to check it"
 
     spec: str
     name: str
 
 
 class RefusedSizes(Diagnostic):
-    """Of sizes that the assumptions allow there is no spec: under them it is refused."""
+    """The spec is invalid for some sizes that its assumptions allow."""
 
     code: ClassVar[str] = "MC368"
-    says: ClassVar[str] = "the assumptions allow {sizes}, and `{spec}` is refused then: {why}"
-    advises: ClassVar[str] = "exclude these sizes in an @assume method, or correct what is refused"
+    says: ClassVar[str] = (
+        "the assumptions allow {sizes}, but `{spec}` is invalid at that size: {why}"
+    )
+    advises: ClassVar[str] = "exclude these sizes in an @assume method, or fix the error"
 
     sizes: str
     spec: str
@@ -167,10 +173,10 @@ class RefusedSizes(Diagnostic):
 
 
 class RequiresFixedSize(Diagnostic):
-    """Something is asked for that there is of proofs at one size only."""
+    """An option that needs a fixed size is combined with `--for-all`."""
 
     code: ClassVar[str] = "MC376"
-    says: ClassVar[str] = "`{flag}` is for proofs at one size, and `--for-all {names}` asks for all"
+    says: ClassVar[str] = "`{flag}` requires a fixed size and conflicts with `--for-all {names}`"
     advises: ClassVar[str] = "{advice}"
 
     flag: str
@@ -190,15 +196,14 @@ PROVING: tuple[type[Diagnostic], ...] = (
 
 
 class InferenceUnsupported(Diagnostic):
-    """A search for invariants is asked for of a spec whose state is not of integers."""
+    """`--find` is used on a spec whose state it does not support."""
 
     code: ClassVar[str] = "MC364"
-    says: ClassVar[str] = "`--find` finds no invariant of `{spec}`: {why}"
-    advises: ClassVar[str] = "leave `--find` out, and write lemmas: `@invariant(lemma=True)`"
+    says: ClassVar[str] = "`--find` does not support `{spec}`: {why}"
+    advises: ClassVar[str] = "omit `--find` and write lemmas: `@invariant(lemma=True)`"
 
     spec: str
     why: str
 
 
 INFERENCE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (InferenceUnsupported,)
-"""All findings of this file."""

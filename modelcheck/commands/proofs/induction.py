@@ -29,13 +29,13 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 
 def proof_goals(system: TransitionSystem) -> tuple[Goal, ...]:
-    """Give all that can be proved of a spec."""
+    """Return every provable goal: lemmas, safety claims and `evaluation`."""
     return (*lemmas(system), *goals(system), no_error_goal(system))
 
 
 @dataclass(frozen=True, eq=False)
 class InductionProver:
-    """Proofs by plain induction over one step, of a spec that has the lemmas."""
+    """Proves claims by 1-induction, in a spec that already contains the lemmas."""
 
     spec: PreparedSpec
     file: LoadedFile
@@ -45,52 +45,58 @@ class InductionProver:
     def proofs(
         self,
         names: Sequence[str],
-        helping: Sequence[str],
-        open_: str | None,
+        lemma_names: Sequence[str],
+        open_goal: str | None,
         stopped: Reason | None,
     ) -> tuple[tuple[Goal, Proof], ...]:
-        """Prove the claims named; what is `open_`, a claim or lemma, some step breaks.
+        """Prove the claims `names` with the help of `lemma_names`.
 
-        Raises: `StoppedError`.
+        `open_goal` is a claim or lemma that is known not to be inductive.
+
+        Raises: `CancelledError`.
         """
-        theory = encode_spec(self.spec, self.file, self.for_all, self.clock)
-        system = theory.system
-        every = {each.name: each for each in proof_goals(system)}
-        missing = find_size_without_init(theory)
-        if missing is not None:  # of no state at all, everything is true
+        context = encode_spec(self.spec, self.file, self.for_all, self.clock)
+        system = context.system
+        goals_by_name = {each.name: each for each in proof_goals(system)}
+        missing = find_size_without_init(context)
+        if missing is not None:  # without an initial state, every claim is vacuous
             why = missing if isinstance(missing, Unknown) else Unknown(Reason.EVALUATION, "")
-            return tuple((every[name], why) for name in names)
-        marked = {each.name for each in self.spec.loaded.module.claims}
-        implied = [each.name for each in lemmas(system) if each.name not in marked]
-        together = [
-            every[name]
-            for name in dict.fromkeys((*implied, *helping, *names))
-            if name != EVALUATION and not every[name].over_steps
+            return tuple((goals_by_name[name], why) for name in names)
+        declared = {each.name for each in self.spec.loaded.module.claims}
+        built_in = [each.name for each in lemmas(system) if each.name not in declared]
+        candidates = [
+            goals_by_name[name]
+            for name in dict.fromkeys((*built_in, *lemma_names, *names))
+            if name != EVALUATION and not goals_by_name[name].over_steps
         ]
-        kept, unknown = houdini(theory, together)
-        theory = replace(theory, known=kept)
-        known = {each.name for each in kept}
-        found: list[tuple[Goal, Proof]] = []
+        inductive, unknown = houdini(context, candidates)
+        context = replace(context, known=inductive)
+        proved = {each.name for each in inductive}
+        results: list[tuple[Goal, Proof]] = []
         obstacle: Proof | None = unknown if stopped is None else Unknown(stopped, "")
-        for goal in map(every.__getitem__, names):
+        for goal in map(goals_by_name.__getitem__, names):
             proof: Proof
-            if goal.name in known:
-                proof = Proved(1, tuple(sorted(known - {goal.name})))
+            if goal.name in proved:
+                proof = Proved(1, tuple(sorted(proved - {goal.name})))
             else:
-                proof = prove(theory, goal, 1)
+                proof = prove(context, goal, 1)
                 if not isinstance(proof, Proved) and obstacle is not None:
                     proof = obstacle
-                elif isinstance(proof, InductionFailure) and open_ is not None:
-                    proof = self._stuck(theory, every[open_], together, goal) or proof
+                elif isinstance(proof, InductionFailure) and open_goal is not None:
+                    proof = (
+                        self._stuck(context, goals_by_name[open_goal], candidates, goal) or proof
+                    )
                     obstacle = Unknown(Reason.INDUCTION, "")
-            found.append((goal, proof))
-        return tuple(found)
+            results.append((goal, proof))
+        return tuple(results)
 
     def _stuck(
-        self, theory: ProofContext, open_: Goal, together: Sequence[Goal], goal: Goal
+        self, context: ProofContext, open_goal: Goal, candidates: Sequence[Goal], goal: Goal
     ) -> InductionFailure | None:
-        """Give the step that breaks what is open though all that was found holds before it."""
-        if open_.over_steps or open_.name == EVALUATION:
+        """Find a counterexample to the induction of `open_goal`, assuming all candidates."""
+        if open_goal.over_steps or open_goal.name == EVALUATION:
             return None
-        found = in_the_way(theory, open_, together)
-        return found and replace(found, breaks=None if open_.name == goal.name else open_.name)
+        failure = in_the_way(context, open_goal, candidates)
+        return failure and replace(
+            failure, breaks=None if open_goal.name == goal.name else open_goal.name
+        )

@@ -35,26 +35,26 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _TIMEOUT_PER_CLAIM_S: Final = 60.0
-"""How long each claim is searched for, if nobody says how long all are."""
+"""Applies when there is no overall time limit."""
 _NO_INITIAL_STATE: Final = Unknown(Reason.EVALUATION, "")
 
 
 @dataclass(frozen=True, eq=False)
 class InferenceResult:
-    """What came of the search for each claim, and the invariants that were found."""
+    """The proof result of each claim, and the invariants that were inferred."""
 
     theory: ProofContext
     proofs: tuple[tuple[Goal, Proof], ...]
     invariants: Mapping[str, Invariant]
     stopped: Reason | None = None
-    """Why nothing more was searched for, where the work was ended."""
+    """Why the search was cut short, if it was."""
 
     @property
     def conjuncts(self) -> tuple[Goal, ...]:
-        """What all invariants are made of, each once."""
-        found = self.invariants.values()
-        every = (goal for each in found for goal in (*each.implied, *each.conjuncts))
-        return tuple({each.name: each for each in every}.values())
+        """The distinct conjuncts of all inferred invariants."""
+        inferred = self.invariants.values()
+        all_goals = (goal for each in inferred for goal in (*each.implied, *each.conjuncts))
+        return tuple({each.name: each for each in all_goals}.values())
 
 
 def infer_invariants(
@@ -62,64 +62,65 @@ def infer_invariants(
     file: LoadedFile,
     for_all: tuple[str, ...],
     names: tuple[str, ...],
-    clock: Deadline,
+    deadline: Deadline,
 ) -> InferenceResult:
-    """Search for invariants that imply the claims named, or all without `names`.
+    """Infer invariants that imply the claims `names`, or all claims if it is empty.
 
-    After Ctrl-C, or the end of time, what was found until then is given.
-    Raises: `ConfigError` and `CancelledError` as `encode_spec` does; `ConfigError` (MC364) where a
-    field is beyond invariants.
+    On Ctrl-C or a timeout, return the results so far.
+
+    Raises: `ConfigError` and `CancelledError` as `encode_spec` does; `ConfigError` (MC364) for an
+    unsupported field type.
     """
-    theory = encode_spec(spec, file, for_all, clock, as_counters=True)
-    wanted = _selected_goals(theory, names)
+    context = encode_spec(spec, file, for_all, deadline, as_counters=True)
+    wanted = _selected_goals(context, names)
     proofs: dict[str, Proof] = {}
     invariants: dict[str, Invariant] = {}
     stopped: Reason | None = None
     try:
         with translate_z3_errors():
-            missing = find_size_without_init(theory)
+            missing = find_size_without_init(context)
             if missing is not None:
-                # Of no state at all, nothing is claimed: what `evaluation` then shows is why.
-                nothing = missing if isinstance(missing, Unknown) else _NO_INITIAL_STATE
-                proofs = {each.name: nothing for each in wanted}
-                proofs[EVALUATION] = prove(theory, no_error_goal(theory.system), 1)
+                # Every claim would be vacuous; the proof of `evaluation` reports why.
+                vacuous = missing if isinstance(missing, Unknown) else _NO_INITIAL_STATE
+                proofs = {each.name: vacuous for each in wanted}
+                proofs[EVALUATION] = prove(context, no_error_goal(context.system), 1)
             else:
-                begun = prepare_inference(theory)
-                for at, goal in enumerate(wanted):
-                    mine = _time_slice(clock, len(wanted) - at)
-                    proofs[goal.name] = _proof(begun, goal, mine, invariants)
+                inference = prepare_inference(context)
+                for index, goal in enumerate(wanted):
+                    time_slice = _time_slice(deadline, len(wanted) - index)
+                    proofs[goal.name] = _proof(inference, goal, time_slice, invariants)
     except EncodingError as error:
         raise ConfigError(InferenceUnsupported(spec.spec, str(error))) from None
     except CancelledError as error:
         stopped = error.reason
     except KeyboardInterrupt:
         stopped = Reason.INTERRUPTED
-    untold = Unknown(stopped or Reason.INTERRUPTED, "")
-    found = tuple((each, proofs.get(each.name, untold)) for each in wanted)
-    return InferenceResult(theory, found, invariants, stopped)
+    unfinished = Unknown(stopped or Reason.INTERRUPTED, "")
+    results = tuple((each, proofs.get(each.name, unfinished)) for each in wanted)
+    return InferenceResult(context, results, invariants, stopped)
 
 
-def _selected_goals(theory: ProofContext, names: tuple[str, ...]) -> tuple[Goal, ...]:
-    """Give what is to be proved: lemmas only if they are named."""
-    system = theory.system
-    marked = {each.claim.name for each in system.claims if each.claim.lemma}
-    helping = [each for each in lemmas(system) if each.name in marked & {*names}]
-    every = (*helping, *goals(system), no_error_goal(system))
-    return tuple(each for each in every if not names or each.name in names)
+def _selected_goals(context: ProofContext, names: tuple[str, ...]) -> tuple[Goal, ...]:
+    """Return the goals to prove; lemmas are included only if named."""
+    system = context.system
+    declared = {each.claim.name for each in system.claims if each.claim.lemma}
+    named_lemmas = [each for each in lemmas(system) if each.name in declared & {*names}]
+    candidates = (*named_lemmas, *goals(system), no_error_goal(system))
+    return tuple(each for each in candidates if not names or each.name in names)
 
 
-def _time_slice(clock: Deadline, claims: int) -> Deadline:
-    """Give the time that one of so many claims has: its part of what is left."""
-    seconds = _TIMEOUT_PER_CLAIM_S if clock.deadline is None else clock.seconds / claims
-    return Deadline.of(seconds, clock.is_interrupted)
+def _time_slice(deadline: Deadline, claims: int) -> Deadline:
+    """Return an equal share of the remaining time for one of `claims` claims."""
+    seconds = _TIMEOUT_PER_CLAIM_S if deadline.deadline is None else deadline.seconds / claims
+    return Deadline.of(seconds, deadline.is_interrupted)
 
 
 def _proof(
-    begun: InferenceContext, goal: Goal, clock: Deadline, invariants: dict[str, Invariant]
+    inference: InferenceContext, goal: Goal, deadline: Deadline, invariants: dict[str, Invariant]
 ) -> Proof:
-    """Search for one claim, and note the invariant that is found."""
-    found = infer_invariant(begun, goal, clock)
-    if not isinstance(found, Invariant):
-        return found
-    invariants[goal.name] = found
-    return Proved(1, tuple(each.name for each in found.implied))
+    """Infer an invariant for `goal` and record it in `invariants`."""
+    result = infer_invariant(inference, goal, deadline)
+    if not isinstance(result, Invariant):
+        return result
+    invariants[goal.name] = result
+    return Proved(1, tuple(each.name for each in result.implied))

@@ -1,8 +1,7 @@
 """Infer lemmas that make claims inductive, from reachable states and z3 counterexamples.
 
-The explorer says what is true in every state of a run, z3 which steps break a claim.  What the two
-find is a suggestion: it is written as methods, and the claims are proved by plain induction from
-the spec that has these methods.
+The inferred lemmas are not trusted: they are added to the spec as methods, and the claims are then
+proved by plain induction.
 """
 
 from __future__ import annotations
@@ -39,95 +38,103 @@ from modelcheck.symbolic.strengthening.predicate_templates import as_claims, min
 from modelcheck.symbolic.strengthening.search import strengthen
 
 _SECONDS_EACH: Final = 60.0
-"""How long is searched for each claim, if nobody says how long for all."""
+"""The time limit per claim when there is no overall limit."""
 _MAX_SAMPLE_STATES: Final = 1_000_000
-"""So many states say what is true of all."""
+"""The number of reachable states on which candidate lemmas are tested."""
 _SEARCH_TIME_FRACTION: Final = 0.7
-"""The part of the time that is left for it; the rest is for the proof of what it finds."""
+"""The share of the time for inference; the rest is for the final proof."""
 _SAMPLING_TIME_FRACTION: Final = 0.3
-"""The part of that in which the explorer looks at states."""
+"""The share of the inference time for collecting reachable states."""
 _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
-"""The part of the time in which a proof from the lemmas of the spec is to be done."""
+"""The share of the time for first trying the spec's own lemmas."""
 
 
 @dataclass(frozen=True, eq=False)
 class InferredLemmas:
-    """The proofs of claims, and the lemmas that were found for them."""
+    """The proof result of each claim, and the inferred lemmas."""
 
     proofs: tuple[tuple[Goal, Proof], ...]
     found: tuple[InferredLemma, ...]
     under: Mapping[str, tuple[InferredLemma, ...]]
-    """For each claim the lemmas that it rests on."""
+    """The inferred lemmas that each claim depends on."""
     stopped: Reason | None
-    """Why the work was ended, if it was."""
+    """Why the work was cut short, if it was."""
 
 
 def prove_with_inferred_lemmas(
-    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], limits: Limits, clock: Deadline
+    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], limits: Limits, deadline: Deadline
 ) -> InferredLemmas:
-    """Prove the claims named with lemmas that are found, and those of the spec where they help.
+    """Prove the named claims with inferred lemmas, and the spec's own where they help.
 
-    Requires: no short run breaks these claims.
-    Raises: as `encode_spec` does, where that is before anything is found.
+    Requires: the claims have no short counterexample.
+    Raises: as `encode_spec` does, if that happens before any lemma is found.
     """
-    if clock.deadline is None:
-        clock = replace(clock, deadline=clock.now() + _SECONDS_EACH * len(names))
-    proved = _without_search(spec, file, names, clock)
+    if deadline.deadline is None:
+        deadline = replace(deadline, deadline=deadline.now() + _SECONDS_EACH * len(names))
+    proved = _without_search(spec, file, names, deadline)
     if proved:
         return InferredLemmas(proved, (), {}, None)
-    searching = replace(clock, deadline=clock.now() + _SEARCH_TIME_FRACTION * clock.seconds)
-    exploring = _SAMPLING_TIME_FRACTION * searching.seconds
-    limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=exploring)
-    theory, words, hints = _theory(spec, file, collect_reachable_states(spec, limits), searching)
-    wanted = [each for each in proof_goals(theory.system) if each.name in names]
+    search_deadline = replace(
+        deadline, deadline=deadline.now() + _SEARCH_TIME_FRACTION * deadline.seconds
+    )
+    sampling_s = _SAMPLING_TIME_FRACTION * search_deadline.seconds
+    limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=sampling_s)
+    context, table, hints = _theory(
+        spec, file, collect_reachable_states(spec, limits), search_deadline
+    )
+    wanted = [each for each in proof_goals(context.system) if each.name in names]
     hints = [each for each in hints if each.name not in names]
-    found = strengthen(theory, words, wanted, hints)
-    theory = replace(theory, clock=clock)
-    stopped = None if found.why is None else found.why.reason
+    result = strengthen(context, table, wanted, hints)
+    context = replace(context, clock=deadline)
+    stopped = None if result.why is None else result.why.reason
     if stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
-        said = print_lemmas(found.lemmas, words.phrases, spec.loaded.module)
-        nothing = Unknown(stopped, "")
+        sources = print_lemmas(result.lemmas, table.phrases, spec.loaded.module)
+        unfinished = Unknown(stopped, "")
         return InferredLemmas(
-            tuple((each, nothing) for each in wanted),
-            tuple(each.found for each in said),
+            tuple((each, unfinished) for each in wanted),
+            tuple(each.found for each in sources),
             {},
             stopped,
         )
-    rests = build_proof_graph(theory, wanted, found.lemmas)
-    said = print_lemmas(rests.needed, words.phrases, spec.loaded.module)
-    names_of = {
-        each.goal.name: one.found.name
-        for each, one in zip((x for x in rests.needed if x.clause), said, strict=True)
+    graph = build_proof_graph(context, wanted, result.lemmas)
+    sources = print_lemmas(graph.needed, table.phrases, spec.loaded.module)
+    method_names = {
+        each.goal.name: source.found.name
+        for each, source in zip((x for x in graph.needed if x.clause), sources, strict=True)
     }
-    by_name = {each.found.name: each.found for each in said}
-    under = {
+    by_name = {each.found.name: each.found for each in sources}
+    lemmas_by_claim = {
         goal.name: tuple(
-            by_name[names_of[each.goal.name]] for each in rests.under(goal.name) if each.clause
+            by_name[method_names[each.goal.name]] for each in graph.under(goal.name) if each.clause
         )
         for goal in wanted
     }
-    helping = [names_of.get(each.goal.name, each.goal.name) for each in rests.needed]
-    open_ = None if found.open is None else names_of.get(found.open.name, found.open.name)
-    proving = InductionProver(_with_claims(spec, [each.claim for each in said]), file, clock)
+    lemma_names = [method_names.get(each.goal.name, each.goal.name) for each in graph.needed]
+    open_goal = (
+        None if result.open is None else method_names.get(result.open.name, result.open.name)
+    )
+    prover = InductionProver(_with_claims(spec, [each.claim for each in sources]), file, deadline)
     proofs: tuple[tuple[Goal, Proof], ...]
     try:
-        proofs = proving.proofs([each.name for each in wanted], helping, open_, stopped)
+        proofs = prover.proofs([each.name for each in wanted], lemma_names, open_goal, stopped)
     except CancelledError as error:
         stopped = error.reason
         proofs = tuple((each, Unknown(error.reason, "")) for each in wanted)
-    return InferredLemmas(proofs, tuple(by_name.values()), under, stopped)
+    return InferredLemmas(proofs, tuple(by_name.values()), lemmas_by_claim, stopped)
 
 
 def _without_search(
-    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], clock: Deadline
+    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], deadline: Deadline
 ) -> tuple[tuple[Goal, Proof], ...]:
-    """Prove the claims named from the lemmas of the spec; give nothing where one stays open."""
-    marked = [each.name for each in spec.loaded.module.claims if each.lemma]
-    if not marked:
+    """Prove the claims from the spec's own lemmas; return nothing unless all are proved."""
+    declared = [each.name for each in spec.loaded.module.claims if each.lemma]
+    if not declared:
         return ()
-    soon = replace(clock, deadline=clock.now() + _EXISTING_LEMMAS_TIME_FRACTION * clock.seconds)
+    short_deadline = replace(
+        deadline, deadline=deadline.now() + _EXISTING_LEMMAS_TIME_FRACTION * deadline.seconds
+    )
     try:
-        proofs = InductionProver(spec, file, soon).proofs(names, marked, None, None)
+        proofs = InductionProver(spec, file, short_deadline).proofs(names, declared, None, None)
     except CancelledError as error:
         if error.reason is not Reason.TIME:
             raise
@@ -136,28 +143,28 @@ def _without_search(
 
 
 def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:
-    """Give the spec as formulas are made of it, with more claims."""
+    """Return the spec with `claims` added to its IR; the Python class is unchanged."""
     module = spec.loaded.module
-    more = Typed(replace(module, claims=(*module.claims, *claims)))
-    return replace(spec, loaded=replace(spec.loaded, module=more))
+    extended = Typed(replace(module, claims=(*module.claims, *claims)))
+    return replace(spec, loaded=replace(spec.loaded, module=extended))
 
 
 def _theory(
-    spec: PreparedSpec, file: LoadedFile, states: PackedStates, clock: Deadline
+    spec: PreparedSpec, file: LoadedFile, states: PackedStates, deadline: Deadline
 ) -> tuple[ProofContext, AtomTable, list[Goal]]:
-    """Give a spec as formulas, what can be said of its states, and its lemmas that may be true."""
+    """Return the proof context, the atom table, and the spec's lemmas that hold in `states`."""
     module = spec.loaded.module
-    said = mine_templates(normalise(module))
-    theory = encode_spec(_with_claims(spec, as_claims(said, module)), file, (), clock)
+    templates = mine_templates(normalise(module))
+    context = encode_spec(_with_claims(spec, as_claims(templates, module)), file, (), deadline)
     count = len(module.claims)
-    terms = theory.system.claims[count:]
-    # What is said of states is not a claim: it may well raise, and is mostly false.
-    system = replace(theory.system, claims=theory.system.claims[:count])
-    theory = replace(theory, system=system, unrolled=None)
-    theory = replace(theory, unrolled=theory.unrolling)
-    columns = make_evaluator(system.now, states)
-    whole = {name for name, _ in system.whole}
-    true = [each for each in lemmas(system) if columns.holds_everywhere(each.formula)]
-    known, _ = houdini(theory, [each for each in true if each.name in whole])
-    hints = [each for each in true if each.name not in whole]
-    return replace(theory, known=known), instantiate_templates(said, terms, columns), hints
+    terms = context.system.claims[count:]
+    # Templates are not claims: they may raise, and most are false.
+    system = replace(context.system, claims=context.system.claims[:count])
+    context = replace(context, system=system, unrolled=None)
+    context = replace(context, unrolled=context.unrolling)
+    evaluator = make_evaluator(system.now, states)
+    totality = {name for name, _ in system.whole}
+    plausible = [each for each in lemmas(system) if evaluator.holds_everywhere(each.formula)]
+    proved, _ = houdini(context, [each for each in plausible if each.name in totality])
+    hints = [each for each in plausible if each.name not in totality]
+    return replace(context, known=proved), instantiate_templates(templates, terms, evaluator), hints

@@ -16,27 +16,29 @@ from modelcheck.symbolic.smt.solver import Deadline
 
 
 def reprove_claims(
-    spec: PreparedSpec, names: Sequence[str], seconds: float, for_all: tuple[str, ...] = ()
+    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...] = ()
 ) -> frozenset[str]:
-    """Give those of the claims named that are inductive with the lemmas of the spec.
+    """Return those of the named claims that are inductive with the spec's lemmas.
 
-    With `for_all`, for every value of these constants, and every size of these sorts, that the
-    assumptions allow.
-    Raises: `ConfigError` and `SpecError` as making formulas of it does; `InternalError` if a claim
-    that is proved for every size is violated at a small one.
+    The constants and sorts in `for_all` take every value that the assumptions allow.
+
+    Raises: `ConfigError` and `SpecError` as encoding does; `InternalError` if a claim that is
+    proved for every size is violated at a small one.
     """
-    file, clock = spec.loaded.file, Deadline.of(seconds)
+    file, deadline = spec.loaded.file, Deadline.of(timeout_s)
     try:
         with translate_z3_errors():
             if sorts_among(spec.loaded.module, for_all):
-                return ParameterizedProver(spec, file, for_all, clock).proved() & {*names}
+                return ParameterizedProver(spec, file, for_all, deadline).proved() & {*names}
             models = NO_MODELS
             if for_all:
-                models = search_counter_models(spec, encode_spec(spec, file, for_all, clock))
-            marked = [each.name for each in spec.loaded.module.claims if each.lemma]
-            proofs = InductionProver(spec, file, clock, for_all).proofs(names, marked, None, None)
+                models = search_counter_models(spec, encode_spec(spec, file, for_all, deadline))
+            declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
+            proofs = InductionProver(spec, file, deadline, for_all).proofs(
+                names, declared_lemmas, None, None
+            )
     except CancelledError:
         return frozenset()
-    found = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
-    models.confirm(found)
-    return found
+    proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
+    models.confirm(proved)
+    return proved

@@ -46,16 +46,15 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _MAX_COUNTEREXAMPLE_SIZE: Final = 4
-"""Runs without an assumption are looked for at sizes up to this."""
+"""The largest size searched for a counterexample that shows an assumption to be necessary."""
 _TIMEOUT_PER_SIZE_S: Final = 1.0
-"""How long a run is looked for at each of these sizes."""
 _REFUTATION_TIMEOUT_S: Final = 5.0
-"""How long it is looked whether a claim is false, or what is in the way, at the sizes found."""
+"""The time for a counterexample search at the sizes where induction fails."""
 
 
 @dataclass(frozen=True, eq=False)
 class ParameterizedProver:
-    """The proofs of one spec, some of whose sorts may have any size."""
+    """Proves a spec's claims with some of its sorts left at arbitrary size."""
 
     spec: PreparedSpec
     file: LoadedFile
@@ -64,34 +63,34 @@ class ParameterizedProver:
 
     @cached_property
     def normal(self) -> NormalModule:
-        """The spec as guarded assignments."""
+        """The spec in normal form."""
         return normalise(self.spec.loaded.module)
 
     def proved(self) -> frozenset[str]:
-        """Give the names of the claims that are proved.
+        """Return the names of the proved claims.
 
-        Raises: as `proofs` does.
+        Raises: as `prove_claims` does.
         """
         return _proved_names(self.outcomes)
 
     @cached_property
     def _opened(self) -> UnboundedSorts:
-        """Give what follows from the names, having made sure that nothing else does."""
+        """The unbounded sorts, after checking that nothing else depends on their sizes."""
         module = self.spec.loaded.module
-        opened = analyse_unbounded_sorts(self.file, module, self.names)
+        unbounded = analyse_unbounded_sorts(self.file, module, self.names)
         other = instantiate_spec(
-            self.spec, {name: sort.size + 1 for name, sort in opened.sorts.items()}
+            self.spec, {name: sort.size + 1 for name, sort in unbounded.sorts.items()}
         )
-        check_size_independent(self.normal, normalise(other.loaded.module), opened.sorts)
-        return opened
+        check_size_independent(self.normal, normalise(other.loaded.module), unbounded.sorts)
+        return unbounded
 
     @cached_property
     def conditions(self) -> Conditions:
         """The verification conditions of the spec."""
-        opened = self._opened
+        unbounded = self._opened
         try:
             spec = FirstOrderSystem.of(
-                self.normal, opened.sorts, opened.integers, opened.definitions
+                self.normal, unbounded.sorts, unbounded.integers, unbounded.definitions
             )
             return verification_conditions(spec, self.clock.tick)
         except EncodingError as error:
@@ -128,20 +127,20 @@ class ParameterizedProver:
     def proofs(
         self,
     ) -> tuple[tuple[tuple[Goal, Proof], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
-        """Prove every claim, and say which assumptions each needs.
+        """Prove every claim, and report which assumptions each needs.
 
-        Raises: `ConfigError` where something depends on a size that is not followed (MC340 to
-        MC343, MC347), or is more than formulas are made of (MC356); `StoppedError`;
-        `InternalError` if the encoding is inconsistent or proves a claim that is violated.
+        Raises: `ConfigError` for an unsupported dependence on a size (MC340 to MC343, MC347) or an
+        unencodable construct (MC356); `CancelledError`; `InternalError` if the encoding is
+        inconsistent or proves a claim that is violated.
         """
-        told = self.outcomes
+        outcomes = self.outcomes
         claims = {each.name: each for each in self.spec.loaded.module.claims}
         goals = [
             Goal(name, formula=True, over_steps=name != EVALUATION and claims[name].over_steps)
-            for name in told
+            for name in outcomes
         ]
-        proofs = tuple((goal, self._proof(goal, told[goal.name])) for goal in goals)
-        needs = {name: self._needs(name, each, self._opened) for name, each in told.items()}
+        proofs = tuple((goal, self._proof(goal, outcomes[goal.name])) for goal in goals)
+        needs = {name: self._needs(name, each, self._opened) for name, each in outcomes.items()}
         return proofs, needs
 
     def _proof(self, goal: Goal, outcome: Outcome) -> Proof:
@@ -154,17 +153,17 @@ class ParameterizedProver:
                 return outcome
 
     def _in_the_way(self, goal: Goal, sizes: Mapping[str, int]) -> Proof:
-        """Say what stands in the way of a proof: a run that breaks the claim, or a step."""
+        """Find a counterexample, or else a counterexample to induction, at these sizes."""
         spec = instance_at(self.spec, sizes)
-        clock = Deadline.of(min(_REFUTATION_TIMEOUT_S, self.clock.seconds))
+        deadline = Deadline.of(min(_REFUTATION_TIMEOUT_S, self.clock.seconds))
         if spec is None:
             return Unknown(Reason.UNKNOWN, "")
-        found = find_counterexamples(spec, [goal.name], clock).broken.get(goal.name)
-        if found is not None and isinstance(found.verdict, Violated):
-            return Refuted(found.verdict.trace, sizes)
-        marked = [each.name for each in spec.loaded.module.claims if each.lemma]
+        violation = find_counterexamples(spec, [goal.name], deadline).broken.get(goal.name)
+        if violation is not None and isinstance(violation.verdict, Violated):
+            return Refuted(violation.verdict.trace, sizes)
+        declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
         ((_, proof),) = InductionProver(spec, self.file, self.clock).proofs(
-            [goal.name], marked, None, None
+            [goal.name], declared_lemmas, None, None
         )
         match proof:
             case InductionFailure() | Refuted():
@@ -174,12 +173,12 @@ class ParameterizedProver:
             case Proved():
                 shown = ", ".join(f"{name} = {size}" for name, size in sizes.items())
                 model = shown or "the declared sizes"
-                return Unknown(Reason.UNKNOWN, f"it is proved with {model}, but not for every size")
+                return Unknown(Reason.UNKNOWN, f"proved with {model}, but not for every size")
 
     def _needs(
-        self, name: str, outcome: Outcome, opened: UnboundedSorts
+        self, name: str, outcome: Outcome, unbounded: UnboundedSorts
     ) -> tuple[AssumptionNecessity, ...]:
-        """Say which assumptions the proof of a claim rests on, and which runs show that."""
+        """Report which assumptions a claim's proof uses, with counterexamples where found."""
         claims = {each.name: each for each in self.spec.loaded.module.claims}
         if not isinstance(outcome, ProvedForAllSizes) or name not in claims or claims[name].lemma:
             return ()
@@ -193,7 +192,7 @@ class ParameterizedProver:
                 assumed,
                 text,
                 is_needed=assumed in outcome.assumptions,
-                shown_by=self._shown(name, assumed, opened)
+                shown_by=self._shown(name, assumed, unbounded)
                 if assumed in outcome.assumptions
                 else None,
             )
@@ -201,10 +200,10 @@ class ParameterizedProver:
         )
 
     def _shown(
-        self, name: str, assumed: str, opened: UnboundedSorts
+        self, name: str, assumed: str, unbounded: UnboundedSorts
     ) -> ParameterCounterexample | None:
-        """Give a run that breaks a claim at a small size of which one assumption is false."""
-        for sizes in _small_instances(opened):
+        """Find a counterexample at a small size where only the assumption `assumed` is false."""
+        for sizes in _small_instances(unbounded):
             if self.clock.is_over:
                 return None
             try:
@@ -214,10 +213,10 @@ class ParameterizedProver:
             false = [each.name for each in check_assumptions(spec.program) if not each.holds]
             if false != [assumed]:
                 continue
-            clock = Deadline.of(min(_TIMEOUT_PER_SIZE_S, self.clock.seconds))
-            found = find_counterexamples(spec, [name], clock).broken.get(name)
-            if found is not None and isinstance(found.verdict, Violated):
-                return ParameterCounterexample(None, tuple(sizes.items()), found.verdict.trace)
+            deadline = Deadline.of(min(_TIMEOUT_PER_SIZE_S, self.clock.seconds))
+            violation = find_counterexamples(spec, [name], deadline).broken.get(name)
+            if violation is not None and isinstance(violation.verdict, Violated):
+                return ParameterCounterexample(None, tuple(sizes.items()), violation.verdict.trace)
         return None
 
 
@@ -225,10 +224,10 @@ def _proved_names(outcomes: Mapping[str, Outcome]) -> frozenset[str]:
     return frozenset(name for name, each in outcomes.items() if isinstance(each, ProvedForAllSizes))
 
 
-def _small_instances(opened: UnboundedSorts) -> Iterator[Mapping[str, int]]:
-    """Give small sizes of sorts and values of integers, the smallest first."""
-    names = (*opened.sorts, *opened.integers)
-    ranges = [range(1, _MAX_COUNTEREXAMPLE_SIZE + 1) for _ in opened.sorts]
-    ranges += [range(_MAX_COUNTEREXAMPLE_SIZE) for _ in opened.integers]
+def _small_instances(unbounded: UnboundedSorts) -> Iterator[Mapping[str, int]]:
+    """Yield small sort sizes and integer values, smallest first."""
+    names = (*unbounded.sorts, *unbounded.integers)
+    ranges = [range(1, _MAX_COUNTEREXAMPLE_SIZE + 1) for _ in unbounded.sorts]
+    ranges += [range(_MAX_COUNTEREXAMPLE_SIZE) for _ in unbounded.integers]
     for values in sorted(product(*ranges), key=lambda each: (sum(each), each)):
         yield dict(zip(names, values, strict=True))

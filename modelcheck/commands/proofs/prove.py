@@ -1,8 +1,7 @@
 """Implementation of `mc prove`: combine induction, inference and counterexample search.
 
-The explorer tells lemmas that are false from those that are not before z3 starts, says of the
-first state of a counterexample to induction whether a run reaches it, and every run that is
-shown as a violation was taken again by the class.
+An explicit-state search discards false lemmas before z3 starts, and checks whether a counterexample
+to induction is reachable.  Every reported violation has been replayed in CPython.
 """
 
 from __future__ import annotations
@@ -78,23 +77,23 @@ from modelcheck.symbolic.smt.cancellation import (
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 _TIME_SHARE_DIVISOR: Final = 4
-"""One in so many seconds is spared for the explorer."""
+"""The inverse of the share of the time that is reserved for a secondary search."""
 _INFERENCE_TIMEOUT_PER_CLAIM_S: Final = 5.0
-"""For how many seconds each claim on counters has an invariant looked for, before lemmas are."""
+"""The time per claim for Spacer on a counter system, before lemma inference is tried."""
 _NO_CERTIFICATE_NOTE: Final = (
-    "there is no certificate: the time was up before its obligations were made"
+    "no certificate: time limit reached before its obligations were generated"
 )
 _NO_INITIAL_STATE: Final = Unknown(Reason.EVALUATION, "")
-"""What is known of a claim where there is no state to look at."""
+"""The result for every claim when there is no initial state."""
 
 
 def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
-    """Prove the claims of what the request names.
+    """Prove the claims of each spec that `request` names.
 
-    Raises: `ConfigError` when the request makes no sense before any spec is opened.
+    Raises: `ConfigError` if the request is invalid, before any spec is loaded.
     """
-    # With unknown constants, the assumptions are not about the parameters' values.
-    asked = CheckRequest(
+    # With symbolic parameters, the assumptions need not hold for the default values.
+    check_request = CheckRequest(
         request.spec,
         request.given,
         model=request.model,
@@ -103,16 +102,16 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
     )
 
     def engine(spec: PreparedSpec, file: LoadedFile) -> Result:
-        most = request.memory_bytes
-        with latch_interrupts() as interrupts, memory_watchdog(most) as is_full:
-            return _ProofSession(spec, file, request, interrupts, is_full).result()
+        max_bytes = request.memory_bytes
+        with latch_interrupts() as interrupts, memory_watchdog(max_bytes) as is_out_of_memory:
+            return _ProofSession(spec, file, request, interrupts, is_out_of_memory).result()
 
-    return run_engine(asked, engine)
+    return run_engine(check_request, engine)
 
 
 @dataclass(eq=False)
 class _ProofSession:
-    """The proofs of one spec."""
+    """The state of `mc prove` for one spec."""
 
     spec: PreparedSpec
     file: LoadedFile
@@ -127,40 +126,40 @@ class _ProofSession:
         check_names(self.spec, self.request.properties)
         self._check_claims()
         self._check_unknowns()
-        clock = self._clock(self.request.seconds)
-        self.work = TimeBudget(clock)
-        # What z3 leaves open is for the explorer, which needs some time as well.
-        spared = min(SEARCH_TIMEOUT_S, clock.seconds / _TIME_SHARE_DIVISOR)
-        proving = None if self.request.seconds is None else clock.seconds - spared
-        self.proving = self._clock(proving)
-        self.leaving: AssumptionAnalysis | None = None
+        deadline = self._clock(self.request.seconds)
+        self.budget = TimeBudget(deadline)
+        # Reserve time for an explicit-state search of the claims that z3 leaves open.
+        reserved_s = min(SEARCH_TIMEOUT_S, deadline.seconds / _TIME_SHARE_DIVISOR)
+        proof_time_s = None if self.request.seconds is None else deadline.seconds - reserved_s
+        self.proof_deadline = self._clock(proof_time_s)
+        self.assumption_analysis: AssumptionAnalysis | None = None
         self.invariants: Mapping[str, tuple[str, ...]] = {}
         self.lemmas: tuple[InferredLemma, ...] = ()
         self.needs: Mapping[str, tuple[AssumptionNecessity, ...]] = {}
-        self.false: Mapping[str, PropertyResult] = {}
-        self.found: dict[str, Proof] = {}
-        self.made: list[InductionProof] = []
+        self.violations: Mapping[str, PropertyResult] = {}
+        self.proofs: dict[str, Proof] = {}
+        self.inductions: list[InductionProof] = []
         self.small_models = NO_MODELS
         try:
             with translate_z3_errors(self.is_full):
                 return self._proved()
-        except CancelledError as error:  # there are no formulas yet
-            self.work.stopped = error.reason
-            return self._result_of([(each, self.work.untold) for each in self._named()], None)
+        except CancelledError as error:  # cancelled during encoding
+            self.budget.stopped = error.reason
+            return self._result_of([(each, self.budget.untold) for each in self._named()], None)
 
     @property
     def module(self) -> Module:
         return self.spec.loaded.module
 
     def _check_claims(self) -> None:
-        """Make sure that what is to be proved is an invariant (MC366)."""
-        known = [each.name for each in self.module.claims if each.kind.has_counterexamples]
-        names = [each for each in self.request.properties if each not in {*known, EVALUATION}]
+        """Check that each selected claim is an invariant (MC366)."""
+        provable = [each.name for each in self.module.claims if each.kind.has_counterexamples]
+        names = [each for each in self.request.properties if each not in {*provable, EVALUATION}]
         if names:
             raise ConfigError(*(NotAnInvariant(self.module.name, each) for each in names))
 
     def _check_unknowns(self) -> None:
-        """Make sure that nothing sets the unknown constants (MC363, MC367)."""
+        """Check that nothing sets a symbolic parameter (MC363, MC367)."""
         variant = self.file.named(self.module.name).variant
         own = {} if variant is None else dict(variant.parameters)
         given = dict(self.request.given)
@@ -176,141 +175,154 @@ class _ProofSession:
             return self._of_every_size(names)
         if self.request.find:
             return self._result_of(self._found(names), None)
-        nothing_known = encode_spec(self.spec, self.file, names, self.proving)
-        self.leaving = AssumptionAnalysis(nothing_known, (), self.request.k, self._replayed)
-        with self.work.ending():
+        base_context = encode_spec(self.spec, self.file, names, self.proof_deadline)
+        self.assumption_analysis = AssumptionAnalysis(
+            base_context, (), self.request.k, self._replayed
+        )
+        with self.budget.ending():
             if names:
-                self.small_models = search_counter_models(self.spec, nothing_known)
-            self._prove(nothing_known)
-        found = self.found
-        wanted = [*self._wanted(nothing_known), *self._rest(nothing_known)]
-        proofs = [(each, found.get(each.name, self.work.untold)) for each in wanted]
+                self.small_models = search_counter_models(self.spec, base_context)
+            self._prove(base_context)
+        results = self.proofs
+        wanted = [*self._wanted(base_context), *self._rest(base_context)]
+        proofs = [(each, results.get(each.name, self.budget.untold)) for each in wanted]
         certificate = self._certificate(
-            partial(build_certificate, self.spec, nothing_known, self.made)
+            partial(build_certificate, self.spec, base_context, self.inductions)
         )
         return self._result_of(proofs, certificate)
 
     def _of_every_size(self, names: tuple[str, ...]) -> Result:
-        """Prove the claims for every size of sorts."""
+        """Prove the claims for sorts of every size."""
         listed = ",".join(names)
         if self.request.find:
             advice = f"find lemmas with `mc prove {self.spec.spec} --find`, and paste them"
             raise ConfigError(RequiresFixedSize("--find", listed, advice))
-        self.false = self._false_lemmas()
-        prover = ParameterizedProver(self.spec, self.file, names, self.proving)
+        self.violations = self._false_lemmas()
+        prover = ParameterizedProver(self.spec, self.file, names, self.proof_deadline)
         proofs, self.needs = prover.proofs()
         outline = proof_outline(prover.conditions, prover.outcomes)
         certificate = self._certificate(partial(certified_for_sorts, prover, outline))
         return self._result_of(list(proofs), certificate)
 
     def _named(self) -> list[Goal]:
-        """Give what would be proved, where there are no formulas of it."""
+        """Return the goals without their formulas, lemmas first."""
         claims = [each for each in self.module.claims if each.kind.has_counterexamples]
         claims.sort(key=lambda each: not each.lemma)
         names = [Goal(each.name, formula=True, over_steps=each.over_steps) for each in claims]
         return [*names, Goal(EVALUATION, formula=True)]
 
-    def _prove(self, nothing_known: ProofContext) -> None:
-        """Prove what is asked for, first with nothing but the lemmas."""
-        self.false = self._false_lemmas()
-        marked = lemmas(nothing_known.system)
-        candidates = tuple(each for each in marked if each.name not in self.false)
-        missing = find_size_without_init(nothing_known)
-        # Without an initial state, every lemma would be true.
-        kept, unknown = houdini(nothing_known, candidates if missing is None else ())
-        if kept:
-            self.made.append(InductionProof(tuple(each.name for each in kept), 1))
-        theory = replace(nothing_known, known=kept)
-        self.leaving = AssumptionAnalysis(theory, candidates, self.request.k, self._replayed)
+    def _prove(self, base_context: ProofContext) -> None:
+        """Prove the selected claims, at first from the lemmas alone."""
+        self.violations = self._false_lemmas()
+        all_lemmas = lemmas(base_context.system)
+        candidates = tuple(each for each in all_lemmas if each.name not in self.violations)
+        missing = find_size_without_init(base_context)
+        # Without an initial state, every lemma would hold vacuously.
+        inductive, unknown = houdini(base_context, candidates if missing is None else ())
+        if inductive:
+            self.inductions.append(InductionProof(tuple(each.name for each in inductive), 1))
+        context = replace(base_context, known=inductive)
+        self.assumption_analysis = AssumptionAnalysis(
+            context, candidates, self.request.k, self._replayed
+        )
         if unknown is not None and unknown.reason is Reason.UNKNOWN:
-            unknown = None  # what is claimed may be easier to tell than the lemmas together
+            unknown = None  # the claims may be easier to decide than the lemmas together
         if missing is not None:
-            # Of no state at all, nothing is claimed: what `evaluation` then shows is why.
+            # Every claim would be vacuous; the proof of `evaluation` reports why.
             unknown = missing if isinstance(missing, Unknown) else _NO_INITIAL_STATE
-            self.found[EVALUATION] = prove(theory, no_error_goal(theory.system), 1)
-        wanted = self._wanted(nothing_known)
-        every = [*wanted, *self._rest(nothing_known)]
-        rest_on_claims = unknown is None and len(kept) < len(candidates)
-        if rest_on_claims:
-            self._prove_together(theory, candidates, every)
-        theory = self._prove_in_turn(theory, wanted, unknown)
-        if not all(isinstance(self.found[each.name], Proved) for each in wanted):
-            theory = self._prove_in_turn(theory, every, unknown)
-            if unknown is None and not rest_on_claims:
-                self._prove_together(theory, candidates, every)
+            self.proofs[EVALUATION] = prove(context, no_error_goal(context.system), 1)
+        wanted = self._wanted(base_context)
+        all_goals = [*wanted, *self._rest(base_context)]
+        lemmas_need_claims = unknown is None and len(inductive) < len(candidates)
+        if lemmas_need_claims:
+            self._prove_together(context, candidates, all_goals)
+        context = self._prove_in_turn(context, wanted, unknown)
+        if not all(isinstance(self.proofs[each.name], Proved) for each in wanted):
+            context = self._prove_in_turn(context, all_goals, unknown)
+            if unknown is None and not lemmas_need_claims:
+                self._prove_together(context, candidates, all_goals)
 
     def _prove_together(
-        self, theory: ProofContext, candidates: Iterable[Goal], every: Sequence[Goal]
+        self, context: ProofContext, candidates: Iterable[Goal], all_goals: Sequence[Goal]
     ) -> None:
-        """Prove what is open in one induction, where lemmas rest on claims as these on lemmas."""
-        known = {each.name for each in theory.known}
-        claims = [each for each in every if not each.over_steps and each.name != EVALUATION]
+        """Prove the remaining claims and lemmas by mutual induction."""
+        known = {each.name for each in context.known}
+        claims = [each for each in all_goals if not each.over_steps and each.name != EVALUATION]
         rest = {each.name: each for each in (*candidates, *claims) if each.name not in known}
-        kept, _ = houdini(theory, rest.values())
-        if not kept:
+        inductive, _ = houdini(context, rest.values())
+        if not inductive:
             return
-        names = tuple(each.name for each in kept)
-        self.made.append(InductionProof(names, 1))
-        for each in kept:
+        names = tuple(each.name for each in inductive)
+        self.inductions.append(InductionProof(names, 1))
+        for each in inductive:
             lemmas_ = sorted({*known, *names} - {each.name})
-            self.found[each.name] = Proved(1, tuple(lemmas_))
-        self._prove_in_turn(replace(theory, known=(*theory.known, *kept)), [*every], None)
+            self.proofs[each.name] = Proved(1, tuple(lemmas_))
+        self._prove_in_turn(
+            replace(context, known=(*context.known, *inductive)), [*all_goals], None
+        )
 
     def _found(self, names: tuple[str, ...]) -> list[tuple[Goal, Proof]]:
-        """Prove what is asked for from invariants, or else from lemmas, that are found."""
+        """Prove the selected claims from inferred invariants, or else inferred lemmas."""
         if names:
-            theory = encode_spec(self.spec, self.file, names, self.proving)
-            self.small_models = search_counter_models(self.spec, theory)
-            return self._searched(names, self.proving)
-        asked = self._asked()
+            context = encode_spec(self.spec, self.file, names, self.proof_deadline)
+            self.small_models = search_counter_models(self.spec, context)
+            return self._searched(names, self.proof_deadline)
+        selected = self._asked()
         if not is_counter_system(self.module):
-            return self._strengthened(asked)
-        soon = self._clock(
+            return self._strengthened(selected)
+        short_deadline = self._clock(
             min(
-                self.proving.seconds / _TIME_SHARE_DIVISOR,
-                _INFERENCE_TIMEOUT_PER_CLAIM_S * len(asked),
+                self.proof_deadline.seconds / _TIME_SHARE_DIVISOR,
+                _INFERENCE_TIMEOUT_PER_CLAIM_S * len(selected),
             )
         )
-        proofs = self._searched((), soon)
-        known = {goal.name: (goal, each) for goal, each in proofs if _is_decided(each)}
-        open_ = [each for each in asked if each not in known]
-        if not open_ or self.work.stopped not in {None, Reason.TIME}:
+        proofs = self._searched((), short_deadline)
+        decided = {goal.name: (goal, each) for goal, each in proofs if _is_decided(each)}
+        undecided = [each for each in selected if each not in decided]
+        if not undecided or self.budget.stopped not in {None, Reason.TIME}:
             return proofs
         invariants = self.invariants
-        more = {goal.name: (goal, each) for goal, each in self._strengthened(open_)}
+        strengthened = {goal.name: (goal, each) for goal, each in self._strengthened(undecided)}
         self.invariants = {**invariants, **self.invariants}
-        found = {**more, **known}
-        return [found[each] for each in asked if each in found]
+        results = {**strengthened, **decided}
+        return [results[each] for each in selected if each in results]
 
-    def _searched(self, names: tuple[str, ...], clock: Deadline) -> list[tuple[Goal, Proof]]:
-        """Prove what is asked for from invariants of counters."""
-        found = infer_invariants(self.spec, self.file, names, self.request.properties, clock)
+    def _searched(self, names: tuple[str, ...], deadline: Deadline) -> list[tuple[Goal, Proof]]:
+        """Prove the selected claims from invariants inferred by Spacer."""
+        inference = infer_invariants(self.spec, self.file, names, self.request.properties, deadline)
         self.invariants = {
             name: tuple(line.name for line in each.conjuncts if line.formula is not True)
-            for name, each in found.invariants.items()
+            for name, each in inference.invariants.items()
         }
-        self.work.stopped = found.stopped
-        self.leaving = AssumptionAnalysis(found.theory, found.conjuncts, 1, self._replayed)
-        return list(found.proofs)
+        self.budget.stopped = inference.stopped
+        self.assumption_analysis = AssumptionAnalysis(
+            inference.theory, inference.conjuncts, 1, self._replayed
+        )
+        return list(inference.proofs)
 
     def _asked(self) -> list[str]:
-        """Name what is asked for: lemmas only if they are named."""
+        """Return the names of the selected claims; lemmas are included only if named."""
         wanted = self.request.properties
         named = [each.name for each in self._named()]
-        marked = {each.name for each in self.module.claims if each.lemma}
-        return [each for each in named if each in wanted or (not wanted and each not in marked)]
+        lemma_names = {each.name for each in self.module.claims if each.lemma}
+        return [
+            each for each in named if each in wanted or (not wanted and each not in lemma_names)
+        ]
 
     def _strengthened(self, names: Sequence[str]) -> list[tuple[Goal, Proof]]:
-        """Prove these claims with lemmas that are found."""
-        self.false = find_counterexamples(self.spec, names, self.proving).broken
-        names = [each for each in names if each not in self.false]
+        """Prove these claims with inferred lemmas."""
+        self.violations = find_counterexamples(self.spec, names, self.proof_deadline).broken
+        names = [each for each in names if each not in self.violations]
         limits = Limits(memory_bytes=self.request.memory_bytes)
-        found = prove_with_inferred_lemmas(self.spec, self.file, names, limits, self.proving)
-        self.lemmas, self.work.stopped = found.found, found.stopped
+        inference = prove_with_inferred_lemmas(
+            self.spec, self.file, names, limits, self.proof_deadline
+        )
+        self.lemmas, self.budget.stopped = inference.found, inference.stopped
         self.invariants = {
-            name: tuple(each.condition for each in lemmas) for name, lemmas in found.under.items()
+            name: tuple(each.condition for each in lemmas)
+            for name, lemmas in inference.under.items()
         }
-        return list(found.proofs)
+        return list(inference.proofs)
 
     def _result_of(
         self, proofs: list[tuple[Goal, Proof]], certificate: Certificate | None
@@ -319,42 +331,50 @@ class _ProofSession:
         wanted = self.request.properties
         if any(proof == _NO_INITIAL_STATE for goal, proof in proofs if goal.name in wanted):
             wanted = (*wanted, EVALUATION)
-        open_ = [
+        undecided = [
             goal.name
             for goal, proof in proofs
             if isinstance(proof, InductionFailure | Unknown) and (not wanted or goal.name in wanted)
         ]
-        telling = VerdictBuilder(
-            self.spec, self.request, self.work, self.leaving, self.invariants, self.needs, open_
+        builder = VerdictBuilder(
+            self.spec,
+            self.request,
+            self.budget,
+            self.assumption_analysis,
+            self.invariants,
+            self.needs,
+            undecided,
         )
-        shown: list[PropertyResult] = []
-        told: list[ClaimProof] = []
-        for name in self.false:
+        properties: list[PropertyResult] = []
+        claim_proofs: list[ClaimProof] = []
+        for name in self.violations:
             if not wanted or name in wanted:
-                shown.append(self.false[name])
-                told.append(
+                properties.append(self.violations[name])
+                claim_proofs.append(
                     ClaimProof(name, values=symbolic_constant_values(self.spec, self.request))
                 )
         for goal, proof in proofs:
-            if goal.name not in self.false and (not wanted or goal.name in wanted):
-                verdict, claim = telling.told(goal, proof)
-                shown.append(PropertyResult(goal.name, self._kind(goal), verdict))
-                told.append(claim)
-        reasons = [each.verdict.reason for each in shown if isinstance(each.verdict, Inconclusive)]
+            if goal.name not in self.violations and (not wanted or goal.name in wanted):
+                verdict, claim = builder.told(goal, proof)
+                properties.append(PropertyResult(goal.name, self._kind(goal), verdict))
+                claim_proofs.append(claim)
+        reasons = [
+            each.verdict.reason for each in properties if isinstance(each.verdict, Inconclusive)
+        ]
         is_missing = self.request.certified and certificate is None
-        is_interrupted = self.work.stopped is Reason.INTERRUPTED
-        stopped = self.work.stopped if reasons or is_missing or is_interrupted else None
+        is_interrupted = self.budget.stopped is Reason.INTERRUPTED
+        stopped = self.budget.stopped if reasons or is_missing or is_interrupted else None
         return Result(
             method=self.request.method,
-            figures=Statistics(0, 0, max((each.k or 0 for each in told), default=0)),
-            complete=all(isinstance(each.verdict, Holds) for each in shown),
+            figures=Statistics(0, 0, max((each.k or 0 for each in claim_proofs), default=0)),
+            complete=all(isinstance(each.verdict, Holds) for each in properties),
             stopped=stopped or next(iter(reasons), None),
-            properties=tuple(shown),
+            properties=tuple(properties),
             covers=(),
             actions=(),
             assumptions=() if self.request.for_all else check_assumptions(self.spec.program),
             engine="z3",
-            proofs=tuple(told),
+            proofs=tuple(claim_proofs),
             unknowns=self.request.for_all,
             certificate=certificate,
             note=_NO_CERTIFICATE_NOTE if is_missing else None,
@@ -362,63 +382,62 @@ class _ProofSession:
         )
 
     def _certificate(self, build: Callable[[CancellationCheck], Certificate]) -> Certificate | None:
-        """Give what the proofs come down to, if that is asked for, and there is time for it."""
+        """Build the certificate if it was requested and time permits."""
         if not self.request.certified:
             return None
         try:
-            return build(Deadline(self.work.clock.deadline).tick)
+            return build(Deadline(self.budget.clock.deadline).tick)
         except CancelledError as error:
-            self.work.stopped = error.reason
+            self.budget.stopped = error.reason
             return None
 
     def _false_lemmas(self) -> dict[str, PropertyResult]:
-        """Give the lemmas that a run breaks, as the explorer finds it: they can help nobody."""
-        marked = [each.name for each in self.module.claims if each.lemma]
-        if not marked or not all(each.holds for each in check_assumptions(self.spec.program)):
+        """Return the lemmas that a short explicit-state search refutes."""
+        lemma_names = [each.name for each in self.module.claims if each.lemma]
+        if not lemma_names or not all(each.holds for each in check_assumptions(self.spec.program)):
             return {}
-        return dict(find_counterexamples(self.spec, marked, self.work.clock).broken)
+        return dict(find_counterexamples(self.spec, lemma_names, self.budget.clock).broken)
 
-    def _every(self, theory: ProofContext) -> list[Goal]:
-        """Give all that can be proved: the lemmas that may be true, the claims, `no_error_goal`."""
-        system = theory.system
-        marked = {each.name for each in self.module.claims if each.lemma} - {*self.false}
-        helping = [each for each in lemmas(system) if each.name in marked]
-        return [*helping, *goals(system), no_error_goal(system)]
+    def _every(self, context: ProofContext) -> list[Goal]:
+        """Return the unrefuted lemmas, the claims and `evaluation`."""
+        system = context.system
+        lemma_names = {each.name for each in self.module.claims if each.lemma} - {*self.violations}
+        usable_lemmas = [each for each in lemmas(system) if each.name in lemma_names]
+        return [*usable_lemmas, *goals(system), no_error_goal(system)]
 
-    def _wanted(self, theory: ProofContext) -> list[Goal]:
-        """Give what is asked for."""
+    def _wanted(self, context: ProofContext) -> list[Goal]:
         names = self.request.properties
-        return [each for each in self._every(theory) if not names or each.name in names]
+        return [each for each in self._every(context) if not names or each.name in names]
 
-    def _rest(self, theory: ProofContext) -> list[Goal]:
-        """Give what is not asked for, and may help."""
+    def _rest(self, context: ProofContext) -> list[Goal]:
+        """Return the goals that were not selected, which may still serve as lemmas."""
         names = self.request.properties
-        return [each for each in self._every(theory) if names and each.name not in names]
+        return [each for each in self._every(context) if names and each.name not in names]
 
     def _prove_in_turn(
-        self, theory: ProofContext, wanted: list[Goal], unknown: Unknown | None
+        self, context: ProofContext, wanted: list[Goal], unknown: Unknown | None
     ) -> ProofContext:
-        """Prove what is wanted; what was proved helps with what was not, and is known then."""
-        found = self.found
-        known = {each.name for each in theory.known}
+        """Prove goals one at a time until no progress is made, assuming each once proved."""
+        results = self.proofs
+        known = {each.name for each in context.known}
         while True:
-            open_ = [each for each in wanted if not _is_decided(found.get(each.name))]
-            for each in open_:
+            undecided = [each for each in wanted if not _is_decided(results.get(each.name))]
+            for each in undecided:
                 if each.name in known:
-                    found[each.name] = Proved(1, tuple(sorted(known - {each.name})))
+                    results[each.name] = Proved(1, tuple(sorted(known - {each.name})))
                     continue
                 if unknown is not None:
-                    found.setdefault(each.name, unknown)
+                    results.setdefault(each.name, unknown)
                     continue
-                proof = found[each.name] = prove(theory, each, self.request.k)
+                proof = results[each.name] = prove(context, each, self.request.k)
                 if isinstance(proof, Proved):
-                    self.made.append(InductionProof((each.name,), proof.k))
+                    self.inductions.append(InductionProof((each.name,), proof.k))
                 if isinstance(proof, Proved) and not each.over_steps:
-                    theory = replace(theory, known=(*theory.known, each))
+                    context = replace(context, known=(*context.known, each))
                     known.add(each.name)
-            still = [each for each in open_ if not isinstance(found[each.name], Proved)]
-            if not still or len(still) == len(open_) or self.proving.is_over:
-                return theory
+            unproved = [each for each in undecided if not isinstance(results[each.name], Proved)]
+            if not unproved or len(unproved) == len(undecided) or self.proof_deadline.is_over:
+                return context
 
     def _kind(self, goal: Goal) -> ClaimKind:
         if goal.name == EVALUATION:
@@ -426,15 +445,15 @@ class _ProofSession:
         return ClaimKind.STEP_INVARIANT if goal.over_steps else ClaimKind.INVARIANT
 
     def _replayed(self, values: dict[str, int], name: str, trace: Trace) -> Trace | None:
-        """Take a run of other sizes by the class; `None` where there is no spec of these."""
+        """Replay `trace` with these parameters; `None` if the spec rejects them."""
         try:
             spec = instantiate_spec(self.spec, values)
         except (SpecError, ConfigError):
             return None
-        found = violated(spec, name, trace)
-        return None if found is None else found.trace
+        violation = violated(spec, name, trace)
+        return None if violation is None else violation.trace
 
 
 def _is_decided(proof: Proof | None) -> bool:
-    """Tell whether a claim is proved, or broken by a run."""
+    """Return whether a claim is proved or refuted."""
     return isinstance(proof, Proved | Refuted)

@@ -12,7 +12,7 @@ from modelcheck.semantics.results.verdict import Limits
 
 
 def collect_reachable_states(spec: PreparedSpec, limits: Limits) -> PackedStates:
-    """Give the states that runs reach, within the limits."""
+    """Return reachable states, up to `limits`, using the native engine if possible."""
     if native_unavailable_reason() is None:
         from modelcheck.explicit.engines.native_reachable_states import (
             native_reachable_states,  # needs LLVM

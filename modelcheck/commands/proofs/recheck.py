@@ -1,8 +1,7 @@
 """Build proof certificates, and recheck their obligations with a fresh solver.
 
-What a certificate says is made again from the spec, and compared: nothing of it is believed but
-which claims are proved together, in which order, and over how many steps.  A fresh solver then
-answers each obligation.
+A certificate is regenerated from the spec and compared.  Only its outline is taken as given: which
+claims are proved together, in which order, and with which `k`.
 """
 
 from __future__ import annotations
@@ -66,160 +65,158 @@ _SORTS_VERSION: Final = 3
 
 def build_certificate(
     spec: PreparedSpec,
-    theory: ProofContext,
-    made: Iterable[InductionProof],
-    tick: CancellationCheck = never_cancel,
+    context: ProofContext,
+    outline: Iterable[InductionProof],
+    check_cancelled: CancellationCheck = never_cancel,
 ) -> Certificate:
-    """Give the certificate of inductions, in the order in which they were made.
+    """Build the certificate of the inductions in `outline`, in that order.
 
-    Requires: the theory knows nothing yet.
-    Raises: `InvalidCertificateError` for what is not an induction of the spec, and what `tick`
-    raises.
+    Requires: `context` has no proved invariants.
+    Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
-    system = theory.system
-    found = generate_obligations(theory, made, tick)
-    proved = {name for each in found for name in each.claims}
-    marked = [each.name for each in spec.loaded.module.claims if each.lemma]
-    wanted = [*marked, *(each.name for each in (*goals(system), no_error_goal(system)))]
-    of_sizes = spec_assumptions(system) if system.unknowns else ()
+    system = context.system
+    inductions = generate_obligations(context, outline, check_cancelled)
+    proved = {name for each in inductions for name in each.claims}
+    lemma_names = [each.name for each in spec.loaded.module.claims if each.lemma]
+    wanted = [*lemma_names, *(each.name for each in (*goals(system), no_error_goal(system)))]
+    assumptions = spec_assumptions(system) if system.unknowns else ()
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
         parameters=spec.given,
         unknowns=tuple(system.unknowns),
-        assumptions=tuple((each.name, show_expr(each.condition)) for each in of_sizes),
+        assumptions=tuple((each.name, show_expr(each.condition)) for each in assumptions),
         claims=tuple(name for name in wanted if name in proved),
         not_proved=tuple(name for name in wanted if name not in proved),
-        sizes=(*assumptions_satisfiable(theory), init_exists_obligation(theory)),
-        inductions=found,
+        sizes=(*assumptions_satisfiable(context), init_exists_obligation(context)),
+        inductions=inductions,
     )
 
 
 def certified_for_sorts(
     prover: ParameterizedProver,
     outline: Iterable[InductionProof],
-    tick: CancellationCheck = never_cancel,
+    check_cancelled: CancellationCheck = never_cancel,
 ) -> Certificate:
-    """Return the certificate of inductions over sorts of every size, from their hints.
+    """Build the certificate of inductions over sorts of every size, from their hints.
 
-    Raises: `InvalidCertificateError` for what is not an induction of the spec, and what `tick`
-    raises.
+    Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     spec, conditions = prover.spec, prover.conditions
-    found = with_scripts(conditions, outline, tick)
-    proved = {name for each in found for name in each.claims}
-    marked = {each.name for each in spec.loaded.module.claims if each.lemma}
-    wanted = sorted(conditions.queries, key=lambda name: name not in marked)
-    of_sizes = conditions.spec.of_kind(ClaimKind.ASSUME)
+    inductions = with_scripts(conditions, outline, check_cancelled)
+    proved = {name for each in inductions for name in each.claims}
+    lemma_names = {each.name for each in spec.loaded.module.claims if each.lemma}
+    wanted = sorted(conditions.queries, key=lambda name: name not in lemma_names)
+    assumptions = conditions.spec.of_kind(ClaimKind.ASSUME)
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
         parameters=spec.given,
         unknowns=prover.names,
-        assumptions=tuple((each.name, show_expr(each.condition)) for each in of_sizes),
+        assumptions=tuple((each.name, show_expr(each.condition)) for each in assumptions),
         claims=tuple(name for name in wanted if name in proved),
         not_proved=tuple(name for name in wanted if name not in proved),
         sizes=(sizes_obligation(conditions),),
-        inductions=found,
+        inductions=inductions,
         version=_SORTS_VERSION,
     )
 
 
 @translate_z3_errors()
-def recheck(path: Path, spec: str | None, seconds: float | None) -> RecheckResult:
-    """Check the certificate at `path`, of `spec` or, where that is `None`, of the spec it names.
+def recheck(path: Path, spec: str | None, timeout_s: float | None) -> RecheckResult:
+    """Check the certificate at `path` against `spec`, or else the spec that it names.
 
-    Raises: `ConfigError` when it is none, or was changed (MC357, MC358), is of another spec or of
-    the spec before it was changed (MC359, MC360), or is not a proof (MC361, MC362); `SpecError`.
+    Raises: `ConfigError` if it is unreadable or modified (MC357, MC358), belongs to another or a
+    changed spec (MC359, MC360), or is not a proof (MC361, MC362); `SpecError`.
     """
     certificate = read_certificate(path)
-    found, file = _load_certified_spec(path, certificate, spec)
-    clock = Deadline.of(seconds, current_latch().are_noted)
+    prepared, file = _load_certified_spec(path, certificate, spec)
+    deadline = Deadline.of(timeout_s, current_latch().are_noted)
     try:
-        made = _rebuilt(certificate, found, file, clock)
+        regenerated = _rebuilt(certificate, prepared, file, deadline)
     except CancelledError as error:
-        says = "its obligations were not all made again"
-        return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, says))
+        message = "its obligations were not all regenerated"
+        return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, message))
     except InvalidCertificateError as error:
         what = f"the induction of {error}"
-        raise ConfigError(ObligationMismatch(str(path), found.spec, what)) from error
-    made = replace(made, spec=certificate.spec)
-    other = _difference(certificate, _downgrade_schema(certificate.version, made))
-    if other is not None:
-        raise ConfigError(ObligationMismatch(str(path), found.spec, other))
-    return _check_obligations(path, made, clock)
+        raise ConfigError(ObligationMismatch(str(path), prepared.spec, what)) from error
+    regenerated = replace(regenerated, spec=certificate.spec)
+    difference = _difference(certificate, _downgrade_schema(certificate.version, regenerated))
+    if difference is not None:
+        raise ConfigError(ObligationMismatch(str(path), prepared.spec, difference))
+    return _check_obligations(path, regenerated, deadline)
 
 
 def _rebuilt(
-    certificate: Certificate, spec: PreparedSpec, file: LoadedFile, clock: Deadline
+    certificate: Certificate, spec: PreparedSpec, file: LoadedFile, deadline: Deadline
 ) -> Certificate:
     """Return the certificate of the same inductions, with obligations encoded from the spec."""
     names, outline = certificate.unknowns, certificate.inductions
     if sorts_among(spec.loaded.module, names):
         return certified_for_sorts(
-            ParameterizedProver(spec, file, names, clock), outline, clock.tick
+            ParameterizedProver(spec, file, names, deadline), outline, deadline.tick
         )
-    return build_certificate(spec, encode_spec(spec, file, names, clock), outline, clock.tick)
+    return build_certificate(spec, encode_spec(spec, file, names, deadline), outline, deadline.tick)
 
 
-def _downgrade_schema(version: int, made: Certificate) -> Certificate:
-    """Give a certificate as an earlier version of the schema has it.
+def _downgrade_schema(version: int, regenerated: Certificate) -> Certificate:
+    """Convert a regenerated certificate to an earlier schema version, for comparison.
 
-    What is missing there is asked all the same: answered is the certificate as it is now.
+    The obligations that the earlier version lacks are still checked.
     """
-    if version != 1 or made.version == _SORTS_VERSION:
-        return made
-    return replace(made, sizes=made.sizes[:-1], version=version)
+    if version != 1 or regenerated.version == _SORTS_VERSION:
+        return regenerated
+    return replace(regenerated, sizes=regenerated.sizes[:-1], version=version)
 
 
 def _load_certified_spec(
     path: Path, certificate: Certificate, spec: str | None
 ) -> tuple[PreparedSpec, LoadedFile]:
-    """Open the spec of a certificate, which must be the one that it was made of."""
-    asked = certificate.spec if spec is None else spec
-    target = one_target(asked)
+    """Load a certificate's spec, and check that it is the one that was certified."""
+    requested = certificate.spec if spec is None else spec
+    target = one_target(requested)
     file = load_spec_file(target.path, {})
     _, _, name = certificate.spec.rpartition("::")
     if target.class_name not in {None, name} or name not in {each.name for each in file.specs}:
-        raise ConfigError(CertificateSpecMismatch(str(path), name, asked))
+        raise ConfigError(CertificateSpecMismatch(str(path), name, requested))
     if file.hash != certificate.spec_hash:
-        raise ConfigError(StaleCertificate(str(path), asked))
+        raise ConfigError(StaleCertificate(str(path), requested))
     target = Target(target.path, name)
     given: RawParameters = certificate.parameters
-    file, (found,) = load_target(target, given)
-    return prepare_spec(target, given, file, found), file
+    file, (spec_class,) = load_target(target, given)
+    return prepare_spec(target, given, file, spec_class), file
 
 
-def _difference(found: Certificate, made: Certificate) -> str | None:
-    """Say what a certificate says otherwise than it would if it was made now."""
-    if found == made:
+def _difference(stored: Certificate, regenerated: Certificate) -> str | None:
+    """Describe the first difference between two certificates, or return `None`."""
+    if stored == regenerated:
         return None
     for name in ("parameters", "unknowns", "assumptions", "claims", "not_proved", "sizes"):
-        if getattr(found, name) != getattr(made, name):
-            return f"what is said of {name.replace('_', ' ')}"
-    for each, other in zip(found.inductions, made.inductions, strict=True):
-        for one, again in zip(each.obligations, other.obligations, strict=False):
-            if one != again:
-                return f"obligation `{one.name}` of {_listed(each.claims)}"
+        if getattr(stored, name) != getattr(regenerated, name):
+            return f"the list of {name.replace('_', ' ')}"
+    for each, other in zip(stored.inductions, regenerated.inductions, strict=True):
+        for obligation, expected in zip(each.obligations, other.obligations, strict=False):
+            if obligation != expected:
+                return f"obligation `{obligation.name}` of {_listed(each.claims)}"
         if each != other:
             return f"the number of obligations of {_listed(each.claims)}"
-    return "something"
+    return "the content"
 
 
-def _check_obligations(path: Path, certificate: Certificate, clock: Deadline) -> RecheckResult:
-    """Let a solver that knows nothing answer each obligation."""
+def _check_obligations(path: Path, certificate: Certificate, deadline: Deadline) -> RecheckResult:
+    """Check each obligation with a fresh solver."""
     number, proved = 0, list[str]()
-    context = fresh_context()  # one for all: making it takes longer than most answers
+    context = fresh_context()  # shared: creating one costs more than most checks
     solve = decide_quantified if certificate.version == _SORTS_VERSION else check_script
-    every = [InductionProof((), 0, certificate.sizes), *certificate.inductions]
-    for induction in every:
+    inductions = [InductionProof((), 0, certificate.sizes), *certificate.inductions]
+    for induction in inductions:
         for obligation in induction.obligations:
-            answer = solve(obligation.smtlib, clock, context)
+            answer = solve(obligation.smtlib, deadline, context)
             if isinstance(answer, Unknown):
-                open_ = UnknownObligation(
+                undecided = UnknownObligation(
                     induction.claims, obligation.name, answer.reason, answer.says
                 )
-                return RecheckResult(certificate, tuple(proved), number, open_)
+                return RecheckResult(certificate, tuple(proved), number, undecided)
             if _said(answer) is not obligation.answer:
                 raise ConfigError(_obligation_failed(path, certificate, induction, obligation))
             number += 1
@@ -236,9 +233,9 @@ def _obligation_failed(
     path: Path, certificate: Certificate, induction: InductionProof, obligation: Obligation
 ) -> ObligationFailed:
     expected = obligation.answer.name.lower()
-    (found,) = (each.name.lower() for each in ExpectedStatus if each is not obligation.answer)
+    (actual,) = (each.name.lower() for each in ExpectedStatus if each is not obligation.answer)
     claims = _listed(induction.claims) or "any claim"
-    return ObligationFailed(str(path), certificate.spec, claims, obligation.name, found, expected)
+    return ObligationFailed(str(path), certificate.spec, claims, obligation.name, actual, expected)
 
 
 def _listed(names: tuple[str, ...]) -> str:

@@ -12,10 +12,10 @@ from modelcheck.semantics.results.verdict import (
 
 @dataclass(frozen=True)
 class ProveRequest:
-    """What `mc prove` is asked for; `for_all` names the constants that stand for any integer.
+    """The options of `mc prove`; `for_all` names the symbolic constants and sorts.
 
-    Without `properties`, all claims are to be proved, each by an induction over up to `k` steps;
-    with `find`, from invariants that are found, and not from the lemmas of the spec.
+    If `properties` is empty, all claims are proved, by induction over up to `k` steps.  With
+    `find`, invariants and lemmas are inferred.
     """
 
     spec: str
@@ -26,12 +26,12 @@ class ProveRequest:
     seconds: float | None = None
     model: str | None = None
     certified: bool = False
-    """Whether results have certificates."""
+    """Whether to build certificates."""
     find: bool = False
     memory_bytes: int | None = None
     tell: NoteCallback = ignore_note
 
     @property
     def method(self) -> Method:
-        """How the claims are proved."""
+        """The proof method to report."""
         return Method.FOR_ALL if self.for_all else Method.INDUCTION

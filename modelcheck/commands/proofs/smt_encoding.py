@@ -23,35 +23,36 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _MAX_UNROLLED_BINDINGS: Final = 64
-"""As a counter system, an action with up to so many bindings has a transition for each."""
+"""In a counter system, an action with at most this many bindings gets a transition for each."""
 
 
 def encode_spec(
     spec: PreparedSpec,
     file: LoadedFile,
     for_all: tuple[str, ...],
-    clock: Deadline,
+    deadline: Deadline,
     *,
     as_counters: bool = False,
 ) -> ProofContext:
-    """Give a spec as formulas, for every value of the constants named, with its assumptions.
+    """Encode a spec and its assumptions, with the constants in `for_all` symbolic.
 
-    With `as_counters`, numbers are integers to z3 even if no constant is unknown.
-    Raises: `ConfigError` where the assumptions contradict each other (MC355), no formula is made
-    of the spec (MC356), or a constant is none that can be unknown (MC340 to MC346);
-    `CancelledError` and `KeyboardInterrupt` where the clock ends the work.
+    With `as_counters`, integers are z3 Ints even if no constant is symbolic.
+
+    Raises: `ConfigError` if the assumptions are contradictory (MC355), the spec is not encodable
+    (MC356), or a constant cannot be symbolic (MC340 to MC346); `CancelledError` and
+    `KeyboardInterrupt` from `deadline`.
     """
     try:
-        # Raised as z3 frees a term, the exception for Ctrl-C is lost: the clock tells of it.
+        # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
         with current_latch().held():
-            system = _system(spec, file, for_all, clock.tick, as_counters=as_counters)
+            system = _system(spec, file, for_all, deadline.tick, as_counters=as_counters)
     except (EncodingError, TooWideError) as error:
         raise ConfigError(NotEncodable(str(error), spec.spec)) from None
     if not for_all:
-        # Of known constants it is true, but for a variant, which is looked at regardless.
-        return ProofContext(system, assumed=True, clock=clock, unrolled=Unrolling(system))
-    theory = ProofContext(system, system.assumption, clock, unrolled=Unrolling(system))
-    answer = theory.solver().check()
+        # With concrete constants the assumptions hold, or this is a variant that may break them.
+        return ProofContext(system, assumed=True, clock=deadline, unrolled=Unrolling(system))
+    context = ProofContext(system, system.assumption, deadline, unrolled=Unrolling(system))
+    answer = context.solver().check()
     if isinstance(answer, Unknown) and not all(
         each.holds for each in check_assumptions(spec.program)
     ):
@@ -60,24 +61,26 @@ def encode_spec(
         claims = system.of_kind(ClaimKind.ASSUME)
         named = ", ".join(f"`{each.claim.name}`" for each in claims)
         raise ConfigError(ContradictoryAssumptions(", ".join(for_all), spec.spec, named))
-    return theory
+    return context
 
 
 def _system(
     spec: PreparedSpec,
     file: LoadedFile,
     for_all: tuple[str, ...],
-    tick: CancellationCheck,
+    check_cancelled: CancellationCheck,
     *,
     as_counters: bool,
 ) -> TransitionSystem:
     normal = normalise(spec.loaded.module)
     if not for_all and not as_counters:
-        return encode_system(normal, BitVectorEncoding(), tick=tick)
+        return encode_system(normal, BitVectorEncoding(), tick=check_cancelled)
     unknown = (
         analyse_symbolic_parameters(file, spec.loaded, for_all)
         if for_all
         else NO_SYMBOLIC_PARAMETERS
     )
-    most = _MAX_UNROLLED_BINDINGS if as_counters else 0
-    return encode_system(normal, UnboundedIntEncoding(), unknown, most_bindings=most, tick=tick)
+    max_bindings = _MAX_UNROLLED_BINDINGS if as_counters else 0
+    return encode_system(
+        normal, UnboundedIntEncoding(), unknown, most_bindings=max_bindings, tick=check_cancelled
+    )

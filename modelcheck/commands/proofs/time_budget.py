@@ -13,14 +13,14 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 @dataclass(eq=False)
 class TimeBudget:
-    """The work on the claims of a spec; `stopped` once time or a person has ended it."""
+    """The deadline for a spec's proofs; `stopped` is set once a limit or Ctrl-C ends them."""
 
     clock: Deadline
     stopped: Reason | None = None
 
     @contextmanager
     def ending(self) -> Generator[None]:
-        """Do work that time or a person may end; note which."""
+        """Suppress cancellation and Ctrl-C in the block, recording the reason."""
         try:
             with translate_z3_errors(self.clock.is_full):
                 yield
@@ -31,5 +31,5 @@ class TimeBudget:
 
     @property
     def untold(self) -> Unknown:
-        """What is known of a claim that the work did not come to."""
+        """The result for a claim that was not attempted before the work stopped."""
         return Unknown(self.stopped or Reason.INTERRUPTED, "")

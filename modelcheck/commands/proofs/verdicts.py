@@ -53,16 +53,16 @@ from modelcheck.symbolic.induction.k_induction import (
 from modelcheck.symbolic.smt.solver import Unknown
 
 _REACHABILITY_MAX_STATES: Final = 20_000
-"""How many states are looked at for one that a counterexample to induction begins in."""
+"""The state limit when checking whether a counterexample to induction is reachable."""
 _REACHABILITY_TIMEOUT_S: Final = 2.0
 _MAX_READABLE_SIZE: Final = 7
-"""Where a size is larger or negative, a run of small ones is looked for."""
+"""A counterexample with a larger or negative parameter is replaced by a small one if possible."""
 _NOT_SEARCHED: Final = CounterexampleSearch({}, is_complete=False)
 
 
 @dataclass(eq=False)
 class VerdictBuilder:
-    """The proofs of one spec, as they are told; `open` names what is not proved."""
+    """Converts a spec's proof results to verdicts; `unproved` names the open claims."""
 
     spec: PreparedSpec
     request: ProveRequest
@@ -70,11 +70,11 @@ class VerdictBuilder:
     leaving: AssumptionAnalysis | None
     invariants: Mapping[str, tuple[str, ...]]
     needed: Mapping[str, tuple[AssumptionNecessity, ...]]
-    """Which assumptions each proof needs, where that is known already."""
+    """The assumptions that each proof needs, where already computed."""
     open: Sequence[str]
 
     def told(self, goal: Goal, proof: Proof) -> tuple[Verdict, ClaimProof]:
-        """Say what came of a claim; once the work was ended, no more than what is known."""
+        """Return a claim's verdict; after cancellation, do no further analysis."""
         if self.work.stopped is None:
             with self.work.ending():
                 return self._told_in_full(goal, proof)
@@ -95,26 +95,26 @@ class VerdictBuilder:
                 return self._refuted(goal, proof)
             case InductionFailure():
                 return self._stuck(goal, proof)
-            case Unknown(reason, says):
-                broken = self._broken(goal) if reason in {Reason.TIME, Reason.UNKNOWN} else None
-                return broken or (Inconclusive(reason), ClaimProof(goal.name, says=says))
+            case Unknown(reason, message):
+                violation = self._broken(goal) if reason in {Reason.TIME, Reason.UNKNOWN} else None
+                return violation or (Inconclusive(reason), ClaimProof(goal.name, says=message))
 
     def _broken(self, goal: Goal) -> tuple[Verdict, ClaimProof] | None:
-        """Give the run that the explorer finds for what is not proved, if there is one."""
-        found = self._looked.broken.get(goal.name)
-        if found is None:
+        """Return the explicit-state counterexample to an unproved claim, if there is one."""
+        violation = self._looked.broken.get(goal.name)
+        if violation is None:
             return None
-        return found.verdict, ClaimProof(
+        return violation.verdict, ClaimProof(
             goal.name, values=symbolic_constant_values(self.spec, self.request)
         )
 
     def _stuck(self, goal: Goal, proof: InductionFailure) -> tuple[Verdict, ClaimProof]:
-        """Say what is in the way of an induction; of a claim that is false, the run instead."""
+        """Report the counterexample to induction, or a real counterexample if one is found."""
         for refuted in self._refuted_at_small_sizes(goal):
             return self._refuted(goal, refuted)
-        broken = self._broken(goal)
-        if broken is not None:
-            return broken
+        violation = self._broken(goal)
+        if violation is not None:
+            return violation
         is_reachable = self._is_reachable(proof)
         values = tuple(proof.values.items())
         trace = self._with_message(proof)
@@ -124,7 +124,7 @@ class VerdictBuilder:
         return Inconclusive(Reason.INDUCTION), claim
 
     def _with_message(self, proof: InductionFailure) -> Trace:
-        """Give the step that is in the way; of one that raises, with what the class raises."""
+        """Return the failing step, with CPython's error message if it raises."""
         *_, last = proof.trace.steps
         if last.error is None:
             return proof.trace
@@ -136,7 +136,7 @@ class VerdictBuilder:
 
     @cached_property
     def _looked(self) -> CounterexampleSearch:
-        """What the explorer finds of all that is not proved, at the sizes of the spec."""
+        """The explicit-state search of all unproved claims, at the spec's declared sizes."""
         if self.work.stopped is Reason.INTERRUPTED or (
             self.request.for_all
             and not all(each.holds for each in check_assumptions(self.spec.program))
@@ -147,10 +147,10 @@ class VerdictBuilder:
         return _NOT_SEARCHED
 
     def _needs(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
-        """Say what a proof of the goal needs: of claims that are asked for, for every size."""
-        marked = {each.name for each in self.spec.loaded.module.claims if not each.lemma}
+        """Report the assumptions that a selected claim needs; only with `--for-all`."""
+        claim_names = {each.name for each in self.spec.loaded.module.claims if not each.lemma}
         wanted = self.request.properties
-        is_wanted = goal.name in marked and (not wanted or goal.name in wanted)
+        is_wanted = goal.name in claim_names and (not wanted or goal.name in wanted)
         if not (self.request.for_all and is_wanted):
             return ()
         if self.leaving is None:
@@ -164,31 +164,33 @@ class VerdictBuilder:
         if self.request.for_all or state is None or self.work.stopped is not None:
             return None
         if proof.breaks is None and self._looked.is_complete:
-            return False  # the step after it would break the claim
+            return False  # otherwise the next step would violate the claim
         seconds = min(_REACHABILITY_TIMEOUT_S, self.work.clock.seconds)
         return is_reachable(
             self.spec.program, state, most=_REACHABILITY_MAX_STATES, seconds=seconds
         )
 
     def _refuted_at_small_sizes(self, goal: Goal) -> Iterator[Refuted]:
-        """Give runs that break a claim which is not inductive, of constants that are unknown."""
+        """Yield counterexamples to `goal` at small values of the symbolic parameters."""
         if self.request.for_all and self.leaving is not None and self.work.stopped is None:
             yield from small_counterexamples(self.leaving.theory, goal)
 
-    def _refuted(self, goal: Goal, found: Refuted) -> tuple[Verdict, ClaimProof]:
-        """Give the run that breaks a claim, as the class takes it, under the values found."""
+    def _refuted(self, goal: Goal, refuted: Refuted) -> tuple[Verdict, ClaimProof]:
+        """Replay a counterexample in CPython with its parameter values, and report it."""
         try:
-            spec = instantiate_spec(self.spec, found.values)
+            spec = instantiate_spec(self.spec, refuted.values)
         except SpecError as error:
             (first, *_) = error.diagnostics
-            sizes = ", ".join(f"{name}={value}" for name, value in found.values.items())
-            why = RefusedSizes(sizes, self.spec.loaded.module.name, first.message, span=first.span)
-            raise ConfigError(why) from error
-        verdict = violated(spec, goal.name, found.trace) or Inconclusive(Reason.EVALUATION)
-        values = tuple(found.values.items())
+            sizes = ", ".join(f"{name}={value}" for name, value in refuted.values.items())
+            diagnostic = RefusedSizes(
+                sizes, self.spec.loaded.module.name, first.message, span=first.span
+            )
+            raise ConfigError(diagnostic) from error
+        verdict = violated(spec, goal.name, refuted.trace) or Inconclusive(Reason.EVALUATION)
+        values = tuple(refuted.values.items())
         return verdict, ClaimProof(goal.name, values=values, module=spec.loaded.module)
 
 
 def symbolic_constant_values(spec: PreparedSpec, request: ProveRequest) -> Binding:
-    """Give the values that the unknown constants have in the spec as it was opened."""
+    """Return the concrete values that the symbolic constants have in the loaded spec."""
     return tuple(each for each in spec.loaded.module.parameters if each[0] in request.for_all)

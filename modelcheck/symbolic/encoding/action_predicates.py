@@ -43,7 +43,7 @@ class ActionPredicates:
         )
 
     def possible(self, action: str, leading_args: Sequence[Symbolic], *, is_after: bool) -> Formula:
-        """Give that such a step leads from `now`, or from `then`, to another state."""
+        """Encode that `action` can change the current state, or the next one if `is_after`."""
         enabled = disj_all(
             expand_exists(
                 conj(matches, each.enabled, self.changes(each)), each.inputs, self.algebra.numbers

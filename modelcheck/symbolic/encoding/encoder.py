@@ -171,7 +171,7 @@ class _Encoder:
         fixed: Mapping[int, bool | int],
         check_cancelled: CancellationCheck = never_cancel,
     ) -> None:
-        """Prepare to make the formulas; `fixed` has leaves that are known in every state."""
+        """Declare the state variables; `fixed` has the constant ones' values, by index."""
         self.normal = normal
         self.fixed = fixed
         self.check_cancelled = check_cancelled
@@ -310,7 +310,7 @@ class _Encoder:
     def _written(
         self, fields: Mapping[str, Symbolic], before: Mapping[str, Symbolic], origins: Origins
     ) -> tuple[tuple[Term | None, ...], Formula]:
-        """Give the leaves of a state, `None` for those of before, and that it is of its types."""
+        """Return the new leaf terms (`None` if unchanged) and that they are within bounds."""
         after: list[Term | None] = []
         fits: list[Formula] = []
         remaining = iter(zip(self.now, self.current_leaves, strict=True))

@@ -97,7 +97,7 @@ class SymbolicEnv:
         return self._at({**self.locals, **dict(zip(names, values, strict=True))}, self.path)
 
     def bound(self, targets: tuple[str, ...], element: Symbolic, *, unpack: bool) -> SymbolicEnv:
-        """Give the moment after `targets` got the element, taken apart if `unpack`."""
+        """Return the environment with `targets` bound to `element`, unpacked if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
         return self.with_locals(targets, part_values(element, self.algebra))

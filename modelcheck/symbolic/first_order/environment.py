@@ -132,5 +132,5 @@ class FirstOrderEnv:
 
 
 def guarded_by(test: Formula, formula: Formula) -> Formula:
-    """Give the formula, or that `test` is false."""
+    """Return `test => formula`, written as a disjunction."""
     return disj(neg(test), formula)

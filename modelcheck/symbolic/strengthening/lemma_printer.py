@@ -96,8 +96,8 @@ def print_lemmas(
             continue
         bound = {
             name
-            for source in clause.said
-            for node in walk(templates[source.phrase].condition)
+            for literal in clause.said
+            for node in walk(templates[literal.phrase].condition)
             if isinstance(node, Generator)
             for name in node.targets
         }
