@@ -157,6 +157,6 @@ def test_what_breaks_outside_of_a_constraint_is_not_proved(
     assert run(["check", str(path)]) == 0
     assert "holds within" in capsys.readouterr().out
     assert run(["prove", str(path), "--k", "12", "--property", "not_negative"]) == 20
-    assert "only runs that leave constraint or bounds break it" in " ".join(
+    assert "violated only on traces outside the constraints or bounds" in " ".join(
         capsys.readouterr().out.split()
     )

@@ -73,7 +73,7 @@ def violated(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
 def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
     """Fill in CPython's error message for a single step that raises."""
     before, last = trace.steps
-    steps = () if before.state is None else successors(spec_model(spec.program), before.state)
+    steps = () if before.state is None else successors(spec.program, before.state)
     for each in steps:
         if each.error and (each.action, each.arguments) == (last.action, last.arguments):
             return Trace((before, each))
@@ -83,7 +83,7 @@ def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
 def _append_failing_step(spec: PreparedSpec, trace: Trace) -> Trace:
     """Extend `trace` by a step that raises, or after which a claim raises, if there is one."""
     last = trace.steps[-1].state
-    after = [] if last is None else list(successors(spec_model(spec.program), last))
+    after = [] if last is None else list(successors(spec.program, last))
     for each in sorted(after, key=lambda step: step.error is None):
         extended = Trace((*trace.steps, each))
         if any(hit.name == EVALUATION for hit in final_hits(spec_model(spec.program), extended)):
