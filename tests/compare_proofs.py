@@ -143,7 +143,7 @@ class Suite:
 
 MIXED: Final = Suite(
     (1, 0, 2, 3, 0),
-    "made_up_proofs.md",
+    "proof_fuzzing.md",
     "Proofs of made-up specs, and what the explorer says of them",
     "",
     f"""\

@@ -20,6 +20,6 @@ jobs:
       - run: python -m pip install --constraint tests/versions.txt .[tests]
       - run: python -m pytest -n auto --dist loadgroup
         env:
-          MADE_UP_SPECS: "500"
+          FUZZ_SPECS: "500"
       - run: python -m pyright # it sees a little that pyrefly does not, and takes ten times as long
         if: always()

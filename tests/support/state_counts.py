@@ -1,7 +1,7 @@
 """The numbers of whole state spaces, as each engine finds them.
 
 What compiled code finds of a model in a manifest, `mc gate specs` compares with that: here it is
-read there, but with `MADE_UP_SPECS` (see `depth`).
+read there, but with `FUZZ_SPECS` (see `depth`).
 """
 
 from __future__ import annotations

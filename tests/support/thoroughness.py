@@ -1,6 +1,6 @@
-"""How much is compared: a part that shows most of it, or, with `MADE_UP_SPECS`, all of it.
+"""How much is compared: a part that shows most of it, or, with `FUZZ_SPECS`, all of it.
 
-`MADE_UP_SPECS=300 pytest tests/differential` makes up so many specs in each test that makes any,
+`FUZZ_SPECS=300 pytest tests/differential` makes up so many specs in each test that makes any,
 others every time, and looks at every twin and at more states of every spec.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from typing import Final
 
-GIVEN: Final = os.environ.get("MADE_UP_SPECS")
+GIVEN: Final = os.environ.get("FUZZ_SPECS")
 IS_FULL: Final = GIVEN is not None
 
 

@@ -1,6 +1,6 @@
 """On made-up specs, class, typed IR and normal form agree in every state seen.
 
-A spec that fails is shown as it is; with `MADE_UP_SPECS` (see `depth`) it is made smaller first,
+A spec that fails is shown as it is; with `FUZZ_SPECS` (see `depth`) it is made smaller first,
 which takes minutes.
 """
 

@@ -1,7 +1,7 @@
 """Compiled code gives the very result that running the class gives.
 
 Verdicts, counts, runs, bindings, messages: everything that the two engines say is compared.
-`python tests/compare_engines.py` looks at more made-up specs; `reports/made_up.md` says what
+`python tests/compare_engines.py` looks at more made-up specs; `reports/engine_fuzzing.md` says what
 such runs have found.
 """
 
