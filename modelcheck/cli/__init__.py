@@ -1,1 +1,1 @@
-"""The command `mc`: arguments in, exit code out."""
+"""The `mc` command line: argument parsing, output and exit codes."""

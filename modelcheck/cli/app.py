@@ -20,50 +20,50 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 _COMMANDS: Final = {
-    "init": "Begin a new spec.",
-    "check": "Visit every reachable state, and judge the claims.",
+    "init": "Create a starter spec.",
+    "check": "Check the claims in every reachable state.",
     "prove": "Prove the claims by induction.",
-    "bmc": "Look at the runs of up to so many steps, by z3.",
+    "bmc": "Run bounded model checking with z3.",
     "sweep": "Check a spec over a grid of parameters.",
-    "mutate": "Change a protocol, and see if its claims notice.",
-    "gate": "Hold all models to what their manifests declare.",
-    "simulate": "Take random runs.",
-    "replay": "Take a saved run again.",
-    "why": "Explain a run that breaks a claim.",
-    "debug": "Open the debugger inside a step of a run.",
+    "mutate": "Run mutation testing on a spec's claims.",
+    "gate": "Check all models against their manifests.",
+    "simulate": "Run random simulations.",
+    "replay": "Replay a saved trace.",
+    "why": "Minimize and explain a counterexample.",
+    "debug": "Open the debugger at a step of a trace.",
     "explain": "Explain an error code.",
-    "dump": "Print a stage of the translation.",
-    "doc": "Write the page of a spec.",
-    "export": "Write a spec as a TLA+ module.",
-    "completion": "Teach a shell to complete calls of `mc`.",
+    "dump": "Print an intermediate representation of a spec.",
+    "doc": "Generate Markdown documentation for a spec.",
+    "export": "Export a spec as a TLA+ module.",
+    "completion": "Print a shell completion script.",
 }
-"""The commands and what they do, in the order in which people need them."""
+"""The subcommands and their summaries, in the order of `--help`."""
 
 _COMPLETE_ENV_VAR: Final = "_MC_COMPLETE"
-"""The variable with which a shell asks how a line may go on: see `completing`."""
+"""Set by the shell to request completions: see `shell_completion`."""
 _USAGE = 2
 
 
 class _LazyGroup(click.Group):
-    """The commands, each loaded from the module of its name when it is asked for."""
+    """A group that imports each subcommand's module on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # click's signature
-        """Give the names."""
+        """Return the subcommand names."""
         return list(_COMMANDS)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Say what each command does; none is loaded for that, nor below."""
+        """List the subcommands without importing them."""
         with formatter.section("Commands"):
             formatter.write_dl(list(_COMMANDS.items()))
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        """Give the commands, or options, that a word may go on to."""
+        """Complete subcommand and option names without importing the subcommands."""
         options = click.Command.shell_complete(self, ctx, incomplete)
         names = (each for each in _COMMANDS if each.startswith(incomplete))
         return [*map(CompletionItem, names), *options]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """Load a command."""
+        """Import and return a subcommand."""
         if cmd_name not in _COMMANDS:
             return None
         command: object = import_module(f"modelcheck.cli.subcommands.{cmd_name}").command
@@ -81,7 +81,7 @@ def mc_group() -> None:
 
 
 def dispatch(arguments: Sequence[str]) -> int:
-    """Run the command that `arguments` name, and give the exit code; no exception leaves it."""
+    """Run the command that `arguments` name and return its exit code. Never raises."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
@@ -103,35 +103,35 @@ def dispatch(arguments: Sequence[str]) -> int:
             return code if isinstance(code, int) else 0
     except click.exceptions.Exit as done:
         return done.exit_code
-    except BrokenPipeError:  # of standard output, by what click writes
+    except BrokenPipeError:  # click wrote to a closed stdout
         return 0
-    except (Exception, KeyboardInterrupt) as error:  # noqa: BLE001  # what is not known is a bug of ours
+    except (Exception, KeyboardInterrupt) as error:  # noqa: BLE001  # unknown exceptions are reported as bugs
         return _report_exception(error, arguments)
 
 
 def _report_exception(error: BaseException, arguments: Sequence[str]) -> int:
-    """Say on standard error what ended the run, and give the exit code."""
+    """Report `error` on stderr and return the exit code."""
     from modelcheck.cli.error_handling import classify_exception
     from modelcheck.report.no_verdict import NoVerdictReason
 
-    ending = classify_exception(error)
+    failure = classify_exception(error)
     if isinstance(error, click.ClickException):
         with suppress(OSError):
             error.show()
-    elif ending.why is NoVerdictReason.INTERRUPTED:
+    elif failure.why is NoVerdictReason.INTERRUPTED:
         print_error("interrupted: nothing was established")
-    elif ending.why is NoVerdictReason.BUG:
+    elif failure.why is NoVerdictReason.BUG:
         _report_bug(arguments)
     else:
-        print_diagnostics(ending.findings)
-    return ending.exit_code
+        print_diagnostics(failure.findings)
+    return failure.exit_code
 
 
 def _report_bug(arguments: Sequence[str]) -> None:
-    called = " ".join(["mc", *arguments])
+    command_line = " ".join(["mc", *arguments])
     versions = f"modelcheck {__version__} under Python {sys.version.split()[0]}"
     print_error(
         f"{traceback.format_exc()}\n"
-        f"This is a bug of {versions}, not of your spec.\n"
-        f"Please report it with the lines above, the spec, and the call: {called}"
+        f"This is a bug in {versions}, not in your spec.\n"
+        f"Please report it with the lines above, the spec, and the command: {command_line}"
     )

@@ -1,6 +1,6 @@
 """Completion candidates, found by parsing spec files without importing them.
 
-Nothing is executed: somebody who presses the tab key has not asked for that.
+Pressing Tab must never execute user code.
 """
 
 from __future__ import annotations
@@ -21,46 +21,47 @@ if TYPE_CHECKING:
     import ast
 
 Completer: TypeAlias = Callable[[str], Iterable[str]]
-"""Gives names from the file of a spec, by its path."""
+"""Maps the path of a spec file to completion candidates."""
 
 
-def complete_paths(begun: str, *, only_specs: bool = False) -> list[str]:
-    """Give the folders and files that a path may go on to; of files, maybe only those of Python."""
-    folder, name = os.path.split(begun)
+def complete_paths(prefix: str, *, only_specs: bool = False) -> list[str]:
+    """Return the paths that start with `prefix`, optionally only folders and `.py` files."""
+    folder, name = os.path.split(prefix)
     try:
-        found = sorted(Path(folder).expanduser().iterdir())
-    except (OSError, RuntimeError):  # there is no such folder, or no such person
+        entries = sorted(Path(folder).expanduser().iterdir())
+    except (OSError, RuntimeError):  # unknown folder or `~user`
         return []
     names = [
         f"{each.name}/" if each.is_dir() else each.name
-        for each in found
+        for each in entries
         if each.is_dir() or each.suffix == ".py" or not only_specs
     ]
-    before = begun[: len(begun) - len(name)]
+    directory = prefix[: len(prefix) - len(name)]
     hidden = ("." if name[:1] != "." else "", "__pycache__")
     return [
-        f"{before}{each}"
+        f"{directory}{each}"
         for each in names
-        if each.startswith(name) and not any(one and each.startswith(one) for one in hidden)
+        if each.startswith(name)
+        and not any(hidden_prefix and each.startswith(hidden_prefix) for hidden_prefix in hidden)
     ]
 
 
-def specs(begun: str) -> list[str]:
-    """Give the paths that a path may go on to or, after `::`, the specs in the file."""
-    path, colons, name = begun.rpartition("::")
+def specs(prefix: str) -> list[str]:
+    """Complete a spec's path or, after `::`, its class name."""
+    path, colons, name = prefix.rpartition("::")
     if not colons:
-        return complete_paths(begun, only_specs=True)
+        return complete_paths(prefix, only_specs=True)
 
-    found = (each.name for each in outline.specs(_classes(path)))
-    return [f"{path}::{each}" for each in found if each.startswith(name)]
+    names = (each.name for each in outline.specs(_classes(path)))
+    return [f"{path}::{each}" for each in names if each.startswith(name)]
 
 
 def _parameters(path: str) -> Iterator[str]:
 
     tree = _tree(path)
     if tree is not None:
-        found = find_parameters(tree, SourceFile(path, _text(path))).parameters
-        yield from (f"{name}=" for name in found)
+        parameters = find_parameters(tree, SourceFile(path, _text(path))).parameters
+        yield from (f"{name}=" for name in parameters)
 
 
 def _variants(path: str) -> Iterator[str]:
@@ -71,9 +72,9 @@ def _variants(path: str) -> Iterator[str]:
 
 def _claims(path: str) -> Iterator[str]:
 
-    looked_at = {*CLAIM_DECORATORS, "cover"}
+    decorators = {*CLAIM_DECORATORS, "cover"}
     bodies = (
-        node for each in _classes(path) for node in each.body if decorator_names(node) & looked_at
+        node for each in _classes(path) for node in each.body if decorator_names(node) & decorators
     )
     yield from dict.fromkeys(str(getattr(each, "name", "")) for each in bodies)
     yield from ("deadlock", "evaluation")
@@ -95,11 +96,10 @@ COMPLETERS_BY_OPTION: Final[Mapping[str, Completer]] = {
     "--property": _claims,
     "--variant": _variants,
 }
-"""What may stand after an option, by the file of the spec."""
 
 
 def _text(path: str) -> str:
-    """Read a text; one that cannot be read is empty."""
+    """Return the text of a file, or "" if it is unreadable."""
     try:
         return Path(path).expanduser().read_text("utf-8-sig")
     except (OSError, ValueError):

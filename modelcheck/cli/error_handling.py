@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 _RESOURCE_ERRNOS: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EAGAIN})
-"""What the system says when it has no more of something."""
+"""Errors that mean the system is out of files, memory or processes."""
 
 
 @dataclass(frozen=True)
 class Failure:
-    """An end without a verdict: why, the exit code, and at least one finding."""
+    """An abnormal end without a verdict, with at least one diagnostic."""
 
     why: NoVerdictReason
     exit_code: int
@@ -31,49 +31,50 @@ class Failure:
 
 
 def classify_exception(error: BaseException) -> Failure:
-    """Say what an exception that ends a run means; what is not known is a bug of the checker."""
+    """Map an uncaught exception to a `Failure`. Unknown exceptions are internal errors."""
     match error:
-        case SpecError(diagnostics=findings):
-            return Failure(NoVerdictReason.REFUSED, ExitCode.REJECTED, findings)
-        case ConfigError(diagnostics=findings):
-            return Failure(NoVerdictReason.REFUSED, ExitCode.USAGE, findings)
+        case SpecError(diagnostics=diagnostics):
+            return Failure(NoVerdictReason.REFUSED, ExitCode.REJECTED, diagnostics)
+        case ConfigError(diagnostics=diagnostics):
+            return Failure(NoVerdictReason.REFUSED, ExitCode.USAGE, diagnostics)
         case KeyboardInterrupt() | click.Abort():
             return _interrupted()
         case click.ClickException(exit_code=code):
-            said = error.format_message()
+            message = error.format_message()
             return Failure(
-                NoVerdictReason.REFUSED, code, (NoResult(said, "`--help` shows how to call it"),)
+                NoVerdictReason.REFUSED, code, (NoResult(message, "see `--help` for usage"),)
             )
-        case OSError(errno=number, strerror=str(says)) if number in _RESOURCE_ERRNOS:
-            return _resource_failure(says)
+        case OSError(errno=number, strerror=str(description)) if number in _RESOURCE_ERRNOS:
+            return _resource_failure(description)
         case MemoryError():
             return _resource_failure("Cannot allocate memory")
         case FileNotFoundError() if not _cwd_exists():
-            why = "the folder that `mc` was called in is gone"
+            reason = "the working directory no longer exists"
             return Failure(
-                NoVerdictReason.REFUSED, ExitCode.USAGE, (NoResult(why, "go to one that exists"),)
+                NoVerdictReason.REFUSED,
+                ExitCode.USAGE,
+                (NoResult(reason, "change to an existing directory"),),
             )
-        case _ if isinstance(error.__cause__, KeyboardInterrupt):  # as Python wraps it in classes
+        case _ if isinstance(error.__cause__, KeyboardInterrupt):  # class creation wraps it
             return _interrupted()
         case _:
-            why = f"the checker has a bug, {type(error).__name__}: {error}"
-            advice = "report it, with what `mc` printed on standard error"
-            return Failure(NoVerdictReason.BUG, ExitCode.BUG, (NoResult(why, advice),))
+            reason = f"internal error, {type(error).__name__}: {error}"
+            hint = "report it, with what `mc` printed on standard error"
+            return Failure(NoVerdictReason.BUG, ExitCode.BUG, (NoResult(reason, hint),))
 
 
-def _resource_failure(what: str) -> Failure:
-    why = f"the system has no more for this run: {what}"
-    advice = "close other programs, or raise the limits of the shell (`ulimit -a`)"
-    return Failure(NoVerdictReason.UNFINISHED, ExitCode.INCONCLUSIVE, (NoResult(why, advice),))
+def _resource_failure(description: str) -> Failure:
+    reason = f"out of system resources: {description}"
+    hint = "close other programs, or raise the limits of the shell (`ulimit -a`)"
+    return Failure(NoVerdictReason.UNFINISHED, ExitCode.INCONCLUSIVE, (NoResult(reason, hint),))
 
 
 def _interrupted() -> Failure:
-    finding = NoResult("the run was interrupted", "let it come to its end")
-    return Failure(NoVerdictReason.INTERRUPTED, ExitCode.INCONCLUSIVE, (finding,))
+    diagnostic = NoResult("the run was interrupted", "run it again")
+    return Failure(NoVerdictReason.INTERRUPTED, ExitCode.INCONCLUSIVE, (diagnostic,))
 
 
 def _cwd_exists() -> bool:
-    """Tell whether the working folder is there."""
     try:
         Path.cwd()
     except OSError:

@@ -17,62 +17,62 @@ from modelcheck.commands.common.errors import NoSymmetry
 from modelcheck.report.format_names import CI_FORMATS, TRACE_FORMATS
 from modelcheck.source.diagnostic import ConfigError
 
-_F = TypeVar("_F", bound=Callable[..., Any])  # Any: click passes what the options say
+_F = TypeVar("_F", bound=Callable[..., Any])  # click passes arbitrary option values
 
 
 def spec_argument(function: _F) -> _F:
-    """Take the argument `SPEC`."""
+    """Add the `SPEC` argument."""
     return click.argument("spec", metavar="SPEC", type=NonEmptyStringType())(function)
 
 
 def parameter_option(function: _F) -> _F:
-    """Take `-p NAME=VALUE`, any number of times."""
+    """Add the repeatable `-p NAME=VALUE` option."""
     return click.option(
         "-p",
-        "given",
+        "parameters",
         type=ParameterType(),
         multiple=True,
-        help="Set a parameter of the spec: a size of a sort or a constant.  Repeatable.",
+        help="Set a parameter: the size of a sort or the value of a constant.  Repeatable.",
     )(function)
 
 
 def require_z3() -> None:
-    """Make sure that z3 can be used, before what needs it is imported."""
+    """Raise a usage error unless z3 can be imported."""
     try:
         import_module("z3")
     except ImportError as error:
-        message = f"z3 cannot be used here ({error}): install z3-solver, or take `mc check`"
+        message = f"z3 cannot be used here ({error}): install z3-solver, or use `mc check`"
         raise click.UsageError(message) from error
 
 
 def color_option(function: _F) -> _F:
-    """Take `--color`."""
+    """Add `--color`."""
     return click.option(
         "--color",
         type=click.Choice(["auto", "always", "never"]),
         default="auto",
-        help="Colour the report; by default on a terminal.",
+        help="Colour the report (default: only on a terminal).",
     )(function)
 
 
 def full_option(function: _F) -> _F:
-    """Take `--full`."""
-    return click.option("--full", is_flag=True, help="Print every step of a long run.")(function)
+    """Add `--full`."""
+    return click.option("--full", is_flag=True, help="Print every step of a long trace.")(function)
 
 
 def resource_limit_options(function: _F) -> _F:
-    """Take the limits of any work."""
+    """Add `--time` and `--memory`."""
     for option in (
         click.option(
             "--time",
             "seconds",
             type=DurationType(),
-            help="Stop after so many seconds, or as in 5m or 2h: inconclusive.",
+            help="Time limit, e.g. 90, 5m or 2h.  The result is inconclusive if it is exceeded.",
         ),
         click.option(
             "--memory",
             type=SizeType(),
-            help="Stop when the process takes more, as in 512M or 2G: inconclusive.",
+            help="Memory limit, e.g. 512M or 2G.  The result is inconclusive if it is exceeded.",
         ),
     ):
         function = option(function)
@@ -80,20 +80,20 @@ def resource_limit_options(function: _F) -> _F:
 
 
 def limit_options(function: _F) -> _F:
-    """Take the limits of a search."""
+    """Add the resource limits, `--max-depth` and `--max-states`."""
     function = resource_limit_options(function)
     for option in (
         click.option(
             "--max-depth",
             type=click.IntRange(min=0),
             metavar="N",
-            help="Go no deeper than N steps.",
+            help="Limit the search depth to N steps.",
         ),
         click.option(
             "--max-states",
             type=click.IntRange(min=1),
             metavar="N",
-            help="Stop at N distinct states: inconclusive.",
+            help="Limit on distinct states.  The result is inconclusive if it is reached.",
         ),
     ):
         function = option(function)
@@ -101,24 +101,24 @@ def limit_options(function: _F) -> _F:
 
 
 def engine_options(function: _F) -> _F:
-    """Take the options that choose what is searched, and how."""
+    """Add `--engine`, `--symmetry` and `--workers`."""
     for option in (
         click.option(
             "--workers",
             type=click.IntRange(min=1),
             metavar="N",
-            help="How many threads of the native engine search; by default, as many as fit.",
+            help="Number of search threads of the native engine (default: automatic).",
         ),
         click.option(
             "--symmetry",
             type=click.Choice(["on", "off"]),
-            help="Visit one state per orbit of interchangeable elements; by default, on.",
+            help="Enable or disable symmetry reduction (default: on).",
         ),
         click.option(
             "--engine",
             type=click.Choice(["auto", "native", "python"]),
             default="auto",
-            help="What explores; `auto` compiles the spec where it can.",
+            help="Search engine.  `auto` uses `native` if the spec can be compiled, else `python`.",
         ),
     ):
         function = option(function)
@@ -126,23 +126,21 @@ def engine_options(function: _F) -> _F:
 
 
 def parse_output_path(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
-    """Give the path after `-o`: `None` for standard output, be it `-` or by a name of its own."""
+    """Return the path after `-o`, or `None` if it is `-` or another name for stdout."""
     return None if path is None or path == Path("-") or is_stdout(path) else path
 
 
 CHECK_FORMATS: Final = ("text", "json", "html", *TRACE_FORMATS, *CI_FORMATS)
-"""The forms of a report on a spec."""
+"""The report formats of the commands that check a spec."""
 
 
-def report_options(*forms: str) -> Callable[[_F], _F]:
-    """Take what is reported, in one of `forms`, and where."""
+def report_options(*formats: str) -> Callable[[_F], _F]:
+    """Return a decorator that adds `--report`, `-o`, `--json` and `--quiet`."""
 
     def options(function: _F) -> _F:
         for option in (
-            click.option("--quiet", is_flag=True, help="Print the verdicts only, a line each."),
-            click.option(
-                "--json", "as_json", is_flag=True, help="Print the JSON report, and nothing else."
-            ),
+            click.option("--quiet", is_flag=True, help="Print only the verdicts, one per line."),
+            click.option("--json", "as_json", is_flag=True, help="Print only the JSON report."),
             click.option(
                 "-o",
                 "path",
@@ -154,8 +152,8 @@ def report_options(*forms: str) -> Callable[[_F], _F]:
             click.option(
                 "--report",
                 "form",
-                type=click.Choice(forms),
-                help="The form of the report; text by default.",
+                type=click.Choice(formats),
+                help="Report format (default: text).",
             ),
         ):
             function = option(function)
@@ -165,14 +163,14 @@ def report_options(*forms: str) -> Callable[[_F], _F]:
 
 
 def parse_engine_options(engine: str, symmetry: str | None, workers: int | None) -> EngineOptions:
-    """Give by what to explore.
+    """Validate the engine flags.
 
-    Raises: `ConfigError` (MC304) for symmetry of the engine that has none.
+    Raises: `ConfigError` (MC304) if symmetry reduction is requested of the Python engine.
     """
     chosen = Engine(engine)
     if chosen is Engine.PYTHON and symmetry == "on":
         raise ConfigError(NoSymmetry())
     if workers is not None and workers > MAX_WORKERS:
-        print_error(f"note: {MAX_WORKERS} workers search, not {workers}: more wait for each other")
+        print_error(f"note: using {MAX_WORKERS} workers, not {workers}: more would only contend")
     capped = None if workers is None else min(workers, MAX_WORKERS)
     return EngineOptions(chosen, symmetry != "off", capped)

@@ -30,17 +30,16 @@ _NARROW, _WIDE = 60, 100
 _SAMPLE_BYTES: Final = 1 << 16
 """How much of a file is read to detect its line endings."""
 _SUMMARY: Final = "GITHUB_STEP_SUMMARY"
-"""The variable with the file for the summary of a job on GitHub."""
+"""Environment variable that names the job summary file on GitHub Actions."""
 _LOSSLESS: Final = "backslashreplace"
-"""What is not a character is written out."""
+"""Error handler that escapes unencodable characters, such as lone surrogates."""
 
 
 def emit(text: str) -> None:
-    """Write a text for people and an end of line to standard output.
+    """Print a line of human-readable text to stdout, with control characters escaped.
 
-    It moves no cursor and rings no bell, whatever names are in it.  A reader that has gone away
-    (`| head`) is not an error: the rest is dropped.
-    Raises: `ConfigError` (MC306) when the output cannot be written for another reason.
+    A closed pipe (`| head`) is not an error: further output is dropped.
+    Raises: `ConfigError` (MC306) on any other write error.
     """
     _write(escape_controls_multiline(text, ANSI_ESCAPES))
 
@@ -57,9 +56,9 @@ def _write(text: str) -> None:
 
 
 def emit_utf8(text: str) -> None:
-    """Write `text` as `emit` does, in UTF-8 whatever the terminal speaks.
+    """Print `text` to stdout unescaped, in UTF-8 regardless of the locale.
 
-    Raises: `ConfigError` (MC306) when the output cannot be written.
+    Raises: `ConfigError` (MC306) on a write error.
     """
     stream: TextIO = sys.stdout
     if isinstance(stream, TextIOWrapper):
@@ -68,22 +67,22 @@ def emit_utf8(text: str) -> None:
 
 
 def _silence() -> None:
-    """Let standard output go nowhere, so that nothing fails when it is closed at the end."""
-    nowhere = os.open(os.devnull, os.O_WRONLY)
-    os.dup2(nowhere, sys.stdout.fileno())
-    os.close(nowhere)
+    """Redirect stdout to the null device, so that the flush at exit cannot fail."""
+    devnull = os.open(os.devnull, os.O_WRONLY)
+    os.dup2(devnull, sys.stdout.fileno())
+    os.close(devnull)
 
 
 def print_error(text: str) -> None:
-    """Write `text` and an end of line to standard error; one that takes no more is not an error."""
+    """Print a line to stderr, ignoring write errors."""
     try:
-        print(escape_controls_multiline(text), file=sys.stderr, flush=True)  # noqa: T201  # this is where text goes
+        print(escape_controls_multiline(text), file=sys.stderr, flush=True)  # noqa: T201  # this is the output layer
     except OSError:
         return
 
 
 def add_to_summary(text: str) -> None:
-    """Add Markdown to the summary of a job on GitHub, if this is one."""
+    """Append Markdown to the job summary when running on GitHub Actions."""
     path = os.environ.get(_SUMMARY)
     if not path:
         return
@@ -95,37 +94,40 @@ def add_to_summary(text: str) -> None:
 
 
 def note(text: str) -> None:
-    """Write a note to standard error."""
+    """Print a `note:` line to stderr."""
     print_error(f"note: {text}")
 
 
 def print_diagnostics(
     diagnostics: tuple[Diagnostic, ...], sources: Mapping[str, SourceFile] | None = None
 ) -> None:
-    """Write findings to standard error, with the lines of source they are about.
+    """Print diagnostics with source excerpts to stderr.
 
-    `sources` has the files they point into, where they were read.
+    The source files are read from disk unless `sources` is passed.
     """
     from modelcheck.commands.common.loader import sources_of
     from modelcheck.source.render import render
 
-    known = sources_of(diagnostics) if sources is None else sources
-    print_error(render(diagnostics, known, _columns() if sys.stderr.isatty() else None))
+    files = sources_of(diagnostics) if sources is None else sources
+    print_error(render(diagnostics, files, _columns() if sys.stderr.isatty() else None))
 
 
 def terminal_options(
-    color: str, asked: Iterable[str] = (), *, is_full: bool = False
+    color: str, selected_covers: Iterable[str] = (), *, is_full: bool = False
 ) -> RenderOptions:
-    """Give the page for standard output: as wide as the terminal, or as COLUMNS says.
+    """Return the rendering options for stdout.
 
-    It has 60 to 100 columns, 100 where nothing says how wide it is.
+    The width is that of the terminal or `COLUMNS`, clamped to between 60 and 100, and 100 if
+    unknown.
     """
     from modelcheck.report.terminal.layout import RenderOptions  # slow to load: see `main`
 
     terminal = sys.stdout.isatty()
-    said = terminal or bool(os.environ.get("COLUMNS"))
-    width = _columns() if said else _WIDE
-    return RenderOptions(width, _paint(color, terminal=terminal), frozenset(asked), is_full)
+    has_width = terminal or bool(os.environ.get("COLUMNS"))
+    width = _columns() if has_width else _WIDE
+    return RenderOptions(
+        width, _paint(color, terminal=terminal), frozenset(selected_covers), is_full
+    )
 
 
 def _columns() -> int:
@@ -140,23 +142,23 @@ def _paint(color: str, *, terminal: bool) -> Styler:
 
 
 def is_stdout(path: Path) -> bool:
-    """Tell whether `path` is a name of standard output, as `/dev/stdout` is.
+    """Return whether `path` refers to stdout, as `/dev/stdout` does.
 
-    Where that is a file, others may have written to it before: it is not for us to replace.
+    If stdout is redirected to a file, that file may hold earlier output and must not be replaced.
     """
     try:
         return os.path.samestat(path.stat(), os.fstat(sys.stdout.fileno()))
-    except (OSError, ValueError):  # there is no such file, or no file behind standard output
+    except (OSError, ValueError):  # no such file, or stdout has no file descriptor
         return False
 
 
 def check_writable(path: Path) -> None:
-    """Make sure, before the work begins, that a report can be written to `path`.
+    """Check that `path` is writable, without modifying it.
 
-    Changes nothing there.  Raises: `ConfigError` (MC306).
+    Raises: `ConfigError` (MC306) otherwise.
     """
     try:
-        if _is_stream(path):  # to open a pipe and close it tells its reader that this was all
+        if _is_stream(path):  # opening and closing a pipe would send its reader EOF
             if not os.access(path, os.W_OK):
                 raise PermissionError(EACCES, os.strerror(EACCES))
         elif path.exists():
@@ -170,7 +172,7 @@ def check_writable(path: Path) -> None:
 
 
 def make_folder(path: Path) -> None:
-    """Make sure that there is a folder `path`.  Raises: `ConfigError` (MC306)."""
+    """Create the folder `path` if necessary.  Raises: `ConfigError` (MC306)."""
     try:
         path.mkdir(parents=True, exist_ok=True)
     except FileExistsError as error:
@@ -180,18 +182,18 @@ def make_folder(path: Path) -> None:
 
 
 def write_placeholder(path: Path, text: str) -> None:
-    """Write `text` to the file `path`, where a report will replace it; into no pipe or device.
+    """Write a provisional report to `path`, unless it is a pipe or device.
 
-    Raises: `ConfigError` (MC306) when it fails.
+    Raises: `ConfigError` (MC306) on failure.
     """
     if not _is_stream(path):
         write_file(path, text)
 
 
 def write_report(path: Path, text: str) -> None:
-    """Write `text` to `path`, wholly or not at all; where that fails, to standard output.
+    """Write `text` to `path` atomically.
 
-    Raises: `ConfigError` (MC306) when it fails.
+    Raises: `ConfigError` (MC306) on failure, after printing the text to stdout instead.
     """
     try:
         write_file(path, text)
@@ -235,10 +237,10 @@ def _sample(path: Path) -> bytes:
 
 
 def _is_stream(path: Path) -> bool:
-    """Tell whether `path` is a pipe or a device, which may have no other name."""
+    """Return whether `path` is a pipe or device, which cannot be replaced by renaming."""
     return path.exists() and not path.is_file() and not path.is_dir()
 
 
-def _unwritable(path: str, why: str) -> Diagnostic:
+def _unwritable(path: str, reason: str) -> Diagnostic:
 
-    return UnwritableReport(path, why)
+    return UnwritableReport(path, reason)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
 _SOURCE_SUFFIXES: Final = frozenset({".py", ".pyi", ".toml"})
-"""How the names of files end that only people write, where `mc` reads."""
+"""Suffixes of hand-written input files."""
 
 
 class Generated(Enum):
@@ -44,25 +44,25 @@ class Generated(Enum):
     )
 
     def __init__(self, signature: str, advice: str) -> None:
-        """Name the parts of the value."""
+        """Unpack the member's value."""
         self.signature, self.advice = signature, advice
 
 
-def check_safe_to_overwrite(path: Path, named: Sequence[str]) -> None:
-    """Make sure that a report at `path` replaces nothing but an older one.
+def check_safe_to_overwrite(path: Path, inputs: Sequence[str]) -> None:
+    """Check that writing a report to `path` cannot destroy an input.
 
-    `named` are the other files and folders of the call, also as `path.py::Class`.
-    Raises: `ConfigError` (MC373) when `path` is, by whatever name, one of them, a source beside
-    them, or any source.
+    `inputs` are the other paths on the command line, possibly as `path.py::Class`.
+    Raises: `ConfigError` (MC373) if `path` is one of them, has a source file's suffix, or is a link
+    to a source file next to them.
     """
-    for each in map(_path, named):
+    for each in map(_path, inputs):
         if _is_same(path, each):
-            raise _refused(path, "which this call names as well")
+            raise _refused(path, "which is also an input of this command")
     if not os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` can raise
         return
     if path.resolve().suffix.lower() in _SOURCE_SUFFIXES:
         raise _refused(path, "which is not a report")
-    for each in _sources(map(_path, named)):
+    for each in _sources(map(_path, inputs)):
         if _is_same(path, each):
             raise _refused(path, f"which is `{each}` by another name")
 
@@ -92,27 +92,31 @@ def check_unchanged(path: Path, text: str) -> None:
 
 
 def _refused(
-    path: Path, what: str, advice: str = "name another file for the report"
+    path: Path, reason: str, hint: str = "name another file for the report"
 ) -> ConfigError:
 
-    return ConfigError(OverwrittenFile(str(path), what, advice))
+    return ConfigError(OverwrittenFile(str(path), reason, hint))
 
 
-def _path(named: str) -> Path:
-    return Path(named.rpartition("::")[0] or named)
+def _path(target: str) -> Path:
+    return Path(target.rpartition("::")[0] or target)
 
 
 def _is_same(path: Path, other: Path) -> bool:
-    """Tell whether two names are of one file, which need not exist; a folder is none."""
+    """Return whether two paths name the same regular file, which need not exist yet."""
     try:
         return path.samefile(other) and path.is_file()
     except (OSError, ValueError):
         return os.path.realpath(path) == os.path.realpath(other)
 
 
-def _sources(named: Iterable[Path]) -> Iterator[Path]:
-    """Give the sources under the folders that are named, and beside the files."""
-    for each in named:
+def _sources(inputs: Iterable[Path]) -> Iterator[Path]:
+    """Yield the source files under the folders in `inputs` and next to the files."""
+    for each in inputs:
         with suppress(OSError):  # an unusable name is reported where it is read
-            found = each.rglob("*") if each.is_dir() else each.parent.glob("*")
-            yield from (one for one in found if one.suffix.lower() in _SOURCE_SUFFIXES)
+            candidates = each.rglob("*") if each.is_dir() else each.parent.glob("*")
+            yield from (
+                candidate
+                for candidate in candidates
+                if candidate.suffix.lower() in _SOURCE_SUFFIXES
+            )

@@ -14,10 +14,10 @@ if TYPE_CHECKING:
 else:
 
     class ParamType(click.ParamType):
-        """The class of click, which takes the type of its values only since 8.4."""
+        """Backport of `click.ParamType[T]`, which is generic only since click 8.4."""
 
         def __class_getitem__(cls, _: object) -> type[click.ParamType]:
-            """Give the class without the type."""
+            """Ignore the type argument."""
             return click.ParamType
 
 
@@ -33,10 +33,10 @@ class ParameterType(ParamType[tuple[str, str]]):
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> tuple[str, str]:
-        """Give the name and the text of the value."""
+        """Split the argument into the name and the unparsed value."""
         name, equals, text = str(value).partition("=")
         if not equals or not name.strip():
-            self.fail(f"{value!r} is not of the form NAME=VALUE, as in Process=3", param, ctx)
+            self.fail(f"{value!r} is not of the form NAME=VALUE, e.g. Process=3", param, ctx)
         return name.strip(), text.strip()
 
 
@@ -48,7 +48,7 @@ class SizeType(ParamType[int]):
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> int:
-        """Give the number of bytes."""
+        """Parse a size into bytes."""
         if isinstance(value, int):
             return value
         match = re.fullmatch(
@@ -56,7 +56,7 @@ class SizeType(ParamType[int]):
         )
         size = 0 if match is None else int(float(match[1]) * _UNITS[match[2] or ""])
         if size < 1:
-            self.fail(f"{value!r} is not a size, as 512M or 2G is", param, ctx)
+            self.fail(f"{value!r} is not a size (e.g. 512M or 2G)", param, ctx)
         return size
 
 
@@ -68,34 +68,34 @@ class DurationType(ParamType[float]):
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
-        """Give the number of seconds."""
+        """Parse a duration into seconds."""
         text = str(value).strip().lower()
         unit = _SECONDS.get(text[-1:])
         try:
             seconds = float(text) if unit is None else float(text[:-1]) * unit
         except ValueError:
             seconds = 0.0
-        if not seconds > 0:  # as `nan` is not
-            self.fail(f"{value!r} is not a time, as 30, 0.5, 5m or 2h is", param, ctx)
+        if not seconds > 0:  # also rejects `nan`
+            self.fail(f"{value!r} is not a time (e.g. 30, 0.5, 5m or 2h)", param, ctx)
         return seconds
 
 
 class NonEmptyStringType(ParamType[str]):
-    """`specs`, `specs/isis.py::Isis`: text that names something, as empty text does not."""
+    """A non-blank path or `path::Class` target."""
 
     name = "SPEC"
 
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> str:
-        """Give the text."""
+        """Reject blank text and unusable paths."""
         text = str(value)
         if not text.strip():
-            self.fail("it is empty: name a spec's file, or a folder of specs", param, ctx)
+            self.fail("it is empty: pass a spec file or a folder of specs", param, ctx)
         try:
             Path(text).is_dir()  # raises if the name is too long, or access is denied
         except OSError as error:
-            self.fail(f"{error.strerror}: name a spec's file, or a folder of specs", param, ctx)
+            self.fail(f"{error.strerror}: pass a spec file or a folder of specs", param, ctx)
         return text
 
     def shell_complete(
@@ -104,24 +104,24 @@ class NonEmptyStringType(ParamType[str]):
         param: click.Parameter,
         incomplete: str,
     ) -> list[CompletionItem]:
-        """Give the paths and classes that the text may go on to."""
+        """Complete paths and class names."""
         from modelcheck.cli.completers import specs  # only a shell asks
 
         return [CompletionItem(each) for each in specs(incomplete)]
 
 
 class NameListType(ParamType[tuple[str, ...]]):
-    """`N,T,F`: names with commas between them."""
+    """A comma-separated list of names, such as `N,T,F`."""
 
     name = "NAMES"
 
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> tuple[str, ...]:
-        """Give the names."""
+        """Split the list, dropping duplicates."""
         if value == ():  # the default, which click converts too
             return ()
         names = tuple(each.strip() for each in str(value).split(","))
         if not all(part.isidentifier() for each in names for part in each.split(".")):
-            self.fail(f"{value!r} is not a list of names, as N,T,F is", param, ctx)
+            self.fail(f"{value!r} is not a list of names (e.g. N,T,F)", param, ctx)
         return tuple(dict.fromkeys(names))

@@ -23,33 +23,33 @@ if TYPE_CHECKING:
     from collections.abc import Generator
 
 _REPORT_OPTIONS: Final = ("form", "path", "as_json", "quiet", "color", "full")
-"""The options that say what is reported, and where: see `report_options`."""
+"""The options that are consumed by the `ReportWriter`: see `report_options`."""
 
 
 class ReportCommand(click.Command):
-    """A command with `report_options`, whose function is given a `ReportWriter` in their place.
+    """A command whose callback receives a `ReportWriter` in place of the report options.
 
-    An exception that leaves the function, or a call that makes no sense, is reported as well,
-    by what `tell` says of it.  `join` makes a file of what was told.  Beside a file, standard
-    output has the form `beside`.
+    Usage errors and exceptions from the callback are reported too, using `format_no_verdict`.
+    `join` combines the parts of a report. `stdout_format` is printed when the report goes to a
+    file.
     """
 
     def __init__(
         self,
         name: str | None,
-        tell: NoVerdictFormatter = format_spec_error,
+        format_no_verdict: NoVerdictFormatter = format_spec_error,
         join: ReportJoiner = join_spec_reports,
-        beside: str = "summary",
-        **attributes: Any,  # noqa: ANN401  # click's own
+        stdout_format: str = "summary",
+        **attributes: Any,  # noqa: ANN401  # passed through to click
     ) -> None:
-        """Make a command as click does."""
+        """Store the report hooks; `attributes` go to `click.Command`."""
         super().__init__(name, **attributes)
-        self._tell = tell
+        self._format_no_verdict = format_no_verdict
         self._join = join
-        self._beside = beside
+        self._stdout_format = stdout_format
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Read the options; where they are wrong, report that as far as they can be read."""
+        """Parse the arguments. On a usage error, reparse leniently to find where to report it."""
         words = list(args)
         try:
             return super().parse_args(ctx, args)
@@ -67,47 +67,48 @@ class ReportCommand(click.Command):
                 raise
 
     def invoke(self, ctx: click.Context) -> object:
-        """Run the function, and see to the report."""
-        with self._delivering(ctx) as delivery:
+        """Run the callback with a `ReportWriter`, then finish the report."""
+        with self._delivering(ctx) as writer:
             others = {
                 name: each for name, each in ctx.params.items() if name not in _REPORT_OPTIONS
             }
-            ctx.params = {**others, "delivery": delivery}
+            ctx.params = {**others, "writer": writer}
             return super().invoke(ctx)
 
     @contextmanager
     def _delivering(self, ctx: click.Context) -> Generator[ReportWriter]:
-        named, asked = list(_input_paths(ctx)), ctx.params
-        delivery = make_report_writer(
-            asked.get("form"),
-            asked.get("path"),
-            as_json=bool(asked.get("as_json")),
-            quiet=bool(asked.get("quiet")),
-            color=asked.get("color") or "auto",
-            subject=named[0] if named else None,
-            tell=self._tell,
+        inputs, params = list(_input_paths(ctx)), ctx.params
+        writer = make_report_writer(
+            params.get("form"),
+            params.get("path"),
+            as_json=bool(params.get("as_json")),
+            quiet=bool(params.get("quiet")),
+            color=params.get("color") or "auto",
+            subject=inputs[0] if inputs else None,
+            tell=self._format_no_verdict,
             join=self._join,
-            beside=self._beside,
-            asked=asked.get("properties") or (),
-            is_full=bool(asked.get("full")),
+            beside=self._stdout_format,
+            asked=params.get("properties") or (),
+            is_full=bool(params.get("full")),
         )
         try:
-            delivery.begin(named)
+            writer.begin(inputs)
             try:
-                yield delivery
-            except BrokenPipeError as error:  # not of standard output, where it means nothing
-                message = "a pipe of the checker's own has broken"
+                yield writer
+            # not stdout, whose errors are handled where it is written
+            except BrokenPipeError as error:
+                message = "an internal pipe was closed unexpectedly"
                 raise InternalError(message) from error
-            delivery.finish()
+            writer.finish()
         except BaseException as error:
             from modelcheck.cli.error_handling import classify_exception
 
-            delivery.fail(classify_exception(error))
+            writer.fail(classify_exception(error))
             raise
 
 
 def _input_paths(ctx: click.Context) -> Iterator[str]:
-    """Give the files and folders that a call names, but for that of the report."""
+    """Yield the paths on the command line, except the report's."""
     for each in ctx.command.params:
         value: object = ctx.params.get(str(each.name))
         is_file = isinstance(each.type, click.Path | NonEmptyStringType) and each.name != "path"

@@ -1,7 +1,7 @@
 """Send a report to stdout, a file or both; never leave a stale report file.
 
-However a run ends, its report is true.  Before the work begins, the file says that there is no
-result yet: that is what a run leaves that is killed, and never the report of the run before.
+A "no result yet" placeholder is written before the work starts, so a killed process never leaves
+the previous run's report behind.
 """
 
 from __future__ import annotations
@@ -30,22 +30,24 @@ if TYPE_CHECKING:
     from modelcheck.report.terminal.layout import RenderOptions
 
 _TEXT_FORMATS: Final = frozenset({"text", "summary"})
-"""The forms whose findings are told on standard error, beside them."""
+"""Formats whose diagnostics are printed separately, on stderr."""
 
 NoVerdictFormatter: TypeAlias = Callable[["NoVerdict", str], str]
-"""Gives the report of what has no verdict, in a form."""
+"""Formats a `NoVerdict` in the named report format."""
 
 
 ReportJoiner: TypeAlias = Callable[[Sequence[str], str, str | None], str]
-"""Gives what a file has in a form, from the parts that were told, and what the call is about."""
+"""Combines report parts into one document, given the format and the command's target."""
 
 
-def format_spec_error(found: NoVerdict, form: str) -> str:
-    """Give the report of a spec that has no verdict."""
+def format_spec_error(no_verdict: NoVerdict, form: str) -> str:
+    """Format the report of a spec that has no verdict."""
     from modelcheck.commands.common.loader import sources_of  # slow to load
     from modelcheck.report.formats import render_no_verdict
 
-    return render_no_verdict(found, {} if form == "json" else sources_of(found.findings), form)
+    return render_no_verdict(
+        no_verdict, {} if form == "json" else sources_of(no_verdict.findings), form
+    )
 
 
 def join_spec_reports(parts: Sequence[str], form: str, subject: str | None) -> str:
@@ -57,10 +59,9 @@ def join_spec_reports(parts: Sequence[str], form: str, subject: str | None) -> s
 
 @dataclass
 class ReportWriter:
-    """What is `shown` on standard output, and what is `saved` in the file at `path`, if any.
+    """Writes a report to stdout and, if `path` is set, to a file, each in its own format.
 
-    `subject` is what the call is about, and `tell` reports that it has no verdict.  `join` makes a
-    file of what was told.
+    `subject` is the command's target.
     """
 
     shown: str
@@ -72,12 +73,12 @@ class ReportWriter:
     join: ReportJoiner = join_spec_reports
     _parts: list[str] = field(default_factory=list[str])
     _shown: list[str] = field(default_factory=list[str])
-    """What waits to be shown: one page has all of it."""
+    """Output buffered until the end, for formats that form a single document."""
     _is_over: bool = False
 
     @property
     def has_pictures(self) -> bool:
-        """Whether somebody looks at pictures of runs."""
+        """Whether either format includes trace diagrams."""
         return not DIAGRAM_FORMATS.isdisjoint({self.shown, self.saved})
 
     @property
@@ -85,31 +86,31 @@ class ReportWriter:
         """Whether a JSON report is printed or saved."""
         return "json" in {self.shown, self.saved}
 
-    def begin(self, named: Sequence[str]) -> None:
-        """Let the file say that there is no result yet; `named` are the other files of the call.
+    def begin(self, inputs: Sequence[str]) -> None:
+        """Write the placeholder report. `inputs` are the other paths on the command line.
 
-        Raises: `ConfigError` when it must not be replaced (MC373), or cannot be written (MC306);
-        nothing is then written to it later.
+        Raises: `ConfigError` if the file must not be replaced (MC373) or is not writable (MC306);
+        nothing is written to it afterwards.
         """
         path, self.path = self.path, None
         if path is not None:
-            check_safe_to_overwrite(path, named)
+            check_safe_to_overwrite(path, inputs)
             check_writable(path)
             self._place(path, self.tell)
         self.path = path
 
-    def keep_so_far(self, tell: NoVerdictFormatter) -> None:
-        """Let the file say what was found until now, as `tell` does: the run may be killed."""
+    def keep_so_far(self, format_no_verdict: NoVerdictFormatter) -> None:
+        """Update the placeholder with partial results, in case the process is killed."""
         if self.path is not None:
-            with suppress(ConfigError):  # at the end, the same is told
-                self._place(self.path, tell)
+            with suppress(ConfigError):  # the final write reports the same error
+                self._place(self.path, format_no_verdict)
 
-    def _place(self, path: Path, tell: NoVerdictFormatter) -> None:
-        unfinished = tell(_unfinished(self.subject), self.saved)
+    def _place(self, path: Path, format_no_verdict: NoVerdictFormatter) -> None:
+        unfinished = format_no_verdict(_unfinished(self.subject), self.saved)
         write_placeholder(path, f"{self.join([unfinished], self.saved, self.subject)}\n")
 
     def show(self, text: str) -> None:
-        """Write a text in the form that is shown to standard output; a page at the end."""
+        """Print `text` to stdout, or buffer it if the format is a single document."""
         if self.shown in SINGLE_DOCUMENT_FORMATS:
             self._shown.append(text)
             if self._is_over:
@@ -118,20 +119,20 @@ class ReportWriter:
         (emit if self.shown in _TEXT_FORMATS else emit_utf8)(text)
 
     def keep(self, text: str) -> None:
-        """Add a text in the form that is saved to what the file will have."""
+        """Add `text` to the contents of the report file."""
         self._parts.append(text)
 
-    def refuse(self, found: NoVerdict) -> None:
-        """Show and keep that something has no verdict."""
+    def refuse(self, no_verdict: NoVerdict) -> None:
+        """Report a missing verdict, both on stdout and in the file."""
         if self.path is not None:
-            self.keep(self.tell(found, self.saved))
+            self.keep(self.tell(no_verdict, self.saved))
         if self.shown not in _TEXT_FORMATS:
-            self.show(self.tell(found, self.shown))
+            self.show(self.tell(no_verdict, self.shown))
 
     def finish(self) -> None:
-        """Write the file, or the page to standard output.
+        """Write the report file and any buffered output.
 
-        Raises: `ConfigError` (MC306) when it cannot be written.
+        Raises: `ConfigError` (MC306) if writing fails.
         """
         if self._is_over:
             return
@@ -144,14 +145,14 @@ class ReportWriter:
     def _show_page(self) -> None:
         emit_utf8(self.join(self._shown, self.shown, self.subject))
 
-    def fail(self, ending: Failure) -> None:
-        """Report an end without a verdict, after what was found until then."""
+    def fail(self, failure: Failure) -> None:
+        """Append `failure` to the results so far, and finish the report."""
         if self._is_over:
             return
         from modelcheck.report.no_verdict import NoVerdict
 
-        with suppress(ConfigError):  # the first error is the one to tell
-            self.refuse(NoVerdict(self.subject, ending.why, ending.exit_code, ending.findings))
+        with suppress(ConfigError):  # do not mask the original error
+            self.refuse(NoVerdict(self.subject, failure.why, failure.exit_code, failure.findings))
             self.finish()
 
 
@@ -169,10 +170,10 @@ def make_report_writer(
     asked: Iterable[str] = (),
     is_full: bool = False,
 ) -> ReportWriter:
-    """Decide where a report goes, from the options that ask for it.
+    """Create the writer that the report options ask for.
 
-    Beside a file, standard output has the form `beside`.  It has the runs to the covers in
-    `asked`, and all steps of long runs if it `is_full`.
+    `stdout_format` is printed when the report goes to a file. Text reports include the traces of
+    `selected_covers`, and do not abbreviate long traces if `is_full` is set.
     """
     saved = form or ("json" if as_json else "text")
     if as_json:
@@ -190,5 +191,7 @@ def _unfinished(subject: str | None) -> NoVerdict:
     from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
     from modelcheck.report.saved_traces.errors import NoResult  # slow to load: see `main`
 
-    finding = NoResult("the run goes on, or was killed", "wait for its end, or run it again")
-    return NoVerdict(subject, NoVerdictReason.UNFINISHED, None, (finding,))
+    diagnostic = NoResult(
+        "the command is still running, or was killed", "wait for it to finish, or run it again"
+    )
+    return NoVerdict(subject, NoVerdictReason.UNFINISHED, None, (diagnostic,))

@@ -30,12 +30,10 @@ if TYPE_CHECKING:
 
 
 _PROGRESS_DELAY_S: Final = 1.0
-"""How long a search is before it tells how far it is."""
+"""How long a search runs before progress is shown."""
 
 
 class _LastOutput(Enum):
-    """What was written last."""
-
     NOTHING = 0
     LINE = 1
     BLOCK = 2
@@ -43,10 +41,10 @@ class _LastOutput(Enum):
 
 @dataclass
 class Reporter:
-    """Shows each outcome as it comes, and lets the file, if there is one, be written at the end.
+    """Prints each outcome as it arrives, and collects the report file.
 
-    `brief` gives those that are well a line only, as fits a folder of specs.  Where there may
-    be several, they are `titled`.
+    `brief` prints one line for a spec that passes, as suits a folder. `titled` adds a title to each
+    report, for when there may be several.
     """
 
     to: ReportWriter
@@ -58,7 +56,7 @@ class Reporter:
     _warned: set[DeadStore] = field(default_factory=set[DeadStore])
 
     def observe(self, progress: Progress) -> None:
-        """Tell how far a search is."""
+        """Update the progress line of an explicit-state search."""
         self._progress.draw(
             distinct=progress.distinct,
             generated=progress.generated,
@@ -68,12 +66,12 @@ class Reporter:
         )
 
     def observe_length(self, length: int, seconds: float) -> None:
-        """Tell how long the runs are that are being looked at."""
+        """Update the progress line of bounded model checking."""
         if seconds >= _PROGRESS_DELAY_S:
-            self._progress.tell(f"runs of {length} steps, {seconds:.0f} s")
+            self._progress.tell(f"traces of {length} steps, {seconds:.0f} s")
 
     def show_all(self, checked: Iterable[SpecResult]) -> int:
-        """Show everything, or what there is when Ctrl-C comes; give the exit code."""
+        """Report all results, or those that arrive before Ctrl-C, and return the exit code."""
         codes: list[int] = []
         outcomes: list[Outcome] = []
         rejected: list[RejectedSpec] = []
@@ -114,39 +112,43 @@ class Reporter:
         self.to.fail(classify_exception(error))
 
     def _note(self, note: str | None) -> None:
-        """Say a note, once for all specs of which it is so."""
+        """Print `note` unless it was printed before."""
         if note is not None and note not in self._noted:
             self._noted.add(note)
             print_error(f"note: {note}")
 
     def _warn(self, outcome: Outcome) -> None:
         """Print a spec's warnings, except those already printed for a spec that shares its code."""
-        if found := tuple(each for each in dead_stores(outcome) if each not in self._warned):
-            self._warned.update(found)
-            print_diagnostics(found, outcome.sources)
+        if warnings := tuple(each for each in dead_stores(outcome) if each not in self._warned):
+            self._warned.update(warnings)
+            print_diagnostics(warnings, outcome.sources)
 
     def _show(self, outcome: Outcome) -> None:
-        as_wanted = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
+        is_abbreviated = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
         match self.to.shown:
-            case "text" if not as_wanted:
+            case "text" if not is_abbreviated:
                 self._put(self._part(outcome, "text", self.to.page), _LastOutput.BLOCK)
             case "text" if outcome.declared is not None:
-                pass  # a row of the table says it
+                pass  # shown in the variant table instead
             case "text" | "summary":
                 self._put(summary(outcome, self.to.page), _LastOutput.LINE)
             case form:
                 self.to.show(self._part(outcome, form, self.to.page))
 
-    def _part(self, outcome: Outcome, form: str, page: RenderOptions) -> str:
-        return render_outcome(outcome, form, page, titled=self.titled)
+    def _part(self, outcome: Outcome, form: str, options: RenderOptions) -> str:
+        return render_outcome(outcome, form, options, titled=self.titled)
 
     def _put(self, text: str, kind: _LastOutput) -> None:
-        """Write a text, with an empty line around it if it is a block."""
-        apart = _LastOutput.BLOCK in {kind, self._last} and self._last is not _LastOutput.NOTHING
-        emit(f"\n{text}" if apart else text)
+        """Print `text`, separating blocks from their neighbours with a blank line."""
+        needs_blank_line = (
+            _LastOutput.BLOCK in {kind, self._last} and self._last is not _LastOutput.NOTHING
+        )
+        emit(f"\n{text}" if needs_blank_line else text)
         self._last = kind
 
 
-def _no_verdict(found: RejectedSpec) -> NoVerdict:
+def _no_verdict(rejected: RejectedSpec) -> NoVerdict:
 
-    return NoVerdict(found.spec, NoVerdictReason.REFUSED, found.exit_code, found.error.diagnostics)
+    return NoVerdict(
+        rejected.spec, NoVerdictReason.REFUSED, rejected.exit_code, rejected.error.diagnostics
+    )

@@ -1,7 +1,7 @@
 """Answer the shell's tab-completion requests.
 
-The shell calls `mc` with the line as typed so far in the environment; the answer has a candidate
-on each line, and a blank behind those that are whole words.
+The shell runs `mc` with the partial command line in the environment. The reply has one candidate
+per line, with a trailing space after complete words.
 """
 
 from __future__ import annotations
@@ -19,53 +19,56 @@ if TYPE_CHECKING:
     import click
 
 LINE_ENV_VAR: Final = "_MC_COMPLETE"
-"""The variable with the line up to the cursor."""
+"""Holds the command line up to the cursor."""
 WORDBREAKS_ENV_VAR: Final = "_MC_BREAKS"
-"""The variable with the characters at which the shell begins a new word: bash does so at `:`."""
+"""Holds the shell's word-break characters; bash's include `:`."""
 
 _NO_SPACE_SUFFIXES: Final = ("/", "=")
-"""What ends a candidate that is to go on."""
+"""A candidate with one of these suffixes is not a complete word yet."""
 _SPECIAL: Final = re.compile(r"([\s\\'\"$&|;<>()*?\[\]#`])")
 
 
 def print_completions(commands: click.Command) -> None:
-    """Tell the shell that calls how its line may go on."""
-    found = candidates(commands, os.environ[LINE_ENV_VAR], os.environ.get(WORDBREAKS_ENV_VAR, ""))
-    sys.stdout.write("".join(f"{each}\n" for each in found))
+    """Print the completions of the command line in the environment."""
+    completions = candidates(
+        commands, os.environ[LINE_ENV_VAR], os.environ.get(WORDBREAKS_ENV_VAR, "")
+    )
+    sys.stdout.write("".join(f"{each}\n" for each in completions))
 
 
 def candidates(commands: click.Command, line: str, breaks: str = "") -> list[str]:
-    """Give how the last word of a line may go on, from the last of the `breaks` in it."""
+    """Return the completions of the last word of `line`, from its last word break on."""
     words = split_arg_string(line)
     last = words.pop() if words and not line[-1].isspace() else ""
-    done = max((last.rfind(each) + 1 for each in breaks if each in ":="), default=0)
+    word_start = max((last.rfind(each) + 1 for each in breaks if each in ":="), default=0)
     texts = _values(words, last) or _words(commands, words, last)
     return [
-        _SPECIAL.sub(r"\\\1", each[done:]) + ("" if each.endswith(_NO_SPACE_SUFFIXES) else " ")
+        _SPECIAL.sub(r"\\\1", each[word_start:])
+        + ("" if each.endswith(_NO_SPACE_SUFFIXES) else " ")
         for each in texts
         if each != last or not each.endswith(_NO_SPACE_SUFFIXES)
     ]
 
 
 def _values(words: list[str], last: str) -> list[str]:
-    """Give the values of an option that are names in the file of the spec."""
-    option, equals, begun = last.partition("=")
+    """Complete an option's value with names defined in the spec file."""
+    option, equals, prefix = last.partition("=")
     if not equals or option not in COMPLETERS_BY_OPTION:
-        option, equals, begun = (words or [""])[-1], "", last
+        option, equals, prefix = (words or [""])[-1], "", last
     before = f"{option}=" if equals else ""
     files = (each.partition("::")[0] for each in words)
     path = next((each for each in files if each.endswith(".py")), None)
     if option not in COMPLETERS_BY_OPTION or path is None:
         return []
     return [
-        f"{before}{each}" for each in COMPLETERS_BY_OPTION[option](path) if each.startswith(begun)
+        f"{before}{each}" for each in COMPLETERS_BY_OPTION[option](path) if each.startswith(prefix)
     ]
 
 
 def _words(commands: click.Command, words: list[str], last: str) -> list[str]:
-    """Give commands, options, the values of options that have few, and paths."""
-    found = ShellComplete(commands, {}, "mc", LINE_ENV_VAR).get_completions(words[1:], last)
-    if any(each.type in {"dir", "file"} for each in found):
+    """Complete subcommands, options, fixed choices and paths through click."""
+    completions = ShellComplete(commands, {}, "mc", LINE_ENV_VAR).get_completions(words[1:], last)
+    if any(each.type in {"dir", "file"} for each in completions):
         return complete_paths(last)
     before = last[: last.find("=") + 1] if last.startswith("--") else ""
-    return [f"{before}{each.value}" for each in found]
+    return [f"{before}{each.value}" for each in completions]

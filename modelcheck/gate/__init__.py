@@ -1,1 +1,1 @@
-"""The gate: every model of a folder, held to its manifest."""
+"""The gate: a regression check of every model in a folder against its manifest."""

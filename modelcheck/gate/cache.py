@@ -1,10 +1,9 @@
 """Cache gate results, keyed by sources, parameters, expectations and tool versions.
 
-Only runs are kept that came to their end.  One that was not as declared is made anew by each gate,
-and taken only where a manifest is made from what it found.  Each stands under a name made from all
-that decides it: the texts of the spec and of the modules it imports, the parameters, what the
-manifest declares, the checker with its own files, Python, and the packages that both use.  Of a
-spec that reads anything else while it is imported, nothing is kept.
+Only finished checks are cached. The gate reruns a cached failure; only `--write` reuses it. The key
+covers the source of the spec and its imports, the parameters, the expected result, and the versions
+of the checker, Python and the packages they use. A spec that reads anything else at import time is
+never cached.
 """
 
 from __future__ import annotations
@@ -31,35 +30,36 @@ _KEY_PACKAGES: Final = (*sorted(ALLOWED_PACKAGES), "llvmlite")
 
 
 def source_digest(file: LoadedFile) -> str | None:
-    """Give the hash of all texts that decide what a file defines; `None` where more decides it."""
+    """Return the hash of the file and its imports, or `None` if it has other inputs."""
     return file.hash if is_hermetic(file.modules()) else None
 
 
 def load_cached_row(job: Job, *, as_declared: bool = True) -> GateRow | None:
-    """Give the row that an earlier gate has kept of the same run.
+    """Return the cached result of `job`, if any.
 
-    Unless it is to be `as_declared`, the manifest may have said something else then.
+    With `as_declared`, only a result that passed against the same expectation is returned.
     """
     key = _key(job, as_declared=as_declared)
     entry = None if key is None else default_cache().load(key)
     if entry is None:
         return None
-    found: GateRow = pickle.loads(entry)  # noqa: S301  # nobody else can have written it: see `Cache`
-    return replace(found, is_remembered=True)
+    row: GateRow = pickle.loads(entry)  # noqa: S301  # only this user can write it: see `Cache`
+    return replace(row, is_remembered=True)
 
 
-def store_row(job: Job, row: GateRow, text: str) -> None:
-    """Keep the row of a run that came to its end, if nothing decides it but the texts of `job`.
+def store_row(job: Job, row: GateRow, source_hash: str) -> None:
+    """Cache the result of a finished, hermetic job.
 
-    `text` is the hash of what was run: the files may have changed since it was planned.
+    `source_hash` identifies the source that was checked, which may have changed since the job was
+    collected.
     """
-    if row.found is None or job.text != text or package_changed():
+    if row.found is None or job.text != source_hash or package_changed():
         return
-    kept = pickle.dumps(row)
+    pickled = pickle.dumps(row)
     for as_declared in [False, *([True] if row.exit_code == ExitCode.HOLDS else [])]:
         key = _key(job, as_declared=as_declared)
         if key is not None:
-            default_cache().store(key, kept)
+            default_cache().store(key, pickled)
 
 
 def _key(job: Job, *, as_declared: bool) -> str | None:
@@ -75,13 +75,13 @@ def _key(job: Job, *, as_declared: bool) -> str | None:
 
 @cache
 def _environment_key() -> tuple[str, ...]:
-    """Name the checker, Python, and the packages that were found."""
+    """Return the part of the key that identifies the checker, Python and the packages."""
     return build_id(), str(sys.flags.optimize), *map(_package, _KEY_PACKAGES)
 
 
 def _package(name: str) -> str:
-    found = PathFinder.find_spec(name)
-    if found is None or found.origin is None:
+    module_spec = PathFinder.find_spec(name)
+    if module_spec is None or module_spec.origin is None:
         return f"no {name}"
-    stat = os.stat(found.origin)  # noqa: PTH116  # in half of the time
-    return f"{found.origin} {stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}"
+    stat = os.stat(module_spec.origin)  # noqa: PTH116  # twice as fast as `Path.stat`
+    return f"{module_spec.origin} {stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}"

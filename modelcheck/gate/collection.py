@@ -44,38 +44,40 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Plan:
-    """What a gate has to run, in a fixed order; what cannot be run is a row with the reason."""
+    """The gate's jobs in a fixed order. A spec that cannot be checked has an error row instead."""
 
     steps: tuple[Job | GateRow, ...]
     not_run: tuple[SkippedModel, ...]
     notes: tuple[str, ...]
-    """What of a folder was passed over."""
+    """Notes on skipped paths."""
     unmissed: tuple[str, ...] = ()
-    """What could be lost without a red run, since no manifest speaks of it."""
+    """Warnings about regressions that the manifests would not detect."""
     specs: tuple[Path, ...] = ()
-    """The files of the specs."""
     folder: FolderManifest | None = None
-    """The manifest of the folder itself, if it has one."""
+    """The manifest of the top-level folder, if any."""
 
 
 def collect_jobs(path: Path, *, slow: bool) -> Plan:
-    """Give what is to be run under `path`, a folder or one spec.  `slow` takes slow models too.
+    """Collect the jobs for a folder or a single spec. `slow` includes the slow models.
 
-    Raises: `ConfigError` when there is no such folder (MC101), no spec in it (MC102), or the
-    manifest of a folder is wrong.
+    Raises: `ConfigError` if the folder does not exist (MC101), contains no spec (MC102), or has an
+    invalid folder manifest.
     """
     if path.is_file():
         steps = tuple(_of_spec(path, slow=slow))
         return Plan(_to_run(steps), _slow(steps), (), specs=(path,))
     folder = discover(path)
-    found = {each: tuple(_of_spec(each, slow=slow)) for each in folder.specs}
-    steps = tuple(step for each in found.values() for step in each)
-    too_few = [row for each in folder.declared for row in _too_few(each, found)]
-    run = (*_to_run(steps), *_orphan_manifests(folder), *too_few)
-    jobs = {spec: [each for each in of if isinstance(each, Job)] for spec, of in found.items()}
-    notes = tuple(manifest_warnings(path, folder.declared, jobs, slow=slow))
-    own = next((each for each in folder.declared if each.folder == path), None)
-    return Plan(run, _slow(steps), folder.notes, notes, folder.specs, own)
+    steps_by_spec = {each: tuple(_of_spec(each, slow=slow)) for each in folder.specs}
+    steps = tuple(step for each in steps_by_spec.values() for step in each)
+    too_few = [row for each in folder.declared for row in _too_few(each, steps_by_spec)]
+    runnable = (*_to_run(steps), *_orphan_manifests(folder), *too_few)
+    jobs = {
+        spec: [each for each in spec_steps if isinstance(each, Job)]
+        for spec, spec_steps in steps_by_spec.items()
+    }
+    warnings = tuple(manifest_warnings(path, folder.declared, jobs, slow=slow))
+    folder_manifest = next((each for each in folder.declared if each.folder == path), None)
+    return Plan(runnable, _slow(steps), folder.notes, warnings, folder.specs, folder_manifest)
 
 
 def _to_run(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[Job | GateRow, ...]:
@@ -90,72 +92,93 @@ def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel
     try:
         source = read_source(path, str(path))
         if not manifest_path(path).exists():
-            parse(source)  # what is not Python needs a cure before a manifest
+            parse(source)  # report a syntax error before a missing manifest
         yield from _jobs(path, slow=slow)
     except (SpecError, ConfigError) as error:
         yield error_row(str(path), None, error)
 
 
 def error_row(spec: str, model: str | None, error: SpecError | ConfigError) -> GateRow:
-    """Give the row of what cannot be run."""
+    """Return the result row for a spec or model that could not be checked."""
     return GateRow(spec, model, None, None, None, 0.0, error.diagnostics, exit_of(error))
 
 
 def _jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
     manifest = read_manifest(path)
     default = next(each for each in manifest.models if each.name == DEFAULT_MODEL)
-    file, main, known = classes_of(path, default)
-    if findings := tuple(_variant_mismatches(path, manifest, main, known)):
-        yield GateRow(str(path), None, None, None, None, 0.0, findings, ExitCode.UNREACHED)
+    file, main, variants = classes_of(path, default)
+    if diagnostics := tuple(_variant_mismatches(path, manifest, main, variants)):
+        yield GateRow(str(path), None, None, None, None, 0.0, diagnostics, ExitCode.UNREACHED)
         return
     if not slow and all(each.time is TimeClass.SLOW for each in manifest.models):
         raise ConfigError(NothingRuns(manifest.path, span=file_span(manifest.path)))
-    changed, text = tuple(_other_claims(manifest, file, main)), source_digest(file)
+    changed, source_hash = tuple(_other_claims(manifest, file, main)), source_digest(file)
     for model in manifest.models:
         if model.time is TimeClass.SLOW and not slow:
             yield SkippedModel(f"{path}::{main.name}", model.name)
             continue
-        given, claims, is_slow = model.parameters, manifest.claims, model.time is TimeClass.SLOW
-        yield Job(
-            path, main.name, model.name, given, model.expected, claims, changed, text, is_slow
+        parameters, claims, is_slow = (
+            model.parameters,
+            manifest.claims,
+            model.time is TimeClass.SLOW,
         )
-        changed = ()  # it is said once
-        for name, expected in _twins(model, known):
-            given = applicable_parameters(model.parameters, known[name])
-            yield Job(path, name, model.name, given, expected, claims, text=text, is_slow=is_slow)
+        yield Job(
+            path,
+            main.name,
+            model.name,
+            parameters,
+            model.expected,
+            claims,
+            changed,
+            source_hash,
+            is_slow,
+        )
+        changed = ()  # report this for the first model only
+        for name, expected in _twins(model, variants):
+            parameters = applicable_parameters(model.parameters, variants[name])
+            yield Job(
+                path,
+                name,
+                model.name,
+                parameters,
+                expected,
+                claims,
+                text=source_hash,
+                is_slow=is_slow,
+            )
 
 
-def _twins(model: Model, known: dict[str, SpecClass]) -> Iterator[tuple[str, Expectation]]:
-    """Give the twins of a model, and what each must give: where it is brief, what they declare."""
+def _twins(model: Model, variants: dict[str, SpecClass]) -> Iterator[tuple[str, Expectation]]:
+    """Yield the variants of `model` with their expectations; a brief `default` uses `breaks`."""
     yield from model.twins
     if _speaks_of_twins(model):
         return
-    for name, twin in known.items():
-        yield name, default_variant_expectation(twin)
+    for name, variant in variants.items():
+        yield name, default_variant_expectation(variant)
 
 
-def default_variant_expectation(twin: SpecClass) -> Expectation:
-    """Give what a twin must give of which no manifest speaks: it breaks what it declares."""
-    return expect_violations(twin.breaks, exempt_claims(twin.cls), twin.span)
+def default_variant_expectation(variant: SpecClass) -> Expectation:
+    """Return the expectation of an unlisted variant: it violates the claims in its `breaks`."""
+    return expect_violations(variant.breaks, exempt_claims(variant.cls), variant.span)
 
 
 def _speaks_of_twins(model: Model) -> bool:
-    """Tell whether a model says what twins must give; a brief `default` need not."""
+    """Return whether `model` determines which variants are checked; a brief `default` need not."""
     return bool(model.twins) or model.name != DEFAULT_MODEL or not model.expected.is_brief
 
 
 def _other_claims(manifest: Manifest, file: LoadedFile, main: SpecClass) -> Iterator[Diagnostic]:
-    """Find that a spec does not ask what it asked when its manifest was written."""
-    asked = claim_digest(file, main.cls)
-    if manifest.claims not in {None, asked}:
+    """Yield a diagnostic if the digest of the claims differs from the manifest's."""
+    digest = claim_digest(file, main.cls)
+    if manifest.claims not in {None, digest}:
         files = format_paths([Path(each.source.path) for each in user_modules(file).values()])
-        look = f"look at what has changed in {files}; if that is as it should be, "
-        advice = f'{look if manifest.claims else ""}write `claims = "{asked}"`'
-        yield ClaimsChanged(main.name, advice, span=manifest.place)
+        review = f"review the changes in {files}; if they are intended, "
+        hint = f'{review if manifest.claims else ""}write `claims = "{digest}"`'
+        yield ClaimsChanged(main.name, hint, span=manifest.place)
 
 
 def classes_of(path: Path, model: Model) -> tuple[LoadedFile, SpecClass, dict[str, SpecClass]]:
-    """Give a file, its one spec, and the twins of that."""
+    """Load `path` and return the file, its only spec, and that spec's variants by name."""
     try:
         file, (main,) = load_target(Target(path, None), model.parameters)
     except ConfigError as error:
@@ -165,89 +188,93 @@ def classes_of(path: Path, model: Model) -> tuple[LoadedFile, SpecClass, dict[st
     return file, main, {each.name: each for each in twins(file, main)}
 
 
-def _one_each(finding: Diagnostic) -> Diagnostic:
-    """Say of several specs in a file that each needs its own, as a manifest speaks of one."""
-    if isinstance(finding, SeveralSpecs):
-        return replace(finding, advice="give each spec a file and a manifest of its own")
-    return finding
+def _one_each(diagnostic: Diagnostic) -> Diagnostic:
+    """Replace the hint of `SeveralSpecs`, because a manifest describes only one spec."""
+    if isinstance(diagnostic, SeveralSpecs):
+        return replace(diagnostic, advice="put each spec in its own file, with its own manifest")
+    return diagnostic
 
 
 def locate_in_manifest(
-    error: ConfigError, expected: Expectation, given: RawParameters
+    error: ConfigError, expected: Expectation, parameters: RawParameters
 ) -> ConfigError:
-    """Give the error at the parameters in the manifest, if it is about those or has no place."""
-    place, names = expected.place("parameters"), dict(given)
+    """Relocate diagnostics about parameters, or without a span, to the manifest's `parameters`."""
+    span, names = expected.place("parameters"), dict(parameters)
 
-    def is_about_given(found: Diagnostic) -> bool:
-        return isinstance(found, InvalidSortSize | WrongLength) and found.name in names
+    def is_about_parameter(diagnostic: Diagnostic) -> bool:
+        return isinstance(diagnostic, InvalidSortSize | WrongLength) and diagnostic.name in names
 
     return ConfigError(
         *(
-            replace(each, span=place) if each.span == NO_SPAN or is_about_given(each) else each
+            replace(each, span=span) if each.span == NO_SPAN or is_about_parameter(each) else each
             for each in error.diagnostics
         )
     )
 
 
 def _variant_mismatches(
-    path: Path, manifest: Manifest, main: SpecClass, known: dict[str, SpecClass]
+    path: Path, manifest: Manifest, main: SpecClass, variants: dict[str, SpecClass]
 ) -> Iterator[Diagnostic]:
-    """Find where the twins of the manifest are not those of the spec."""
+    """Yield a diagnostic for each disagreement between the manifest's variants and the spec's."""
     for model in manifest.models:
         listed = dict(model.twins)
         for name, expected in model.twins:
-            place = expected.place("")
-            if name not in known:
-                yield unknown_name(main.name, "twin", name, list(known), place)
+            span = expected.place("")
+            if name not in variants:
+                yield unknown_name(main.name, "variant", name, list(variants), span)
                 continue
-            breaks = known[name].breaks
+            breaks = variants[name].breaks
             violated = tuple(claim for claim, _ in expected.violated)
-            if set(breaks) != set(to_declare(violated, breaks, exempt_claims(known[name].cls))):
-                place = expected.place("violated")
+            if set(breaks) != set(to_declare(violated, breaks, exempt_claims(variants[name].cls))):
+                span = expected.place("violated")
                 yield OtherBreaks(
-                    name, format_claim_names(violated), format_claim_names(breaks), span=place
+                    name, format_claim_names(violated), format_claim_names(breaks), span=span
                 )
         if model.name == DEFAULT_MODEL and _speaks_of_twins(model):
-            place = model.expected.place("")
+            span = model.expected.place("")
             yield from (
-                UnlistedVariant(main.name, n, str(path), span=place)
-                for n in known
+                UnlistedVariant(main.name, n, str(path), span=span)
+                for n in variants
                 if n not in listed
             )
 
 
 def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:
-    """Give the manifests that stand beside no spec, be it one that is left out."""
-    known = {manifest_path(each) for each in (*folder.specs, *folder.left_out)}
-    for each in folder.tables:
-        if each not in known and _speaks_of_models(each):
-            spec = each.with_suffix(".py")
-            finding = NoSpecBeside(str(each), str(spec), span=file_span(str(each)))
-            yield error_row(str(each), None, ConfigError(finding))
+    """Yield an error row for each manifest without a spec. Excluded specs count as present."""
+    expected_paths = {manifest_path(path) for path in (*folder.specs, *folder.left_out)}
+    for path in folder.tables:
+        if path not in expected_paths and _speaks_of_models(path):
+            spec = path.with_suffix(".py")
+            diagnostic = NoSpecBeside(str(path), str(spec), span=file_span(str(path)))
+            yield error_row(str(path), None, ConfigError(diagnostic))
 
 
 def _speaks_of_models(path: Path) -> bool:
-    """Tell whether a file may be a manifest, in whatever encoding of Unicode."""
+    """Return whether a TOML file, in any Unicode encoding, has a `[models` header."""
     return b"[models" in path.read_bytes().replace(b"\0", b"")
 
 
 def _too_few(
-    declared: FolderManifest, found: Mapping[Path, tuple[Job | GateRow | SkippedModel, ...]]
+    manifest: FolderManifest, steps_by_spec: Mapping[Path, tuple[Job | GateRow | SkippedModel, ...]]
 ) -> Iterator[GateRow]:
-    """Say where there are fewer specs or runs than a folder declares.
+    """Yield an error row if a folder has fewer specs or jobs than its manifest requires.
 
-    A spec that is refused has no runs: that is said of the spec.
+    The job count is not checked if a spec was rejected, since that is reported already.
     """
-    below = {path: steps for path, steps in found.items() if path.is_relative_to(declared.folder)}
-    steps = [each for one in below.values() for each in one]
+    below = {
+        path: steps for path, steps in steps_by_spec.items() if path.is_relative_to(manifest.folder)
+    }
+    steps = [each for spec_steps in below.values() for each in spec_steps]
     runs = sum(isinstance(each, Job) for each in steps)
-    is_whole = not any(isinstance(each, GateRow) for each in steps)
-    counts = [("leastSpecs", declared.least_specs, len(below))]
-    counts += [("leastRuns", declared.least_runs, runs)] if is_whole else []
-    findings = tuple(
-        FewerThanDeclared(key, least, str(declared.folder), number, span=declared.places[key])
-        for key, least, number in counts
-        if number < least
+    all_loaded = not any(isinstance(each, GateRow) for each in steps)
+    counts = [("leastSpecs", manifest.least_specs, len(below))]
+    counts += [("leastRuns", manifest.least_runs, runs)] if all_loaded else []
+    diagnostics = tuple(
+        FewerThanDeclared(key, minimum, str(manifest.folder), count, span=manifest.places[key])
+        for key, minimum, count in counts
+        if count < minimum
     )
-    if findings:
-        yield GateRow(str(declared.path), None, None, None, None, 0.0, findings, ExitCode.UNREACHED)
+    if diagnostics:
+        yield GateRow(
+            str(manifest.path), None, None, None, None, 0.0, diagnostics, ExitCode.UNREACHED
+        )

@@ -41,9 +41,9 @@ _KINDS = {
 
 @dataclass(frozen=True)
 class ActualResult:
-    """A spec or a twin explored: every state, and one per orbit where something is symmetric.
+    """The results of checking a class without and, if applicable, with symmetry reduction.
 
-    `look` is the call that shows a person what was found.
+    `command` is the command line that reproduces the check.
     """
 
     spec: str
@@ -54,24 +54,23 @@ class ActualResult:
 
     @property
     def look_at_every_state(self) -> str:
-        """The call that shows what was found without symmetry."""
+        """The command line that reproduces the check without symmetry reduction."""
         return self.look if self.orbits is None else f"{self.look} --symmetry off"
 
     @property
     def stopped(self) -> Reason | None:
-        """Why one of the two did not come to its end."""
+        """The reason why either search was incomplete, if any."""
         results = [each for each in (self.every_state, self.orbits) if each is not None]
         reasons = [reason for each in results if (reason := each.cutoff or each.stopped)]
         return min(reasons, key=lambda each: each is Reason.CONSTRAINT, default=None)
 
     @property
     def constraints(self) -> tuple[str, ...]:
-        """The names of the spec's constraints."""
         return tuple(each.name for each in self.module.of_kind(ClaimKind.CONSTRAINT))
 
 
 def result_kind(result: Result) -> ResultKind:
-    """Give how a complete run ended: by what it breaks, else by what it assumes."""
+    """Classify a finished check. A violation takes precedence over a false assumption."""
     kind = _KINDS.get(spec_status(result).exit_code)
     if kind is not None:
         return kind
@@ -79,49 +78,53 @@ def result_kind(result: Result) -> ResultKind:
     return ResultKind.SUCCESS if assumed else ResultKind.ASSUMPTION
 
 
-def incomplete_reason(expected: Expectation, explored: ActualResult) -> Reason | None:
-    """Say why a run did not come to its end; what declared constraints leave out is no reason."""
-    stopped = explored.stopped
+def incomplete_reason(expected: Expectation, actual: ActualResult) -> Reason | None:
+    """Return why the check is incomplete, if it is. Accepted constraints do not count."""
+    stopped = actual.stopped
     if stopped is not Reason.CONSTRAINT:
         return stopped
-    is_asked_for = bool(explored.every_state.within)  # as the spec says itself
-    return None if is_asked_for or {*explored.constraints} == {*expected.within} else stopped
+    is_accepted = bool(actual.every_state.within)  # the spec itself accepts its constraints
+    return None if is_accepted or {*actual.constraints} == {*expected.within} else stopped
 
 
-def find_mismatches(expected: Expectation, explored: ActualResult) -> tuple[Diagnostic, ...]:
-    """Give how what was found differs from what is expected; nothing if it is the same.
+def find_mismatches(expected: Expectation, actual: ActualResult) -> tuple[Diagnostic, ...]:
+    """Return a diagnostic for each difference between the expected and the actual result.
 
-    Names that the spec does not have come first, and alone; then a run that did not come to its
-    end, of which nothing else is said.
+    Unknown names suppress all other diagnostics; failing that, so does an incomplete search.
     """
-    unknown = tuple(_unknown_names(expected, explored.module))
+    unknown = tuple(_unknown_names(expected, actual.module))
     if unknown:
         return unknown
-    reason = incomplete_reason(expected, explored)
+    reason = incomplete_reason(expected, actual)
     if reason is not None:
-        return (_unfinished(expected, explored, reason),)
-    look = explored.look_at_every_state
-    if expected.is_brief and expected.holds is None:  # of a twin, nothing else is declared
-        both = (explored.every_state, explored.orbits or explored.every_state)
-        name = explored.module.name
-        found = (
-            each for one in both for each in breaks_mismatches(name, _violated(one), expected, look)
+        return (_unfinished(expected, actual, reason),)
+    command = actual.look_at_every_state
+    if expected.is_brief and expected.holds is None:  # a variant with only `breaks`
+        both = (actual.every_state, actual.orbits or actual.every_state)
+        name = actual.module.name
+        mismatches = (
+            each
+            for result in both
+            for each in breaks_mismatches(name, _violated(result), expected, command)
         )
-        return tuple(dict.fromkeys(found))
-    found = [*_count_mismatches(expected, explored), *_named(expected, explored.every_state, look)]
-    found += _dead(expected, explored)
-    if explored.stopped is None:
+        return tuple(dict.fromkeys(mismatches))
+    mismatches = [
+        *_count_mismatches(expected, actual),
+        *_named(expected, actual.every_state, command),
+    ]
+    mismatches += _dead(expected, actual)
+    if actual.stopped is None:
         for name in expected.within:
-            place = expected.place("within", name)
-            what = "it leaves no state out"
-            found.append(UnmetExpectation("within", name, what, look, span=place))
-    if explored.orbits is not None:
-        known = set(found)
-        same = _named(expected, explored.orbits, look)
-        other = _named(expected, explored.orbits, explored.look)
+            span = expected.place("within", name)
+            what = "it excludes no state"
+            mismatches.append(UnmetExpectation("within", name, what, command, span=span))
+    if actual.orbits is not None:
+        reported = set(mismatches)
+        same = _named(expected, actual.orbits, command)
+        other = _named(expected, actual.orbits, actual.look)
         pairs = zip(same, other, strict=True)
-        found += [_with_symmetry(each) for without, each in pairs if without not in known]
-    return tuple(found)
+        mismatches += [_with_symmetry(each) for without, each in pairs if without not in reported]
+    return tuple(mismatches)
 
 
 def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic]:
@@ -133,7 +136,7 @@ def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic
     constraints = [each.name for each in module.of_kind(ClaimKind.CONSTRAINT)]
     claims += [each.name for each in module.refinements]
     mapped = [f"{each.name}.{a.name}" for each in module.refinements for a in each.abstract.actions]
-    named = (
+    references = (
         ("holds", "claim", expected.holds or (), claims),
         ("violated", "claim", [name for name, _ in expected.violated], [*claims, *IMPLICIT_CLAIMS]),
         ("covers", "cover", [name for name, _ in expected.covers], covers),
@@ -144,59 +147,59 @@ def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic
         ("within", "constraint", expected.within, constraints),
         ("proved", "claim", expected.proved, [*claims, ClaimKind.EVALUATION.value]),
     )
-    for key, kind, names, known in named:
+    for key, kind, names, defined in references:
         for name in names:
-            if name not in known:
-                place = expected.place(key, name)
-                yield unknown_name(module.name, kind, name, known, place)
+            if name not in defined:
+                span = expected.place(key, name)
+                yield unknown_name(module.name, kind, name, defined, span)
 
 
-def unknown_name(spec: str, kind: str, name: str, known: list[str], place: Span) -> UnknownName:
-    """Give the finding that a manifest speaks of something that the spec does not have."""
+def unknown_name(spec: str, kind: str, name: str, known: list[str], span: Span) -> UnknownName:
+    """Return the diagnostic for a name that the manifest uses but the spec does not define."""
     present = ", ".join(f"`{each}`" for each in known) or "none"
-    advice = did_you_mean(name, known) or "name one of these, or leave it out"
-    return UnknownName(spec, kind, name, present, advice, span=place)
+    hint = did_you_mean(name, known) or "choose one of these, or remove it"
+    return UnknownName(spec, kind, name, present, hint, span=span)
 
 
-def _unfinished(expected: Expectation, explored: ActualResult, reason: Reason) -> Diagnostic:
-    advice = "raise the limit, or make the model smaller"
+def _unfinished(expected: Expectation, actual: ActualResult, reason: Reason) -> Diagnostic:
+    hint = "raise the limit, or make the model smaller"
     if reason is Reason.CONSTRAINT:
-        names = ", ".join(f'"{each}"' for each in explored.constraints)
-        advice = f"if the states within the constraint are enough, add `within = [{names}]`"
-    place = expected.place("")
-    return Unfinished(explored.spec, f"reason {reason.value}", advice, span=place)
+        names = ", ".join(f'"{each}"' for each in actual.constraints)
+        hint = f"to accept the constraint as a bound, add `within = [{names}]`"
+    span = expected.place("")
+    return Unfinished(actual.spec, f"reason {reason.value}", hint, span=span)
 
 
-def _count_mismatches(expected: Expectation, explored: ActualResult) -> Iterator[Diagnostic]:
-    figures = explored.every_state.figures
-    if expected.is_brief and result_kind(explored.every_state) is not ResultKind.ASSUMPTION:
+def _count_mismatches(expected: Expectation, actual: ActualResult) -> Iterator[Diagnostic]:
+    figures = actual.every_state.figures
+    if expected.is_brief and result_kind(actual.every_state) is not ResultKind.ASSUMPTION:
         return
     pairs = [
-        ("result", f'"{expected.result.value}"', f'"{result_kind(explored.every_state).value}"'),
+        ("result", f'"{expected.result.value}"', f'"{result_kind(actual.every_state).value}"'),
         ("distinctStates", str(expected.distinct), str(figures.distinct)),
         ("totalStates", str(expected.generated), str(figures.generated)),
         ("stateDepth", str(expected.depth), str(figures.depth)),
     ][: 1 if expected.is_brief else None]
     if expected.is_brief:
         pass
-    elif explored.orbits is not None:
-        orbits = explored.orbits.figures.distinct
+    elif actual.orbits is not None:
+        orbits = actual.orbits.figures.distinct
         if expected.orbits is None:
-            table = f"the model of `{explored.module.name}`"
+            table = f"the model of `{actual.module.name}`"
             yield MissingKey(table, "orbits", f"orbits = {orbits}", span=expected.place("orbits"))
         else:
             pairs.append(("orbits", str(expected.orbits), str(orbits)))
     elif expected.orbits is not None:
-        pairs.append(("orbits", str(expected.orbits), "nothing, as no sort is symmetric,"))
-    for key, declared, found in pairs:
-        if declared != found:
-            place, look = expected.place(key), explored.look_at_every_state
-            shown = explored.look if key == "orbits" else look
-            yield ValueMismatch(key, declared, found, "", shown, span=place)
+        pairs.append(("orbits", str(expected.orbits), "none (no sort is symmetric)"))
+    for key, declared, value in pairs:
+        if declared != value:
+            span, command = expected.place(key), actual.look_at_every_state
+            shown = actual.look if key == "orbits" else command
+            yield ValueMismatch(key, declared, value, "", shown, span=span)
 
 
 def _violated(result: Result) -> dict[str, TraceLength]:
-    """Give the length of the run that breaks each claim that is violated."""
+    """Return the counterexample length of each violated claim."""
     return {
         each.name: length_of(each.verdict)
         for each in result.properties
@@ -204,58 +207,58 @@ def _violated(result: Result) -> dict[str, TraceLength]:
     }
 
 
-def _named(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
-    """Give the differences in what is violated and what is reached, and after how many steps."""
+def _named(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+    """Yield the mismatches in verdicts, covers, trace lengths and vacuity."""
     violated = _violated(result)
     reached = {each.name: each.witness.depth for each in result.covers if each.witness is not None}
-    yield from _holding(expected, result, violated, look)
-    excused = expected.excused.difference(dict(expected.violated))
-    told: dict[str, TraceLength] = {
-        name: length for name, length in violated.items() if name not in excused
+    yield from _holding(expected, result, violated, command)
+    exempt = expected.excused.difference(dict(expected.violated))
+    reported: dict[str, TraceLength] = {
+        name: length for name, length in violated.items() if name not in exempt
     }
-    yield from _lengths(expected, "violated", dict(expected.violated), told, look)
+    yield from _lengths(expected, "violated", dict(expected.violated), reported, command)
     if expected.has_covers:
-        yield from _lengths(expected, "covers", dict(expected.covers), reached, look)
+        yield from _lengths(expected, "covers", dict(expected.covers), reached, command)
     for each in result.covers:
         name = each.name
         if each.witness is None and name not in (*expected.unreachable, *dict(expected.covers)):
             line, what = f'unreachable = ["{name}"]', f"the cover `{name}` is not reached"
-            yield UnexpectedResult(what, line, look, span=expected.place("unreachable"))
+            yield UnexpectedResult(what, line, command, span=expected.place("unreachable"))
         elif each.witness is not None and name in expected.unreachable:
-            place = expected.place("unreachable", name)
-            what = f"is reached after {_steps(each.witness.depth)}"
-            yield UnmetExpectation("unreachable", name, what, look, span=place)
-    yield from _matched(expected, result, look)
-    yield from _untested(expected, result, look)
-    yield from _vacuous(expected, result, look)
+            span = expected.place("unreachable", name)
+            what = f"it is reached after {_steps(each.witness.depth)}"
+            yield UnmetExpectation("unreachable", name, what, command, span=span)
+    yield from _matched(expected, result, command)
+    yield from _untested(expected, result, command)
+    yield from _vacuous(expected, result, command)
 
 
-def _untested(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
-    """Give the differences in what no state puts to the test, where the manifest speaks of it."""
+def _untested(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+    """Yield the mismatches in vacuous claims, if the manifest has `untested`."""
     if expected.untested is None:
         return
-    found = untested_names(result)
-    for name in found:
+    untested = untested_names(result)
+    for name in untested:
         if name not in expected.untested:
-            what, line = f"no state puts `{name}` to the test", f'untested = ["{name}"]'
-            yield UnexpectedResult(what, line, look, span=expected.place("untested"))
+            what, line = f"no state exercises `{name}`", f'untested = ["{name}"]'
+            yield UnexpectedResult(what, line, command, span=expected.place("untested"))
     for name in expected.untested:
-        if name not in (*found, *vacuous_names(result)):
-            place = expected.place("untested", name)
-            yield UnmetExpectation("untested", name, "it is put to the test", look, span=place)
+        if name not in (*untested, *vacuous_names(result)):
+            span = expected.place("untested", name)
+            yield UnmetExpectation("untested", name, "it is exercised", command, span=span)
 
 
-def _vacuous(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
+def _vacuous(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
     """Yield the differences in vacuous liveness, if the manifest opts in."""
     if expected.vacuous is None:
         return
     for name in _undeclared_vacuous(expected, result):
         what, line = f"the claim `{name}` holds vacuously", f'vacuous = ["{name}"]'
-        yield UnexpectedResult(what, line, look, span=expected.place("vacuous"))
+        yield UnexpectedResult(what, line, command, span=expected.place("vacuous"))
     for name in expected.vacuous:
         if name not in vacuous_names(result):
-            place = expected.place("vacuous", name)
-            yield UnmetExpectation("vacuous", name, "it is put to the test", look, span=place)
+            span = expected.place("vacuous", name)
+            yield UnmetExpectation("vacuous", name, "it is exercised", command, span=span)
 
 
 def untested_names(result: Result) -> tuple[str, ...]:
@@ -274,52 +277,52 @@ def _undeclared_vacuous(expected: Expectation, result: Result) -> list[str]:
     return [name for name in vacuous_names(result) if name not in declared]
 
 
-def vacuity_notes(expected: Expectation, explored: Outcome) -> tuple[str, ...]:
+def vacuity_notes(expected: Expectation, actual: Outcome) -> tuple[str, ...]:
     """Return a note for each vacuous liveness claim of a model that does not opt in."""
-    names = _undeclared_vacuous(expected, explored.result)
+    names = _undeclared_vacuous(expected, actual.result)
     if expected.vacuous is not None or expected.holds is None:
         return ()
     listed = ", ".join(f'"{each}"' for each in names)
-    advice = f"if that is known, add `vacuous = [{listed}]` to {expected.place('').path}"
+    hint = f"if this is intended, add `vacuous = [{listed}]` to {expected.place('').path}"
     return tuple(
-        f"{untested_message(each, explored.module, explored.sources)}: {advice}"
-        for each in explored.result.untested
+        f"{untested_message(each, actual.module, actual.sources)}: {hint}"
+        for each in actual.result.untested
         if each.name in names
     )
 
 
 def unsaid(expected: Expectation, result: Result) -> tuple[str, ...]:
-    """Say what a model has untested, if it does not speak of that; nothing of a twin."""
+    """Return a note on vacuous claims if the model omits `untested`. Variants get none."""
     names = untested_names(result)
     if expected.untested is not None or expected.holds is None or not names:
         return ()
-    which, listed = ", ".join(f"`{each}`" for each in names), ", ".join(f'"{n}"' for n in names)
-    known = f"if that is known, add `untested = [{listed}]` to {expected.place('').path}"
-    return (f"no state puts {which} to the test: {known}",)
+    quoted, listed = ", ".join(f"`{each}`" for each in names), ", ".join(f'"{n}"' for n in names)
+    hint = f"if this is intended, add `untested = [{listed}]` to {expected.place('').path}"
+    return (f"no state exercises {quoted}: {hint}",)
 
 
-def _matched(expected: Expectation, result: Result, look: str) -> Iterator[Diagnostic]:
-    """Give the differences in which actions of refined specs are taken: all but those named."""
+def _matched(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+    """Yield the mismatches in abstract actions: each must be taken unless listed as unreachable."""
     for matched in result.matched:
         for action in matched.missed:
             name = f"{matched.name}.{action}"
             if name not in expected.unreachable:
                 what = f"the action `{action}` of `{matched.abstract}` is never taken"
-                line, place = f'unreachable = ["{name}"]', expected.place("unreachable")
-                yield UnexpectedResult(what, line, look, span=place)
+                line, span = f'unreachable = ["{name}"]', expected.place("unreachable")
+                yield UnexpectedResult(what, line, command, span=span)
         for action in matched.taken:
             name = f"{matched.name}.{action}"
             if name in expected.unreachable:
-                place = expected.place("unreachable", name)
-                yield UnmetExpectation("unreachable", name, "is taken", look, span=place)
+                span = expected.place("unreachable", name)
+                yield UnmetExpectation("unreachable", name, "it is taken", command, span=span)
 
 
 def _holding(
-    expected: Expectation, result: Result, violated: Mapping[str, TraceLength], look: str
+    expected: Expectation, result: Result, violated: Mapping[str, TraceLength], command: str
 ) -> Iterator[Diagnostic]:
     if expected.holds is None:
         return
-    # Only where its constraints are declared is a run compared of which this is the verdict.
+    # This verdict only gets here if the manifest accepts the constraints, so it counts as holding.
     within = Inconclusive(Reason.CONSTRAINT)
     holding = [
         each.name
@@ -329,63 +332,63 @@ def _holding(
     for name in expected.holds:
         if name not in holding:
             what = f"is violated {_after(violated[name])}" if name in violated else "raises"
-            place = expected.place("holds", name)
-            yield UnmetExpectation("holds", name, f"it {what}", look, span=place)
+            span = expected.place("holds", name)
+            yield UnmetExpectation("holds", name, f"it {what}", command, span=span)
     for name in holding:
         if name not in expected.holds:
             what, line = f"the claim `{name}` holds", f'holds = ["{name}"]'
-            yield UnexpectedResult(what, line, look, span=expected.place("holds"))
+            yield UnexpectedResult(what, line, command, span=expected.place("holds"))
 
 
 def _lengths(
     expected: Expectation,
     key: str,
     declared: Mapping[str, TraceLength | None],
-    found: Mapping[str, TraceLength],
-    look: str,
+    actual_lengths: Mapping[str, TraceLength],
+    command: str,
 ) -> Iterator[Diagnostic]:
     happens = "is violated" if key == "violated" else "is reached"
-    what = "claim" if key == "violated" else "cover"
+    noun = "claim" if key == "violated" else "cover"
     for name, steps in declared.items():
-        place = expected.place(key, name)
-        if name not in found:
+        span = expected.place(key, name)
+        if name not in actual_lengths:
             problem = "it holds" if key == "violated" else "it is not reached"
-            yield UnmetExpectation(key, name, problem, look, span=place)
-        elif steps is not None and found[name] != steps:
+            yield UnmetExpectation(key, name, problem, command, span=span)
+        elif steps is not None and actual_lengths[name] != steps:
             yield ValueMismatch(
-                f"{key}.{name}", _steps(steps), _steps(found[name]), "", look, span=place
+                f"{key}.{name}", _steps(steps), _steps(actual_lengths[name]), "", command, span=span
             )
-    for name, steps in found.items():
+    for name, steps in actual_lengths.items():
         if name not in declared and not (key == "covers" and name in expected.unreachable):
-            said = f"the {what} `{name}` {happens} {_after(steps)}"
+            description = f"the {noun} `{name}` {happens} {_after(steps)}"
             line = f"{key} = {inline_toml({name: steps})}"
-            yield UnexpectedResult(said, line, look, span=expected.place(key))
+            yield UnexpectedResult(description, line, command, span=expected.place(key))
 
 
-def _dead(expected: Expectation, explored: ActualResult) -> Iterator[Diagnostic]:
-    for each in explored.every_state.actions:
+def _dead(expected: Expectation, actual: ActualResult) -> Iterator[Diagnostic]:
+    for each in actual.every_state.actions:
         if not each.taken and each.name not in expected.dead:
             what = f"the action `{each.name}` is never taken"
-            line, place = f'dead = ["{each.name}"]', expected.place("dead")
-            yield UnexpectedResult(what, line, explored.look, span=place)
+            line, span = f'dead = ["{each.name}"]', expected.place("dead")
+            yield UnexpectedResult(what, line, actual.look, span=span)
         elif each.taken and each.name in expected.dead:
-            place = expected.place("dead", each.name)
-            times = f"is taken {each.taken:,} times"
-            yield UnmetExpectation("dead", each.name, times, explored.look, span=place)
+            span = expected.place("dead", each.name)
+            times = f"it is taken {each.taken:,} times"
+            yield UnmetExpectation("dead", each.name, times, actual.look, span=span)
 
 
-def _with_symmetry(found: Diagnostic) -> Diagnostic:
-    match found:
+def _with_symmetry(diagnostic: Diagnostic) -> Diagnostic:
+    match diagnostic:
         case ValueMismatch():
-            return replace(found, how=" with symmetry")
+            return replace(diagnostic, how=" with symmetry")
         case UnexpectedResult() | UnmetExpectation():
-            return replace(found, what=f"{found.what} with symmetry")
+            return replace(diagnostic, what=f"{diagnostic.what} with symmetry")
         case _:
-            return found
+            return diagnostic
 
 
 def length_of(verdict: Violated) -> TraceLength:
-    """Give the steps of a run; of one that breaks a claim about whole runs, they say little."""
+    """Return the number of steps, or `LOOP` for a lasso, whose length is not meaningful."""
     return verdict.trace.depth if verdict.loop is None else LOOP
 
 

@@ -16,11 +16,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Job:
-    """A spec or a twin under the parameters of a model, and what that must give.
+    """One check for the gate to run: a spec or variant, parameter values and the expected result.
 
-    `findings` say what is not as declared before anything is run; `claims` is the digest
-    that the manifest has for what the spec asks; `text` names all that its file defines, if that is
-    known.  One that `is_slow` is run if all are asked for.
+    `findings` holds the mismatches detected during collection. `claims` is the manifest's claim
+    digest, and `text` the hash of the sources, or `None` if the spec is not hermetic.
     """
 
     path: Path
@@ -35,16 +34,15 @@ class Job:
 
     @property
     def is_twin(self) -> bool:
-        """Whether it is a broken twin of the spec."""
         return self.expected.holds is None
 
     @property
     def spec(self) -> str:
-        """The class, as a person types it."""
+        """The target in command-line syntax, `path::Class`."""
         return f"{self.path}::{self.class_name}"
 
     @property
     def look(self) -> str:
-        """The call that shows a person what this job finds."""
+        """The command line that reproduces this job."""
         model = f" --model {self.model}" if self.parameters else ""  # there may be no manifest
         return f"mc check {shell_quote(self.spec)}{model} --keep-going"

@@ -12,26 +12,26 @@ if TYPE_CHECKING:
     from modelcheck.source.toml import TomlValue
 
 
-def manifest_entries(explored: ActualResult, *, is_twin: bool) -> dict[str, TomlValue]:
-    """Give what was found, in the words and the order of a manifest."""
-    result, figures = explored.every_state, explored.every_state.figures
-    found: dict[str, TomlValue] = {
+def manifest_entries(actual: ActualResult, *, is_twin: bool) -> dict[str, TomlValue]:
+    """Return the manifest entries that describe `actual`, in the conventional key order."""
+    result, figures = actual.every_state, actual.every_state.figures
+    entries: dict[str, TomlValue] = {
         "result": result_kind(result).value,
         "distinctStates": figures.distinct,
         "totalStates": figures.generated,
         "stateDepth": figures.depth,
     }
-    if explored.orbits is not None:
-        found["orbits"] = explored.orbits.figures.distinct
+    if actual.orbits is not None:
+        entries["orbits"] = actual.orbits.figures.distinct
     within = Inconclusive(Reason.CONSTRAINT)
     if not is_twin:
-        found["holds"] = [
+        entries["holds"] = [
             each.name
             for each in result.properties
             if isinstance(each.verdict, Holds) or each.verdict == within
         ]
     missed = (f"{each.name}.{action}" for each in result.matched for action in each.missed)
-    listed: dict[str, TomlValue] = {
+    optional: dict[str, TomlValue] = {
         "violated": {
             each.name: length_of(each.verdict)
             for each in result.properties
@@ -43,11 +43,11 @@ def manifest_entries(explored: ActualResult, *, is_twin: bool) -> dict[str, Toml
         "unreachable": [*(each.name for each in result.covers if each.witness is None), *missed],
         "dead": [each.name for each in result.actions if not each.taken],
     }
-    if explored.stopped is Reason.CONSTRAINT and not result.within:
-        listed["within"] = list(explored.constraints)
-    found |= {key: value for key, value in listed.items() if value}
+    if actual.stopped is Reason.CONSTRAINT and not result.within:
+        optional["within"] = list(actual.constraints)
+    entries |= {key: value for key, value in optional.items() if value}
     if not is_twin:
-        found["untested"] = list(untested_names(result))
-        if explored.module.has_temporal_claims(None):
-            found["vacuous"] = list(vacuous_names(result))
-    return found
+        entries["untested"] = list(untested_names(result))
+        if actual.module.has_temporal_claims(None):
+            entries["vacuous"] = list(vacuous_names(result))
+    return entries

@@ -47,7 +47,7 @@ _RECORDED: Final = "the manifest records this as the expected result, so the gat
 
 @dataclass(frozen=True)
 class ManifestUpdate:
-    """A manifest as it is, and as it would be right; `before` is empty where there is none."""
+    """The old and new text of a manifest or summary page. `before` is empty for a new file."""
 
     path: Path
     before: str
@@ -58,7 +58,7 @@ class ManifestUpdate:
 
 @dataclass(frozen=True)
 class UpdatePlan:
-    """What is to be written, and the runs of which nothing is known that could be."""
+    """The files to write, and the checks whose results cannot be recorded."""
 
     manifests: tuple[ManifestUpdate, ...]
     failed: tuple[GateRow, ...]
@@ -66,25 +66,25 @@ class UpdatePlan:
 
 @dataclass(frozen=True)
 class _Plan:
-    """What has to be run of a spec to know what belongs into its manifest."""
+    """The jobs needed to regenerate one spec's manifest."""
 
     path: Path
     before: str
-    """The text of the manifest before the runs."""
+    """The manifest's text before the jobs ran."""
     manifest: Manifest | None
     claims: str
     jobs: dict[tuple[str, str | None], Job]
-    """By model and twin; of the spec itself, the twin is `None`."""
+    """Keyed by (model, variant); the variant is `None` for the spec itself."""
     gone: tuple[tuple[str, str], ...]
-    """The twins in the manifest that the spec does not have, by model."""
+    """The (model, variant) pairs in the manifest whose variant no longer exists."""
 
 
 def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
-    """Run what the request names, and give the manifests that would be right.
+    """Run the requested checks and return the manifest updates that record their results.
 
-    A manifest says as much as it did; a new one says all.  It stays as it is where a run did not
-    come to its end, or a twin does not break what it declares.
-    Raises: `ConfigError` when there is no such folder (MC101), or no spec in it (MC102).
+    An existing manifest keeps its level of detail; a new one gets all keys. A manifest is left
+    unchanged if a check did not finish or a variant does not violate what it declares.
+    Raises: `ConfigError` if the folder does not exist (MC101) or contains no spec (MC102).
     """
     folder = None if request.path.is_file() else discover(request.path)
     paths = [request.path] if folder is None else list(folder.specs)
@@ -96,16 +96,16 @@ def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
             failed.append(error_row(str(path), None, error))
     jobs = [job for plan in plans for job in plan.jobs.values()]
     rows = {} if request.fresh else cached_rows(jobs, as_declared=False)
-    rest = [job for job in jobs if job not in rows]
-    rows |= zip(rest, run_jobs(rest, request, observer), strict=True)
+    uncached = [job for job in jobs if job not in rows]
+    rows |= zip(uncached, run_jobs(uncached, request, observer), strict=True)
     manifests: list[ManifestUpdate] = []
     for plan in plans:
-        own = {key: rows[job] for key, job in plan.jobs.items()}
-        wrong = [*filter(None, (_failed_row(job, rows[job]) for job in plan.jobs.values()))]
-        failed += wrong
-        if not wrong:
+        spec_rows = {key: rows[job] for key, job in plan.jobs.items()}
+        failures = [*filter(None, (_failed_row(job, rows[job]) for job in plan.jobs.values()))]
+        failed += failures
+        if not failures:
             try:
-                manifests += _of_spec(plan, own)
+                manifests += _of_spec(plan, spec_rows)
             except ConfigError as error:
                 failed.append(error_row(str(plan.path), None, error))
     declared = () if folder is None or failed else folder.declared
@@ -116,29 +116,30 @@ def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
 
 
 def _failed_row(job: Job, row: GateRow) -> GateRow | None:
-    """Give the row if no manifest can be made from it, with the reason."""
+    """Return `row` with its diagnostics if its result must not be recorded, else `None`."""
     if row.found is None:
         return row
     if not job.is_twin:
         return None
     violated = row.found.get("violated")
-    names = violated if isinstance(violated, dict) else {}  # without the key, none
-    findings = tuple(breaks_mismatches(job.class_name, names, job.expected, job.look))
-    return replace(row, findings=findings, exit_code=ExitCode.UNREACHED) if findings else None
+    # the key is absent if nothing is violated
+    names = violated if isinstance(violated, dict) else {}
+    diagnostics = tuple(breaks_mismatches(job.class_name, names, job.expected, job.look))
+    return replace(row, findings=diagnostics, exit_code=ExitCode.UNREACHED) if diagnostics else None
 
 
 def _folder_manifest_update(
     declared: FolderManifest, rows: dict[Job, GateRow]
 ) -> Iterator[ManifestUpdate]:
-    """Give the manifest of a folder with the numbers of its specs and runs, and its pages."""
+    """Yield the updates to a folder's minimum counts and summary pages."""
     source = manifest_source(declared.path)
     if source is None:
         return
     data = dict(read_tables(source).entries)
     runs = sum(not each.is_slow for each in rows)
-    numbers = {"leastSpecs": len({each.path for each in rows}), "leastRuns": runs}
-    said = {key: number for key, number in numbers.items() if key in declared.places}
-    _merge(_table_at(data, ("folder",)), said)
+    counts = {"leastSpecs": len({each.path for each in rows}), "leastRuns": runs}
+    entries = {key: number for key, number in counts.items() if key in declared.places}
+    _merge(_table_at(data, ("folder",)), entries)
     after = _updated(declared.path, source.text, data)
     if after != source.text:
         yield ManifestUpdate(declared.path, source.text, after)
@@ -151,35 +152,35 @@ def _folder_manifest_update(
 def _plan(path: Path, *, slow: bool) -> _Plan:
     source = manifest_source(manifest_path(path))
     before, manifest = ("", None) if source is None else (source.text, read_manifest(path))
-    place = file_span(str(manifest_path(path)))
-    nothing = replace(expect_violations((), frozenset(), place), holds=())
+    span = file_span(str(manifest_path(path)))
+    empty = replace(expect_violations((), frozenset(), span), holds=())
     models = (
-        (Model(DEFAULT_MODEL, TimeClass.FAST, Mode.EXHAUSTIVE, (), nothing, ()),)
+        (Model(DEFAULT_MODEL, TimeClass.FAST, Mode.EXHAUSTIVE, (), empty, ()),)
         if manifest is None
         else manifest.models
     )
-    file, main, known = classes_of(path, models[0])
-    text = source_digest(file)
+    file, main, variants = classes_of(path, models[0])
+    source_hash = source_digest(file)
     jobs: dict[tuple[str, str | None], Job] = {}
-    gone: list[tuple[str, str]] = []
+    removed: list[tuple[str, str]] = []
     for model in models:
         listed = [name for name, _ in model.twins]
-        gone += [(model.name, name) for name in listed if name not in known]
+        removed += [(model.name, name) for name in listed if name not in variants]
         if model.time is TimeClass.SLOW and not slow:
             continue
         is_slow = model.time is TimeClass.SLOW
-        make = partial(Job, path, text=text, is_slow=is_slow)
-        given, expected = model.parameters, model.expected
-        jobs[model.name, None] = make(main.name, model.name, given, expected)
-        names = [name for name in listed if name in known]
+        make_job = partial(Job, path, text=source_hash, is_slow=is_slow)
+        parameters, expected = model.parameters, model.expected
+        jobs[model.name, None] = make_job(main.name, model.name, parameters, expected)
+        names = [name for name in listed if name in variants]
         if model.name == DEFAULT_MODEL:
-            names += [name for name in known if name not in listed]
+            names += [name for name in variants if name not in listed]
         orbits = {name: each.orbits for name, each in model.twins}
         for name in names:
-            own = applicable_parameters(given, known[name])
-            expected = replace(default_variant_expectation(known[name]), orbits=orbits.get(name))
-            jobs[model.name, name] = make(name, model.name, own, expected)
-    return _Plan(path, before, manifest, claim_digest(file, main.cls), jobs, tuple(gone))
+            variant_parameters = applicable_parameters(parameters, variants[name])
+            expected = replace(default_variant_expectation(variants[name]), orbits=orbits.get(name))
+            jobs[model.name, name] = make_job(name, model.name, variant_parameters, expected)
+    return _Plan(path, before, manifest, claim_digest(file, main.cls), jobs, tuple(removed))
 
 
 def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], GateRow]) -> Iterator[ManifestUpdate]:
@@ -191,24 +192,24 @@ def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], GateRow]) -> Iterat
     models = {} if manifest is None else {each.name: each.expected for each in manifest.models}
     headers: set[KeyPath] = {("models",)}
     warnings: list[str] = []
-    for (model, twin), row in rows.items():
-        found, path, expected = dict(row.found or {}), ("models", model), models.get(model)
+    for (model, variant), row in rows.items():
+        actual, path, expected = dict(row.found or {}), ("models", model), models.get(model)
         headers |= {path, (*path, "twins")}
-        if twin is None:
+        if variant is None:
             warnings += _violation_warnings(row, expected)
             if manifest is None or expected is None:
-                _merge(_table_at(data, path), {"time": "fast", **found})
+                _merge(_table_at(data, path), {"time": "fast", **actual})
             else:
-                said = {key: value for key, value in found.items() if _keeps_key(expected, key)}
+                entries = {key: value for key, value in actual.items() if _keeps_key(expected, key)}
                 table = _table_at(data, () if manifest.is_short else path)
-                _merge(table, said, (*EXPECTATION_KEYS, _HOLDS))
+                _merge(table, entries, (*EXPECTATION_KEYS, _HOLDS))
         elif expected is None or not expected.is_brief:
-            headers.add((*path, "twins", twin))
-            _merge(_table_at(data, (*path, "twins", twin)), found, EXPECTATION_KEYS)
-    for model, twin in plan.gone:
-        twins = _table_at(data, ("models", model, "twins"))
-        del twins[twin]
-        if not twins:
+            headers.add((*path, "twins", variant))
+            _merge(_table_at(data, (*path, "twins", variant)), actual, EXPECTATION_KEYS)
+    for model, variant in plan.gone:
+        variants = _table_at(data, ("models", model, "twins"))
+        del variants[variant]
+        if not variants:
             del _table_at(data, ("models", model))["twins"]
     after = _updated(manifest_path(plan.path), plan.before, data, headers)
     if after != plan.before:
@@ -260,12 +261,12 @@ def _updated(
     try:
         return updated_toml(text, data, headers)
     except ValueError as error:
-        why, advice = f"cannot be updated: {error}", "give each table a `[header]` of its own"
+        why, advice = f"cannot be updated: {error}", "write each table with its own `[header]`"
         raise ConfigError(
             BrokenManifest(str(path), why, advice, span=file_span(str(path)))
         ) from error
 
 
 def _keeps_key(expected: Expectation, key: str) -> bool:
-    """Tell whether a manifest that said this much has the key."""
+    """Return whether `key` belongs in a manifest with the level of detail of `expected`."""
     return key in expected.places or not (expected.is_brief or key in {"untested", "vacuous"})

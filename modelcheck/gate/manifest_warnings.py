@@ -19,30 +19,31 @@ if TYPE_CHECKING:
 def manifest_warnings(
     path: Path, declared: Sequence[FolderManifest], jobs: Jobs, *, slow: bool
 ) -> Iterator[str]:
-    """Yield what nobody would miss of the specs under `path`, and what to write against that.
+    """Yield a warning, with a fix, for each kind of regression that would go undetected.
 
-    `jobs` has the runs of each spec, those of slow models too if `slow`.
+    `jobs` maps each spec to its jobs, including those of slow models if `slow` is set.
     """
     yield from _missing_minimums(path, declared, jobs)
     for each in declared:
         yield from _stale_minimums(each, jobs, slow=slow)
-    unclaimed = [spec for spec, runs in jobs.items() if any(each.claims is None for each in runs)]
-    if unclaimed:
-        where = format_paths([manifest_path(each) for each in unclaimed])
+    without_digest = [
+        spec for spec, runs in jobs.items() if any(each.claims is None for each in runs)
+    ]
+    if without_digest:
+        where = format_paths([manifest_path(each) for each in without_digest])
         yield (
-            "a claim that says less than before is seen only where a twin breaks it: write "
-            f'`claims = ""` at the top of {where}, and the gate says what belongs there'
+            "to detect weakened claims, set "
+            f'`claims = ""` at the top of {where}; the gate then prints the digest'
         )
-    unasked = [
+    without_untested = [
         spec
         for spec, runs in jobs.items()
         if any(each.expected.holds is not None and each.expected.untested is None for each in runs)
     ]
-    if unasked:
-        where = format_paths([manifest_path(each) for each in unasked])
+    if without_untested:
+        where = format_paths([manifest_path(each) for each in without_untested])
         yield (
-            "that a claim is no longer put to the test is only a note: write `untested = []` "
-            f"in the models of {where}"
+            f"to fail when a claim becomes vacuous, set `untested = []` in the models of {where}"
         )
     yield from _duplicates(jobs)
 
@@ -51,35 +52,35 @@ def _missing_minimums(path: Path, declared: Sequence[FolderManifest], jobs: Jobs
     counted = [each.folder for each in declared if each.least_specs and each.least_runs]
     if not all(any(spec.is_relative_to(below) for below in counted) for spec in jobs):
         runs = sum(map(len, jobs.values()))
-        least = f"`leastSpecs = {len(jobs)}` and `leastRuns = {runs}`"
+        settings = f"`leastSpecs = {len(jobs)}` and `leastRuns = {runs}`"
         where = f"under [folder] in `{path / FOLDER_MANIFEST}`"
-        yield f"nobody would miss a spec that is deleted with its manifest: write {least} {where}"
+        yield f"to detect deleted specs, set {settings} {where}"
 
 
 def _stale_minimums(declared: FolderManifest, jobs: Jobs, *, slow: bool) -> Iterator[str]:
     below = [runs for spec, runs in jobs.items() if spec.is_relative_to(declared.folder)]
     counts = [("leastSpecs", declared.least_specs, len(below))]
     counts += [] if slow else [("leastRuns", declared.least_runs, sum(map(len, below)))]
-    more = [f"`{key} = {found}`" for key, least, found in counts if 0 < least < found]
+    more = [f"`{key} = {count}`" for key, minimum, count in counts if 0 < minimum < count]
     if more:
         what = f"`{declared.folder}` has more than `{declared.path}` declares"
-        yield f"{what}, and nobody would miss it: write {' and '.join(more)}"
+        yield f"{what}; to detect deletions, set {' and '.join(more)}"
 
 
 def _duplicates(jobs: Jobs) -> Iterator[str]:
-    """Yield the specs and models that look at what others look at: one of the two was lost."""
+    """Yield a warning for identical spec files and for models with identical parameters."""
     texts: dict[bytes, list[Path]] = {}
     for spec, runs in jobs.items():
         if runs:
             texts.setdefault(spec.read_bytes(), []).append(spec)
         models: dict[object, str] = {}
         for each in runs:
-            if each.expected.holds is None:  # a twin
+            if each.expected.holds is None:  # a variant
                 continue
             first = models.setdefault(frozenset(each.parameters), each.model)
             if first != each.model:
                 where = f"`{each.model}` of `{manifest_path(spec)}`"
-                yield f"the model {where} has the parameters of `{first}`, and finds nothing else"
+                yield f"the model {where} has the parameters of `{first}`, so it is redundant"
     for same in texts.values():
         if len(same) > 1:
-            yield f"{format_paths(same)} have the same text: one of them checks nothing"
+            yield f"{format_paths(same)} are identical, so one of them is redundant"

@@ -20,43 +20,43 @@ if TYPE_CHECKING:
     from modelcheck.report.results.mutants import MutationResult
 
 _MODEL = "mutants"
-"""What stands in the place of a model."""
+"""Shown in the model column of the report."""
 
 
 def check_mutation_scores(
     request: GateRequest, manifests: Iterable[tuple[str, Manifest]]
 ) -> Iterator[GateRow]:
-    """Try the mutants of each spec whose manifest has a floor; give a row for each."""
+    """Run mutation testing on each spec that has a minimum score, and yield one row per spec."""
     for path, manifest in manifests:
-        asked = MutateRequest(path, limits=request.limits, processes=request.processes)
-        for found in mutate(asked, lambda _, __: None):
-            if isinstance(found, RejectedSpec):
-                yield error_row(found.spec, _MODEL, found.error)
+        mutate_request = MutateRequest(path, limits=request.limits, processes=request.processes)
+        for result in mutate(mutate_request, lambda _, __: None):
+            if isinstance(result, RejectedSpec):
+                yield error_row(result.spec, _MODEL, result.error)
             else:
-                yield _row(found, manifest)
+                yield _row(result, manifest)
 
 
-def _row(found: MutationResult, manifest: Manifest) -> GateRow:
-    look, place, code = (
-        f"mc mutate {shell_quote(found.spec)}",
+def _row(result: MutationResult, manifest: Manifest) -> GateRow:
+    command, span, code = (
+        f"mc mutate {shell_quote(result.spec)}",
         manifest.floor_place,
-        found.exit_code,
+        result.exit_code,
     )
-    findings = {
+    diagnostics = {
         ExitCode.UNREACHED: ValueMismatch(
-            "floor", str(manifest.floor), str(found.score), "", look, span=place
+            "floor", str(manifest.floor), str(result.score), "", command, span=span
         ),
         ExitCode.INCONCLUSIVE: Unfinished(
-            found.spec, "limits came first", "raise them", span=place
+            result.spec, "a limit was reached", "raise the limits", span=span
         ),
     }
     return GateRow(
-        spec=found.spec,
+        spec=result.spec,
         model=_MODEL,
-        result=f"{found.score} % noticed",
+        result=f"{result.score} % noticed",
         figures=None,
         orbits=None,
-        seconds=found.seconds,
-        findings=(findings[code],) if code in findings else (),
+        seconds=result.seconds,
+        findings=(diagnostics[code],) if code in diagnostics else (),
         exit_code=code,
     )

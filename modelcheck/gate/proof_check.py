@@ -12,30 +12,30 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.quoting import shell_quote
 
 _PROOF_TIMEOUT_S: Final = 60.0
-"""How long a proof with its lemmas may take on a machine that does much else."""
+"""Time limit for a proof and its lemmas; generous, for loaded machines."""
 
 
 def failed_proofs(job: Job, spec: PreparedSpec) -> Iterator[Diagnostic]:
-    """Give a finding for each claim that is not inductive with the lemmas of the spec of a job."""
+    """Yield a diagnostic for each `proved` claim that is not inductive given the spec's lemmas."""
     names = job.expected.proved
     if not names:
         return
     for_all = job.expected.for_all
     every = f" for every {', '.join(for_all)}" if for_all else ""
-    what, found = f"no induction over one step proves it{every}", frozenset[str]()
+    problem, proved = f"it is not 1-inductive{every}", frozenset[str]()
     try:
         from modelcheck.commands.proofs.manifest_proofs import reprove_claims  # z3 is slow to load
 
-        found = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all)
+        proved = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all)
     except ImportError:
-        what = "z3, which would prove it, cannot be used here"
+        problem = "z3 is not available to prove it"
     except ConfigError as error:
         yield from error.diagnostics
         return
     model = "" if job.model == "default" else f" --model {job.model}"
     model += f" --for-all {','.join(for_all)}" if for_all else ""
     for name in names:
-        if name not in found:
-            place = job.expected.place("proved", name)
-            look = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
-            yield UnmetExpectation("proved", name, what, look, span=place)
+        if name not in proved:
+            span = job.expected.place("proved", name)
+            command = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
+            yield UnmetExpectation("proved", name, problem, command, span=span)

@@ -10,10 +10,10 @@ from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
 @dataclass(frozen=True)
 class GateRequest:
-    """What `mc gate` is asked for: a folder or a spec, and how many processes run models.
+    """The arguments of `mc gate`. `path` is a folder or a spec.
 
-    `slow` takes the slow models too; without `processes`, there are as many as processors.  What
-    is `fresh` makes every run anew, though an earlier gate has made it.
+    `slow` includes the slow models, `processes` defaults to the number of CPUs, and `fresh` ignores
+    cached results.
     """
 
     path: Path

@@ -27,25 +27,25 @@ if TYPE_CHECKING:
 
 
 def stale_pages(
-    declared: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
+    manifest: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
 ) -> Iterator[Diagnostic]:
-    """Find the pages that say something else than the runs, or are not there."""
-    for path, text in render_summary_pages(declared, runs):
+    """Yield a diagnostic for each summary page that is missing or out of date."""
+    for path, text in render_summary_pages(manifest, runs):
         if text_at(path) != text:
-            place = declared.places["pages"]
-            yield OtherPage(str(path), str(declared.folder), span=place)
+            span = manifest.places["pages"]
+            yield OtherPage(str(path), str(manifest.folder), span=span)
 
 
 def render_summary_pages(
-    declared: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
+    manifest: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
 ) -> tuple[tuple[Path, str], ...]:
-    """Give the pages that a folder declares, each with the text that is right."""
-    if declared.pages is None:
+    """Return the path and up-to-date text of each summary page that the folder declares."""
+    if manifest.pages is None:
         return ()
     from modelcheck.report.html.render import summary_document  # slow to load
 
-    specs = tuple(_spec_summary(declared.folder, runs))
-    stem = declared.folder / declared.pages
+    specs = tuple(_spec_summary(manifest.folder, runs))
+    stem = manifest.folder / manifest.pages
     if not stem.name:  # `.` takes no suffix
         stem = stem.absolute()
     return (
@@ -65,34 +65,36 @@ def text_at(path: Path) -> str | None:
 def _spec_summary(folder: Path, runs: Iterable[tuple[Job, GateRow]]) -> Iterator[SpecSummary]:
     fast = (run for run in runs if not run[0].is_slow)
     for path, group in groupby(fast, lambda run: run[0].path):
-        own = list(group)
-        main = [(job, row) for job, row in own if not job.is_twin]
+        spec_runs = list(group)
+        main = [(job, row) for job, row in spec_runs if not job.is_twin]
         first, row = main[0]
-        says = dict(row.says)
+        descriptions = dict(row.says)
         yield SpecSummary(
             (Path(folder.resolve().name) / path.relative_to(folder)).as_posix(),
             first.class_name,
-            says.get("", ""),
-            tuple(_claims(main, says)),
+            descriptions.get("", ""),
+            tuple(_claims(main, descriptions)),
             tuple(_model_summary(job, row) for job, row in main),
             tuple(
                 _variant_summary(job, row)
-                for job, row in own
+                for job, row in spec_runs
                 if job.is_twin and job.model == DEFAULT_MODEL
             ),
         )
 
 
-def _claims(main: Sequence[tuple[Job, GateRow]], says: Mapping[str, str]) -> Iterator[ClaimSummary]:
-    """Give the claims that hold in some model."""
+def _claims(
+    main: Sequence[tuple[Job, GateRow]], descriptions: Mapping[str, str]
+) -> Iterator[ClaimSummary]:
+    """Yield a summary of each claim that holds in at least one model."""
     holding = {job.model: _names(row, "holds") for job, row in main}
     for name in dict.fromkeys(name for each in holding.values() for name in each):
         missing = tuple(model for model, names in holding.items() if name not in names)
-        yield ClaimSummary(name, says.get(name, ""), missing, _proof(main, name))
+        yield ClaimSummary(name, descriptions.get(name, ""), missing, _proof(main, name))
 
 
 def _proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
-    """Say for which sizes a claim is proved, or that it is there to prove others."""
+    """Describe how a claim is proved: for which parameters, by induction, or as a lemma."""
     proving = [job.expected for job, _ in main if job.expected.proved]
     proved = [each for each in proving if name in each.proved]
     constants = max((each.for_all for each in proved), key=len, default=())
@@ -104,8 +106,8 @@ def _proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
 
 
 def _model_summary(job: Job, row: GateRow) -> ModelSummary:
-    given = ", ".join(f"{name}={text}" for name, text in job.parameters)
-    return ModelSummary(job.model, given, 0 if row.figures is None else row.figures.distinct)
+    parameters = ", ".join(f"{name}={text}" for name, text in job.parameters)
+    return ModelSummary(job.model, parameters, 0 if row.figures is None else row.figures.distinct)
 
 
 def _variant_summary(job: Job, row: GateRow) -> VariantSummary:
@@ -113,6 +115,6 @@ def _variant_summary(job: Job, row: GateRow) -> VariantSummary:
 
 
 def _names(row: GateRow, key: str) -> tuple[str, ...]:
-    """Give the names that were found under a key of the manifest."""
-    found = (row.found or {}).get(key)
-    return tuple(map(str, found)) if isinstance(found, (list, dict)) else ()
+    """Return the names in the row's actual result under the manifest key `key`."""
+    value = (row.found or {}).get(key)
+    return tuple(map(str, value)) if isinstance(value, (list, dict)) else ()

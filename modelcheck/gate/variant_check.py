@@ -15,25 +15,24 @@ if TYPE_CHECKING:
 
 
 def breaks_mismatches(
-    name: str, violated: Collection[str], declared: Expectation, look: str
+    name: str, violated: Collection[str], declared: Expectation, command: str
 ) -> Iterator[Diagnostic]:
-    """Find that a twin breaks other claims than it declares; `declared` has no more than those."""
+    """Yield a diagnostic if `violated` differs from the claims that the variant must violate."""
     breaks = tuple(each for each, _ in declared.violated)
-    found = to_declare(violated, breaks, declared.excused)
-    if set(found) != set(breaks):
-        place = declared.place("")
-        line = f"breaks={_breaks_literal(found)}"
+    actual = to_declare(violated, breaks, declared.excused)
+    if set(actual) != set(breaks):
+        span = declared.place("")
+        line = f"breaks={_breaks_literal(actual)}"
         yield VariantViolationMismatch(
-            name, format_claim_names(found), format_claim_names(breaks), look, line, span=place
+            name, format_claim_names(actual), format_claim_names(breaks), command, line, span=span
         )
 
 
 def format_claim_names(claims: tuple[str, ...]) -> str:
-    """Name claims in a sentence."""
     return ", ".join(f"`{each}`" for each in claims) or "nothing"
 
 
 def _breaks_literal(claims: tuple[str, ...]) -> str:
-    """Give what stands after `breaks=` in the spec."""
+    """Format `claims` as the source text of a `breaks=` argument."""
     listed = ", ".join(f'"{each}"' for each in claims)
     return listed if len(claims) == 1 else f"({listed})"

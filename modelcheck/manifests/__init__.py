@@ -1,1 +1,1 @@
-"""What authors declare beside their specs: models, and what each must give."""
+"""Manifests: TOML files that list a spec's models and their expected results."""

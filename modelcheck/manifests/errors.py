@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class UnknownModel(Diagnostic):
-    """`--model` names no model of the manifest."""
+    """`--model` names a model that the manifest does not define."""
 
     code: ClassVar[str] = "MC305"
     says: ClassVar[str] = "`{path}` has no model `{name}`; it has {present}"
@@ -21,12 +21,12 @@ class UnknownModel(Diagnostic):
 
 
 class NoManifest(Diagnostic):
-    """A spec has no manifest beside it."""
+    """A spec has no manifest."""
 
     code: ClassVar[str] = "MC313"
     says: ClassVar[str] = "`{spec}` has no manifest: there is no `{path}`"
     advises: ClassVar[str] = (
-        "`mc gate {spec!t} --write` writes one that says what is found: read it before you keep it"
+        "`mc gate {spec!t} --write` creates one from the results; review it before you commit"
     )
 
     spec: str
@@ -34,7 +34,7 @@ class NoManifest(Diagnostic):
 
 
 class BrokenManifest(Diagnostic):
-    """A manifest is not TOML, or cannot be read."""
+    """A manifest is unreadable or is not valid TOML."""
 
     code: ClassVar[str] = "MC314"
     says: ClassVar[str] = "`{path}` {why}"
@@ -42,11 +42,11 @@ class BrokenManifest(Diagnostic):
 
     path: str
     why: str
-    advice: str = "a manifest is a TOML file: save it as text in UTF-8"
+    advice: str = "save the manifest as UTF-8 TOML"
 
 
 class UnknownKey(Diagnostic):
-    """A manifest has a key that means nothing."""
+    """A manifest has an unknown key."""
 
     code: ClassVar[str] = "MC315"
     says: ClassVar[str] = "`{key}` is not a key of {table}; its keys are {known}"
@@ -59,11 +59,11 @@ class UnknownKey(Diagnostic):
 
 
 class WrongEntry(Diagnostic):
-    """An entry of a manifest is of another kind than its key says."""
+    """A manifest value has the wrong type or is out of range."""
 
     code: ClassVar[str] = "MC316"
-    says: ClassVar[str] = "`{key}` is {found}, and must be {wanted}"
-    advises: ClassVar[str] = "write it as in `{example}`"
+    says: ClassVar[str] = "`{key}` is {found}, but must be {wanted}"
+    advises: ClassVar[str] = "for example, `{example}`"
 
     key: str
     found: str
@@ -72,11 +72,11 @@ class WrongEntry(Diagnostic):
 
 
 class MissingKey(Diagnostic):
-    """A manifest lacks a key that must be there."""
+    """A manifest lacks a required key."""
 
     code: ClassVar[str] = "MC317"
     says: ClassVar[str] = "{table} has no `{key}`"
-    advises: ClassVar[str] = "add it, as in `{example}`"
+    advises: ClassVar[str] = "add it, for example `{example}`"
 
     table: str
     key: str
@@ -84,7 +84,7 @@ class MissingKey(Diagnostic):
 
 
 class UnknownName(Diagnostic):
-    """A manifest speaks of a claim, a cover, an action or a twin that the spec does not have."""
+    """A manifest refers to a claim, cover, action or variant that the spec does not define."""
 
     code: ClassVar[str] = "MC318"
     says: ClassVar[str] = "`{spec}` has no {kind} `{name}`; it has {present}"
@@ -98,11 +98,11 @@ class UnknownName(Diagnostic):
 
 
 class UnlistedVariant(Diagnostic):
-    """The default model does not say what a twin of the spec must give."""
+    """The default model has no expected result for one of the spec's variants."""
 
     code: ClassVar[str] = "MC319"
-    says: ClassVar[str] = "the twin `{name}` of `{spec}` is not in the manifest"
-    advises: ClassVar[str] = "`mc gate {path!t} --write` adds it, with what it is found to break"
+    says: ClassVar[str] = "the variant `{name}` of `{spec}` is not in the manifest"
+    advises: ClassVar[str] = "`mc gate {path!t} --write` adds it, with the claims that it violates"
 
     spec: str
     name: str
@@ -110,12 +110,12 @@ class UnlistedVariant(Diagnostic):
 
 
 class OtherBreaks(Diagnostic):
-    """The manifest and the twin's `breaks` name different claims."""
+    """The manifest and the variant's `breaks` list different claims."""
 
     code: ClassVar[str] = "MC320"
-    says: ClassVar[str] = "the manifest says that `{twin}` violates {listed}, its `breaks` {breaks}"
+    says: ClassVar[str] = "`{twin}` violates {listed} in the manifest, but {breaks} in `breaks`"
     advises: ClassVar[str] = (
-        "name the same in both; lemmas and a mapping may stand in the manifest only"
+        "list the same claims in both; only lemmas and mappings may be omitted from `breaks`"
     )
 
     twin: str
@@ -124,11 +124,11 @@ class OtherBreaks(Diagnostic):
 
 
 class VariantViolationMismatch(Diagnostic):
-    """A twin breaks other claims than its `breaks` names."""
+    """The claims that a variant violates differ from its `breaks`."""
 
     code: ClassVar[str] = "MC388"
-    says: ClassVar[str] = "`{twin}` violates {found}, and its `breaks` names {breaks}"
-    advises: ClassVar[str] = "look at why: `{look}`; if that is as it should be, write `{line}`"
+    says: ClassVar[str] = "`{twin}` violates {found}, but its `breaks` lists {breaks}"
+    advises: ClassVar[str] = "run `{look}` for details; if this is intended, write `{line}`"
 
     twin: str
     found: str
@@ -138,22 +138,22 @@ class VariantViolationMismatch(Diagnostic):
 
 
 class NoSpecBeside(Diagnostic):
-    """A manifest stands beside no spec."""
+    """A manifest has no corresponding spec file."""
 
     code: ClassVar[str] = "MC321"
-    says: ClassVar[str] = "`{path}` is the manifest of no spec: there is none in `{spec}`"
-    advises: ClassVar[str] = "name the manifest as its spec, or delete it"
+    says: ClassVar[str] = "`{path}` is an orphan manifest: there is no spec in `{spec}`"
+    advises: ClassVar[str] = "rename the manifest to match its spec, or delete it"
 
     path: str
     spec: str
 
 
 class ValueMismatch(Diagnostic):
-    """What is found is not what is declared."""
+    """An actual value differs from the expected one."""
 
     code: ClassVar[str] = "MC322"
-    says: ClassVar[str] = "`{key}` is {declared} in the manifest, and {found} in the run{how}"
-    advises: ClassVar[str] = "look at what has changed: `{look}`"
+    says: ClassVar[str] = "mismatched `{key}`: expected {declared}, found {found}{how}"
+    advises: ClassVar[str] = "run `{look}` for details"
 
     key: str
     declared: str
@@ -163,11 +163,11 @@ class ValueMismatch(Diagnostic):
 
 
 class UnexpectedResult(Diagnostic):
-    """Something happens that the manifest does not speak of."""
+    """A result is not listed in the manifest."""
 
     code: ClassVar[str] = "MC323"
-    says: ClassVar[str] = "{what}, and the manifest does not say so"
-    advises: ClassVar[str] = "look at why: `{look}`; if that is as it should be, add `{line}`"
+    says: ClassVar[str] = "{what}, but the manifest does not list this"
+    advises: ClassVar[str] = "run `{look}` for details; if this is intended, add `{line}`"
 
     what: str
     line: str
@@ -175,11 +175,11 @@ class UnexpectedResult(Diagnostic):
 
 
 class UnmetExpectation(Diagnostic):
-    """Something that the manifest declares does not happen."""
+    """A result listed in the manifest did not occur."""
 
     code: ClassVar[str] = "MC324"
-    says: ClassVar[str] = "`{name}` stands under `{key}`, and {what}"
-    advises: ClassVar[str] = "look at why: `{look}`"
+    says: ClassVar[str] = "`{name}` is listed in `{key}`, but {what}"
+    advises: ClassVar[str] = "run `{look}` for details"
 
     key: str
     name: str
@@ -188,10 +188,10 @@ class UnmetExpectation(Diagnostic):
 
 
 class Unfinished(Diagnostic):
-    """A run did not come to its end, so that nothing can be compared."""
+    """A check did not finish, so its result cannot be compared."""
 
     code: ClassVar[str] = "MC325"
-    says: ClassVar[str] = "the run of `{spec}` did not come to its end: {why}"
+    says: ClassVar[str] = "the check of `{spec}` did not finish: {why}"
     advises: ClassVar[str] = "{advice}"
 
     spec: str
@@ -200,21 +200,21 @@ class Unfinished(Diagnostic):
 
 
 class NothingRuns(Diagnostic):
-    """No model of a manifest is in the time class that is run."""
+    """All models of a manifest are slow, so the gate would check nothing."""
 
     code: ClassVar[str] = "MC326"
-    says: ClassVar[str] = "no model of `{path}` is fast: nothing of it is looked at"
-    advises: ClassVar[str] = 'give one model `time = "fast"`, or call `mc gate --all`'
+    says: ClassVar[str] = "no model of `{path}` is fast, so nothing is checked"
+    advises: ClassVar[str] = 'set `time = "fast"` on one model, or run `mc gate --all`'
 
     path: str
 
 
 class FewerThanDeclared(Diagnostic):
-    """A folder has fewer specs or runs than its manifest declares."""
+    """A folder has fewer specs or gate jobs than its manifest requires."""
 
     code: ClassVar[str] = "MC365"
-    says: ClassVar[str] = "`{key}` is {least}, and `{folder}` has {found}"
-    advises: ClassVar[str] = "look at what is gone; if it is meant to be, lower `{key}`"
+    says: ClassVar[str] = "`{key}` is {least}, but `{folder}` has {found}"
+    advises: ClassVar[str] = "check what was removed; if this is intended, lower `{key}`"
 
     key: str
     least: int
@@ -223,10 +223,10 @@ class FewerThanDeclared(Diagnostic):
 
 
 class ClaimsChanged(Diagnostic):
-    """What a spec claims is not what it claimed when its manifest was written."""
+    """The digest of a spec's claims differs from the one in its manifest."""
 
     code: ClassVar[str] = "MC371"
-    says: ClassVar[str] = "the claims of `{spec}` are not those that the manifest was written for"
+    says: ClassVar[str] = "the claims of `{spec}` have changed since the manifest was written"
     advises: ClassVar[str] = "{advice}"
 
     spec: str
@@ -234,11 +234,11 @@ class ClaimsChanged(Diagnostic):
 
 
 class OtherPage(Diagnostic):
-    """A page about what holds is not what the gate makes of its runs."""
+    """A summary page is out of date."""
 
     code: ClassVar[str] = "MC387"
-    says: ClassVar[str] = "`{path}` is not what the gate has found"
-    advises: ClassVar[str] = "`mc gate {folder!t} --write` writes it anew: look at what has changed"
+    says: ClassVar[str] = "`{path}` is out of date"
+    advises: ClassVar[str] = "`mc gate {folder!t} --write` regenerates it; review the changes"
 
     path: str
     folder: str

@@ -1,6 +1,6 @@
 """Parse `modelcheck.toml`: a folder's minimum counts, exclusions and summary pages.
 
-It is called `modelcheck.toml`, as no spec can be called `modelcheck.py`.
+The name cannot clash with a spec's manifest, because no spec can be called `modelcheck.py`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _SPECS, _RUNS, _LEFT, _PAGES = "leastSpecs", "leastRuns", "leaveOut", "pages"
 
 @dataclass(frozen=True)
 class FolderManifest:
-    """What a folder declares; `places` has where its keys stand."""
+    """A parsed `modelcheck.toml`. `places` maps each key to its source span."""
 
     folder: Path
     least_specs: int
@@ -35,27 +35,26 @@ class FolderManifest:
     left_out: tuple[str, ...]
     places: Mapping[str, Span] = field(compare=False, repr=False)
     pages: str | None = None
-    """Where the pages about what holds stand, from here, without their suffixes."""
+    """Path of the summary pages, relative to the folder and without a suffix."""
 
     @property
     def path(self) -> Path:
-        """Where it stands."""
         return self.folder / FOLDER_MANIFEST
 
     def leaves_out(self, path: Path) -> bool:
-        """Tell whether a file or folder below is left out: `*` stands for a part of a name."""
+        """Return whether `path` matches a `leaveOut` glob. `*` does not match `/`."""
         parts = path.relative_to(self.folder).parts
         return any(_matches_pattern(parts, tuple(each.split("/"))) for each in self.left_out)
 
 
-def _matches_pattern(parts: tuple[str, ...], wanted: tuple[str, ...]) -> bool:
-    return len(parts) == len(wanted) and all(map(fnmatchcase, parts, wanted))
+def _matches_pattern(parts: tuple[str, ...], pattern: tuple[str, ...]) -> bool:
+    return len(parts) == len(pattern) and all(map(fnmatchcase, parts, pattern))
 
 
 def read_folder_manifest(folder: Path) -> FolderManifest | None:
-    """Read the manifest of a folder, `None` if there is none.
+    """Return the folder's manifest, or `None` if it has none.
 
-    Raises: `ConfigError` with every fault, as for the manifest of a spec (MC314 to MC317).
+    Raises: `ConfigError` listing all errors (MC314 to MC317).
     """
     path = folder / FOLDER_MANIFEST
     source = manifest_source(path)
@@ -67,13 +66,13 @@ def read_folder_manifest(folder: Path) -> FolderManifest | None:
     if table is not None:
         table.refuse_others((_SPECS, _RUNS, _LEFT, _PAGES))
         specs, runs = _read_minimum(table, _SPECS), _read_minimum(table, _RUNS)
-        left_out = _paths(table)
+        exclusions = _paths(table)
         pages = table.text(_PAGES) if _PAGES in table.entries else None
         if pages == "":
             table.wrong(_PAGES, pages, "a path without a suffix", f'{_PAGES} = "reports/verified"')
         if not top.findings:
-            places = {key: table.span(key) for key in table.entries}
-            return FolderManifest(folder, specs, runs, left_out, places, pages)
+            spans = {key: table.span(key) for key in table.entries}
+            return FolderManifest(folder, specs, runs, exclusions, spans, pages)
     raise ConfigError(*top.findings)
 
 
@@ -82,10 +81,10 @@ def _read_minimum(table: Table, key: str) -> int:
 
 
 def _paths(table: Table) -> tuple[str, ...]:
-    """Give the paths under `leaveOut`, which lead down from the folder."""
+    """Return the `leaveOut` globs, reporting any that point outside the folder."""
     paths = table.names(_LEFT)
-    for each in paths:
-        if not each or any(part in {"", ".", "..", "**"} for part in each.split("/")):
-            wanted = "a path that leads down from the folder, with `*` for a part of a name"
-            table.wrong(_LEFT, each, wanted, f'{_LEFT} = ["drafts", "tests/test_*.py"]')
+    for pattern in paths:
+        if not pattern or any(part in {"", ".", "..", "**"} for part in pattern.split("/")):
+            expected = "a relative path within the folder (`*` matches part of a name)"
+            table.wrong(_LEFT, pattern, expected, f'{_LEFT} = ["drafts", "tests/test_*.py"]')
     return paths

@@ -1,6 +1,6 @@
 """Manifest data model: a spec's models and their expected results.
 
-The words are those of the manifests of TLA+'s examples, where they fit.
+Key names follow the manifests of the TLA+ Examples repository where possible.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
 
 class TimeClass(Enum):
-    """How long a model takes: `fast` ones are run by every gate, `slow` ones by `--all`."""
+    """Every gate checks `fast` models; `slow` ones need `--all`."""
 
     FAST = "fast"
     SLOW = "slow"
 
 
 class ResultKind(Enum):
-    """How a run ends."""
+    """The overall result of checking a model."""
 
     SUCCESS = "success"
     SAFETY = "safety failure"
@@ -35,33 +35,34 @@ class ResultKind(Enum):
 
 
 class Mode(Enum):
-    """How a model is looked at."""
+    """How a model is checked."""
 
     EXHAUSTIVE = "exhaustive search"
 
 
 CoverDepths: TypeAlias = tuple[tuple[str, int], ...]
-"""Names of covers, and the steps of the shortest run to each."""
+"""Cover names with the length of the shortest trace that reaches each."""
 
 LOOP: Final = "loop"
 
 TraceLength: TypeAlias = int | Literal["loop"]
-"""The steps of a shortest run; of one that goes on for ever, or stops for good, `LOOP`."""
+"""The number of steps in a shortest trace, or `LOOP` for a liveness counterexample."""
 
 ViolationLengths: TypeAlias = tuple[tuple[str, TraceLength | None], ...]
-"""Names of claims, and the length of a run that breaks each; `None` of any length."""
+"""Claim names with the length of their counterexample; `None` accepts any length."""
 
 
 @dataclass(frozen=True)
 class Expectation:
-    """What a run must give.
+    """The expected result of checking one model of a spec or variant.
 
-    `distinct`, `generated` and `depth` are those without symmetry, `orbits` the distinct states
-    with it, `None` where nothing is symmetric.  A model that is brief has none of these.  `holds`
-    names the claims that hold; it is `None` of a twin, which says itself what it breaks.
-    `untested` names what no state puts to the test, `None` where the manifest does not say.
-    `within` names the constraints that cut states off.  `places` has where its keys stand; "" is
-    its table.
+    `distinct`, `generated` and `depth` are measured without symmetry reduction. `orbits` is the
+    number of distinct states with it, or `None` if no sort is symmetric. A brief model has none of
+    these counts.
+
+    `holds` lists the claims that hold, and is `None` for a variant. `untested` lists the vacuous
+    claims, and is `None` if the manifest omits the key. `within` lists the constraints that exclude
+    states. `places` maps each key to its source span, and "" to that of the table.
     """
 
     result: ResultKind
@@ -78,43 +79,43 @@ class Expectation:
     within: tuple[str, ...]
     places: Mapping[str, Span] = field(compare=False, repr=False)
     excused: frozenset[str] = frozenset()
-    """The claims that a twin may break whatever is declared."""
+    """Claims that a variant may violate without declaring them."""
     proved: tuple[str, ...] = ()
-    """The claims that are inductive with the lemmas of the spec."""
+    """Claims that are inductive given the spec's lemmas."""
     for_all: tuple[str, ...] = ()
-    """The constants of which they are so whatever their values."""
+    """Constants for all of whose values the `proved` claims are inductive."""
     vacuous: tuple[str, ...] | None = None
     """The liveness claims that hold vacuously; `None` where the manifest does not opt in."""
 
     @property
     def is_brief(self) -> bool:
-        """Whether only claims are declared; of a twin, those that it breaks."""
+        """Whether the model lists only claims and no state counts."""
         return self.distinct is None
 
     @property
     def has_covers(self) -> bool:
-        """Whether it says after how many steps covers are reached."""
+        """Whether the depths of covers are to be compared."""
         return not self.is_brief or "covers" in self.places
 
     def place(self, key: str, name: str | None = None) -> Span:
-        """Give where `name` stands under `key`; where neither is written, the table."""
+        """Return the span of `name` under `key`, falling back to the key and then the table."""
         inside = self.places.get(f"{key}.{name}")
         return inside or self.places.get(key) or self.places[""]
 
 
-def expect_violations(breaks: tuple[str, ...], excused: frozenset[str], place: Span) -> Expectation:
-    """Give what a twin must give of which only is known which claims it breaks."""
+def expect_violations(breaks: tuple[str, ...], exempt: frozenset[str], span: Span) -> Expectation:
+    """Return the expectation for a variant given only the claims that it must violate."""
     violated = tuple((name, None) for name in breaks)
     return Expectation(
         *(ResultKind.SAFETY, None, None, None, None, None, violated, (), (), (), None, ()),
-        {"": place},
-        excused,
+        {"": span},
+        exempt,
     )
 
 
 @dataclass(frozen=True)
 class Model:
-    """A spec's parameters under a name, and what the spec and its twins must then give."""
+    """A named set of parameter values, with the expected results of the spec and its variants."""
 
     name: str
     time: TimeClass
@@ -126,10 +127,10 @@ class Model:
 
 @dataclass(frozen=True)
 class Manifest:
-    """The models of a spec; one of them is `default`.
+    """The models of a spec, one of which is named `default`.
 
-    `claims` is the digest of what the spec asks, `None` where the manifest has none; `place` is
-    where it stands.  `floor` is how many of a hundred mutants the claims must notice.
+    `claims` is the digest of the spec's claims, if recorded, and `place` its span. `floor` is the
+    minimum mutation score in percent.
     """
 
     path: str
@@ -139,4 +140,4 @@ class Manifest:
     floor: int | None = None
     floor_place: Span = field(default=NO_SPAN, compare=False, repr=False)
     is_short: bool = False
-    """Whether its only model is written without a table."""
+    """Whether the only model is written at the top level, without a `[models]` table."""

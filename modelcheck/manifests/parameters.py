@@ -5,4 +5,4 @@ from __future__ import annotations
 from typing import TypeAlias
 
 RawParameters: TypeAlias = tuple[tuple[str, str], ...]
-"""A name and a text each, as it was typed."""
+"""(name, value) pairs, with each value as typed on the command line."""

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from modelcheck.source.span import Span
 
 DEFAULT_MODEL: Final = "default"
-"""The model that a check without parameters is of."""
+"""The model that is checked when no parameters are set."""
 
 _CLAIMS: Final = "claims"
 _MUTATION, _FLOOR = "mutation", "floor"
@@ -45,7 +45,7 @@ EXPECTATION_KEYS: Final = (
     "within",
 )
 _FULL: Final = ("result", "distinctStates", "totalStates", "stateDepth", "orbits", "violated")
-"""The keys that stand in a model together; a brief one has none of them."""
+"""Keys that only a full model has; a brief one has none of them."""
 _HOLDS: Final = "holds"
 _SHORT: Final = (
     _HOLDS,
@@ -58,7 +58,8 @@ _SHORT: Final = (
     "proved",
     "forAll",
 )
-"""The keys of a brief model that may stand alone in a manifest: it is `default`."""
+"""Keys allowed at the top level of a short manifest, where they describe a brief `default` model.
+"""
 _PROVED, _FOR_ALL = "proved", "forAll"
 _MODEL: Final = (
     "time",
@@ -73,96 +74,95 @@ _MODEL: Final = (
 
 
 def manifest_path(spec: Path) -> Path:
-    """Give where the manifest of a spec's file stands."""
     return spec.with_suffix(".toml")
 
 
 def read_manifest(spec: Path) -> Manifest:
-    """Read the manifest of a spec's file.
+    """Parse the manifest of the spec file `spec`.
 
-    Raises: `ConfigError` with every fault: none there (MC313), no TOML (MC314), unknown keys
-    (MC315), entries of another kind (MC316), keys that are missing (MC317).
+    Raises: `ConfigError` listing all errors: no manifest (MC313), invalid TOML (MC314), unknown
+    keys (MC315), invalid values (MC316), missing keys (MC317).
     """
     path = manifest_path(spec)
     source = manifest_source(path)
     if source is None:
         raise ConfigError(NoManifest(str(spec), str(path), span=file_span(str(spec))))
-    top = read_tables(source)
-    is_short = "models" not in top.entries and _HOLDS in top.entries
-    top.refuse_others((*(_SHORT if is_short else ("models",)), _CLAIMS, _MUTATION))
-    models = None if is_short else top.table("models", "[models]")
-    named = () if models is None else [(name, models.table(name)) for name in models.entries]
+    root = read_tables(source)
+    is_short = "models" not in root.entries and _HOLDS in root.entries
+    root.refuse_others((*(_SHORT if is_short else ("models",)), _CLAIMS, _MUTATION))
+    models = None if is_short else root.table("models", "[models]")
+    model_tables = () if models is None else [(name, models.table(name)) for name in models.entries]
     if models is not None and DEFAULT_MODEL not in models.entries:
         models.missing(DEFAULT_MODEL, f"[models.{DEFAULT_MODEL}]")
-    read = [_model(name, table) for name, table in named if table is not None]
+    parsed = [_model(name, table) for name, table in model_tables if table is not None]
     if is_short:
-        entries = {key: value for key, value in top.entries.items() if key in _SHORT}
-        read.append(_model(DEFAULT_MODEL, replace(top, entries=entries)))
-    claims = top.text(_CLAIMS) if _CLAIMS in top.entries else None
-    floor = _min_mutation_score(top)
-    if top.findings:
-        raise ConfigError(*top.findings)
-    found = tuple(model for model in read if model is not None)
-    place = top.span(_MUTATION, _FLOOR)
-    return Manifest(str(path), found, claims, top.span(_CLAIMS), floor, place, is_short)
+        entries = {key: value for key, value in root.entries.items() if key in _SHORT}
+        parsed.append(_model(DEFAULT_MODEL, replace(root, entries=entries)))
+    claims = root.text(_CLAIMS) if _CLAIMS in root.entries else None
+    floor = _min_mutation_score(root)
+    if root.findings:
+        raise ConfigError(*root.findings)
+    valid = tuple(model for model in parsed if model is not None)
+    floor_span = root.span(_MUTATION, _FLOOR)
+    return Manifest(str(path), valid, claims, root.span(_CLAIMS), floor, floor_span, is_short)
 
 
-def _min_mutation_score(top: Table) -> int | None:
-    """Give how many of a hundred mutants must be noticed, if the manifest says that."""
-    table = top.optional_table(_MUTATION)
+def _min_mutation_score(root: Table) -> int | None:
+    """Return the minimum mutation score in percent, if the manifest sets one."""
+    table = root.optional_table(_MUTATION)
     if table is None:
         return None
     table.refuse_others((_FLOOR,))
     floor = table.count(_FLOOR, least=1)
     if floor is not None and floor > _MAX_SCORE:
-        wanted = "a part of a hundred, from 1 to 100"
-        table.wrong(_FLOOR, floor, wanted, f"{_FLOOR} = 85")
+        requirement = "a percentage from 1 to 100"
+        table.wrong(_FLOOR, floor, requirement, f"{_FLOOR} = 85")
     return floor
 
 
 def read_tables(source: SourceFile) -> Table:
-    """Give the tables of a manifest; what is wrong with their entries is yet to be found.
+    """Parse `source` and return its root table, without validating the entries.
 
-    Raises: `ConfigError` (MC314) when it is not TOML.
+    Raises: `ConfigError` (MC314) if it is not valid TOML.
     """
     path = source.path
     try:
         entries = tomllib.loads(source.text)
     except tomllib.TOMLDecodeError as error:
-        why, span = parse_error_details(error, source)
-        raise ConfigError(BrokenManifest(path, f"is not TOML: {why}", span=span)) from None
+        reason, span = parse_error_details(error, source)
+        raise ConfigError(BrokenManifest(path, f"is not TOML: {reason}", span=span)) from None
     except (ValueError, RecursionError) as error:
         deep = isinstance(error, RecursionError)
-        why = "nests too deeply" if deep else "has a number with too many digits"
-        raise ConfigError(BrokenManifest(path, why, span=file_span(path))) from None
+        reason = "nests too deeply" if deep else "has a number with too many digits"
+        raise ConfigError(BrokenManifest(path, reason, span=file_span(path))) from None
     return Table("the manifest", entries, (), KeySpans(source), [])
 
 
 def get_model(manifest: Manifest, name: str) -> Model:
-    """Give a model of the manifest.  Raises: `ConfigError` (MC305) when there is none."""
+    """Return the model called `name`.  Raises: `ConfigError` (MC305) if there is none."""
     models = {each.name: each for each in manifest.models}
     if name not in models:
         present = ", ".join(f"`{each}`" for each in models)
-        advice = did_you_mean(name, list(models)) or "name one of these"
-        finding = UnknownModel(manifest.path, name, present, advice, span=file_span(manifest.path))
-        raise ConfigError(finding)
+        hint = did_you_mean(name, list(models)) or "choose one of these"
+        diagnostic = UnknownModel(manifest.path, name, present, hint, span=file_span(manifest.path))
+        raise ConfigError(diagnostic)
     return models[name]
 
 
 def manifest_source(path: Path) -> SourceFile | None:
-    """Give the text of the manifest at `path`, `None` if there is none.
+    """Read the manifest at `path`, or return `None` if it does not exist.
 
-    Raises: `ConfigError` (MC314) where it cannot be read.
+    Raises: `ConfigError` (MC314) if it is unreadable.
     """
     try:
         return SourceFile(str(path), read_text(path))
     except FileNotFoundError:
         return None
     except OSError as error:
-        why = f"cannot be read: {error.strerror or error}"
+        reason = f"cannot be read: {error.strerror or error}"
     except ValueError as error:
-        why = f"cannot be read: {error}"
-    raise ConfigError(BrokenManifest(str(path), why, span=file_span(str(path))))
+        reason = f"cannot be read: {error}"
+    raise ConfigError(BrokenManifest(str(path), reason, span=file_span(str(path))))
 
 
 def _model(name: str, table: Table) -> Model | None:
@@ -172,32 +172,36 @@ def _model(name: str, table: Table) -> Model | None:
     mode = table.word("mode", Mode, Mode.EXHAUSTIVE)
     parameters = _parameters(table)
     if name == DEFAULT_MODEL and parameters:
-        wanted = "empty: `default` is what `mc check SPEC` looks at"
-        table.wrong("parameters", table.entries["parameters"], wanted, "parameters = {}")
+        requirement = "empty: `default` is the model that `mc check SPEC` uses"
+        table.wrong("parameters", table.entries["parameters"], requirement, "parameters = {}")
     expected = _expectation(table, _read_holds(table))
     if expected is not None and _PROVED in table.entries:
-        named = table.names(_PROVED)
-        places = {f"{_PROVED}.{name}": table.span(_PROVED, name) for name in named}
-        places = {**expected.places, **places}
-        expected = replace(expected, proved=named, for_all=table.names(_FOR_ALL), places=places)
+        proved = table.names(_PROVED)
+        spans = {f"{_PROVED}.{name}": table.span(_PROVED, name) for name in proved}
+        spans = {**expected.places, **spans}
+        expected = replace(expected, proved=proved, for_all=table.names(_FOR_ALL), places=spans)
     elif _FOR_ALL in table.entries:
         table.missing(_PROVED, 'proved = ["agreement"]')
-    inner = table.optional_table("twins")
-    twins: list[tuple[str, Expectation]] = []
-    for twin, each in [] if inner is None else [(n, inner.table(n)) for n in inner.entries]:
-        if each is None:
+    variant_tables = table.optional_table("twins")
+    variants: list[tuple[str, Expectation]] = []
+    for variant, variant_table in (
+        []
+        if variant_tables is None
+        else [(n, variant_tables.table(n)) for n in variant_tables.entries]
+    ):
+        if variant_table is None:
             continue
-        each.refuse_others(EXPECTATION_KEYS)
-        found = _expectation(each, None)
-        if found is not None:
-            twins.append((twin, found))
+        variant_table.refuse_others(EXPECTATION_KEYS)
+        expectation = _expectation(variant_table, None)
+        if expectation is not None:
+            variants.append((variant, expectation))
     if time is None or mode is None or expected is None:
         return None
-    return Model(name, time, mode, parameters, expected, tuple(twins))
+    return Model(name, time, mode, parameters, expected, tuple(variants))
 
 
 def _is_brief(table: Table) -> bool:
-    """Tell whether a model says only which claims hold."""
+    """Return whether a model's table has `holds` but no result or state counts."""
     return _HOLDS in table.entries and not any(key in table.entries for key in _FULL)
 
 
@@ -209,7 +213,7 @@ def _parameters(table: Table) -> RawParameters:
 
 
 def _is_plain(value: object) -> bool:
-    """Tell whether a value is made of numbers, bools, texts and lists."""
+    """Return whether `value` is a bool, int, string or non-empty list of such values."""
     if isinstance(value, list):
         parts = cast("list[object]", value)
         return bool(parts) and all(map(_is_plain, parts))
@@ -221,15 +225,15 @@ def _as_tuples(value: object) -> object:
 
 
 def _text(table: Table, name: str) -> str:
-    """Give a parameter as it is typed after `-p NAME=`."""
+    """Return a parameter's value in the syntax of `-p NAME=VALUE`."""
     match table.entries[name]:
         case bool() | int() | str() as value:
             return format_override(value)
         case [*values] if _is_plain(values):
             return format_override(_as_tuples(values))
         case other:
-            wanted = "a number, a bool, a text or a list of these"
-            table.wrong(name, other, wanted, f"{name} = 3")
+            requirement = "an integer, a bool, a string or a list of these"
+            table.wrong(name, other, requirement, f"{name} = 3")
             return ""
 
 
@@ -288,8 +292,8 @@ def _expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | N
     )
 
 
-def _places(table: Table, named: Mapping[str, Iterable[str]]) -> dict[str, Span]:
-    places = {"": table.span(), **{key: table.span(key) for key in table.entries}}
-    for key, names in named.items():
-        places.update({f"{key}.{name}": table.span(key, name) for name in names})
-    return places
+def _places(table: Table, names_by_key: Mapping[str, Iterable[str]]) -> dict[str, Span]:
+    spans = {"": table.span(), **{key: table.span(key) for key in table.entries}}
+    for key, names in names_by_key.items():
+        spans.update({f"{key}.{name}": table.span(key, name) for name in names})
+    return spans

@@ -1,7 +1,7 @@
 """Find the source spans of TOML keys, which `tomllib` does not report.
 
-Of a line only its key is read, by `tomllib` again; a line that only looks like one, in a text
-of several lines, may give a place too early, never a wrong value.
+Keys are matched line by line. A line in a multi-line string that looks like a key can make a span
+point too early, but never affects a value.
 """
 
 from __future__ import annotations
@@ -22,15 +22,12 @@ _AT = re.compile(r"\s*\(at (?:line (\d+), column (\d+)|end of document)\)$")
 
 @dataclass(frozen=True)
 class KeySpans:
-    """The places of the keys of a file, which is valid TOML."""
+    """Index of the key spans in a valid TOML file."""
 
     source: SourceFile = field(repr=False)
 
     def span(self, *path: str) -> Span:
-        """Give the place of a key, named from the top; of an unknown one, where it would stand.
-
-        That is its table, or the whole file.
-        """
+        """Return the span of the key at `path`, falling back to its table or the whole file."""
         if not path:
             return file_span(self.source.path)
         if path in self._index:
@@ -40,13 +37,13 @@ class KeySpans:
         return self._inside(above, name) if tuple(outer) in self._index else above
 
     def _inside(self, above: Span, name: str) -> Span:
-        """Give the place of `name` in the rest of the line of `above`, an inline table or list."""
-        found = re.compile(rf"\b{re.escape(name)}\b").search(
+        """Return the span of `name` in the inline table or array that follows `above`."""
+        match = re.compile(rf"\b{re.escape(name)}\b").search(
             self.source.line(above.line), above.end_column - 1
         )
-        if found is None:
+        if match is None:
             return above
-        return Span(above.path, above.line, found.start() + 1, above.line, found.end() + 1)
+        return Span(above.path, above.line, match.start() + 1, above.line, match.end() + 1)
 
     @cached_property
     def _index(self) -> Mapping[tuple[str, ...], Span]:
@@ -66,7 +63,7 @@ class KeySpans:
 
 
 def key_paths(line: str) -> Iterator[tuple[str, ...]]:
-    """Give the path of the one key in a line of TOML, if it is one."""
+    """Yield the key path of a line of TOML, or nothing if the line does not parse."""
     try:
         inner: TomlValue = tomllib.loads(line)
     except tomllib.TOMLDecodeError:
@@ -79,22 +76,22 @@ def key_paths(line: str) -> Iterator[tuple[str, ...]]:
 
 
 def parse_error_details(error: tomllib.TOMLDecodeError, source: SourceFile) -> tuple[str, Span]:
-    """Give what is wrong with a file that is not TOML, and where: `tomllib` says both in one."""
+    """Split a `tomllib` error into its message and its span."""
     message = str(error)
-    at = _AT.search(message)
-    if at is None:
+    position = _AT.search(message)
+    if position is None:
         return message, file_span(source.path)
-    line, column = (int(at[1]), int(at[2])) if at[1] else _end(source)
-    why = message[: at.start()]
-    return f"{why[:1].lower()}{why[1:]}", Span(source.path, line, column, line, column + 1)
+    line, column = (int(position[1]), int(position[2])) if position[1] else _end(source)
+    reason = message[: position.start()]
+    return f"{reason[:1].lower()}{reason[1:]}", Span(source.path, line, column, line, column + 1)
 
 
 def _end(source: SourceFile) -> tuple[int, int]:
-    """Give the line and column after the last character that is not a space."""
-    kept = "\n".join(source.lines).rstrip().split("\n")
-    return len(kept), len(kept[-1]) + 1
+    """Return the line and column just past the last non-whitespace character."""
+    lines = "\n".join(source.lines).rstrip().split("\n")
+    return len(lines), len(lines[-1]) + 1
 
 
 def file_span(path: str) -> Span:
-    """Give the place that is a file as a whole."""
+    """Return the span that denotes a whole file."""
     return Span(path, 0, 0, 0, 0)

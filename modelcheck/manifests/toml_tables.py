@@ -21,14 +21,15 @@ if TYPE_CHECKING:
 _W = TypeVar("_W", bound=Enum)
 _L = TypeVar("_L")
 
-_COUNT = "a whole number, not negative"
+_COUNT = "a non-negative integer"
 
 
 @dataclass(frozen=True)
 class Table:
-    """A table under its path from the top; what is wrong with it goes to `findings`.
+    """A TOML table with validating accessors.
 
-    Where a value is missing or of another kind, that is a finding, and `None` or nothing is given.
+    An accessor that meets a missing or invalid value records a diagnostic, and returns `None` or an
+    empty result.
     """
 
     title: str
@@ -37,31 +38,29 @@ class Table:
     places: KeySpans
     findings: list[Diagnostic]
 
-    def span(self, *below: str) -> Span:
-        """Give the place of the table, or of what is below it."""
-        return self.places.span(*self.path, *below)
+    def span(self, *subkeys: str) -> Span:
+        """Return the span of the table, or of a key nested in it."""
+        return self.places.span(*self.path, *subkeys)
 
     def refuse_others(self, known: tuple[str, ...]) -> None:
-        """Find the keys that are not among `known`."""
+        """Report each key that is not in `known`."""
         for key in self.entries:
             if key not in known:
-                advice = did_you_mean(key, list(known)) or "leave it out"
+                hint = did_you_mean(key, list(known)) or "remove it"
                 listed = ", ".join(known)
-                self.findings.append(
-                    UnknownKey(key, self.title, listed, advice, span=self.span(key))
-                )
+                self.findings.append(UnknownKey(key, self.title, listed, hint, span=self.span(key)))
 
     def missing(self, key: str, example: str) -> None:
-        """Find that `key` is not there."""
         self.findings.append(MissingKey(self.title, key, example, span=self.span()))
 
-    def wrong(self, key: str, value: TomlValue, wanted: str, example: str, *below: str) -> None:
-        """Find that the value of `key`, or `below` it, is of another kind than is wanted."""
-        name, span = ".".join((key, *below)), self.span(key, *below)
-        self.findings.append(WrongEntry(name, _shown(value), wanted, example, span=span))
+    def wrong(
+        self, key: str, value: TomlValue, requirement: str, example: str, *subkeys: str
+    ) -> None:
+        """Report that the value of `key`, or of an entry nested in it, is invalid."""
+        name, span = ".".join((key, *subkeys)), self.span(key, *subkeys)
+        self.findings.append(WrongEntry(name, _shown(value), requirement, example, span=span))
 
     def table(self, key: str, example: str | None = None) -> Table | None:
-        """Give the table under `key`."""
         if key not in self.entries:
             self.missing(key, example or key)
             return None
@@ -74,67 +73,63 @@ class Table:
         return Table(title, value, path, self.places, self.findings)
 
     def optional_table(self, key: str) -> Table | None:
-        """Give the table under `key`, if there is one."""
         return self.table(key) if key in self.entries else None
 
-    def word(self, key: str, words: type[_W], default: _W | None = None) -> _W | None:
-        """Give the word under `key`, one of `words`."""
-        known = {str(each.value): each for each in words}
-        first = next(iter(known))
+    def word(self, key: str, enum_type: type[_W], default: _W | None = None) -> _W | None:
+        """Return the enum member that `key` names; required unless there is a default."""
+        members = {str(each.value): each for each in enum_type}
+        first = next(iter(members))
         if key not in self.entries:
             if default is None:
                 self.missing(key, f'{key} = "{first}"')
             return default
         value = self.entries[key]
-        if isinstance(value, str) and value in known:
-            return known[value]
-        wanted = " or ".join(f'"{each}"' for each in known)
-        self.wrong(key, value, wanted, f'{key} = "{first}"')
+        if isinstance(value, str) and value in members:
+            return members[value]
+        requirement = " or ".join(f'"{each}"' for each in members)
+        self.wrong(key, value, requirement, f'{key} = "{first}"')
         return None
 
     def text(self, key: str) -> str | None:
-        """Give the text under `key`."""
         value = self.entries[key]
         if isinstance(value, str):
             return value
-        self.wrong(key, value, "a text", f'{key} = ""')
+        self.wrong(key, value, "a string", f'{key} = ""')
         return None
 
     def count(self, key: str, *, least: int = 0) -> int | None:
-        """Give the number under `key`, which is not below the `least`."""
+        """Return the required integer under `key`, checking its lower bound."""
         if key not in self.entries:
             self.missing(key, f"{key} = 1")
             return None
         value = self.entries[key]
         if _is_count(value) and value >= least:
             return value
-        self.wrong(key, value, f"{_COUNT}{', nor 0' if least else ''}", f"{key} = 1")
+        self.wrong(key, value, "a positive integer" if least else _COUNT, f"{key} = 1")
         return None
 
     def steps(self, key: str) -> CoverDepths:
-        """Give the names under `key` with a number each."""
         return tuple(self._named(key, _is_count, _COUNT))
 
     def lengths(self, key: str) -> ViolationLengths:
-        """Give the names under `key` with a number each, or with "loop"."""
+        """Return the table under `key` that maps names to a step count or "loop"."""
         return tuple(self._named(key, _is_length, f'{_COUNT}, or "{LOOP}"'))
 
     def _named(
-        self, key: str, fits: Callable[[TomlValue], TypeGuard[_L]], wanted: str
+        self, key: str, is_valid: Callable[[TomlValue], TypeGuard[_L]], requirement: str
     ) -> Iterator[tuple[str, _L]]:
         value = self.entries.get(key, {})
         example = f"{key} = {{ name = 3 }}"
         if not isinstance(value, dict):
-            self.wrong(key, value, "a table of names and steps", example)
+            self.wrong(key, value, "a table of names and step counts", example)
             return
         for name, entry in value.items():
-            if fits(entry):
+            if is_valid(entry):
                 yield name, entry
             else:
-                self.wrong(key, entry, wanted, example, name)
+                self.wrong(key, entry, requirement, example, name)
 
     def names(self, key: str) -> tuple[str, ...]:
-        """Give the list of names under `key`."""
         value = self.entries.get(key, [])
         if isinstance(value, list):
             names = tuple(each for each in value if isinstance(each, str))

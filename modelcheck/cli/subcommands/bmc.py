@@ -28,19 +28,19 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc bmc specs/isis.py --max-depth 8             runs of up to 8 steps
-  mc bmc specs/isis.py::WithoutTieBreak          a broken twin, as it stands
-  mc bmc specs/isis.py --variant all             the spec, twins as declared
-  mc bmc specs/byzantine_generals_oral.py        to the last round: holds
-  mc bmc specs/isis.py -p Receiver=3 --time 60   what fits into a minute
+  mc bmc specs/isis.py --max-depth 8             traces of up to 8 steps
+  mc bmc specs/isis.py::WithoutTieBreak          a variant on its own
+  mc bmc specs/isis.py --variant all             the spec and all its variants
+  mc bmc specs/byzantine_generals_oral.py        all traces end in time: holds
+  mc bmc specs/isis.py -p Receiver=3 --time 60   as deep as a minute allows
   mc bmc specs/isis.py --property total_order    one claim
 
-A claim holds if no run of any length breaks it: where every run ends within so many steps. Else
-the exit code is 20, and the report says how far was looked.
+A claim holds only if no trace of any length violates it, which is shown when all traces end within
+the bound.  Otherwise the exit code is 20, and the report gives the depth that was checked.
 
-Exit codes: 0 holds, 10 an assumption is false, 11 deadlock, 12 a claim is violated, 14 a cover is
-unreached or a twin not as declared, 20 inconclusive, 75 an evaluation error, 150 the spec is
-rejected, 2 wrong usage, 255 a bug of the checker.
+Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safety violation,
+14 cover unreached or variant not as declared, 20 inconclusive, 75 evaluation error, 150 invalid
+spec, 255 internal error.
 """
 
 
@@ -51,41 +51,46 @@ rejected, 2 wrong usage, 255 a bug of the checker.
 )
 @spec_argument
 @parameter_option
-@click.option("--variant", metavar="NAME|all", help="Look at broken twins beside the spec.")
-@click.option("--keep-going", is_flag=True, help="Look at longer runs after a violation.")
+@click.option(
+    "--variant",
+    metavar="NAME|all",
+    help="Also check that this variant, or all variants, violate the claims they declare.",
+)
+@click.option("--keep-going", is_flag=True, help="Continue with longer traces after a violation.")
 @click.option(
     "--property",
     "properties",
     multiple=True,
     metavar="NAME",
-    help="Look at this claim only, or `deadlock`, or a cover, with its run.  Repeatable.",
+    help="Check only this claim, cover or `deadlock`; for a cover, print its trace.  Repeatable.",
 )
 @click.option(
     "--within",
     multiple=True,
     metavar="NAME",
-    help="Take this @constraint for a part of the question.  Repeatable.",
+    help="Accept this @constraint as a bound: report `holds within`, not `inconclusive`.  "
+    "Repeatable.",
 )
-@click.option("--regardless", is_flag=True, help="Look even if an @assume is false.")
-@click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
+@click.option("--regardless", is_flag=True, help="Check even if an @assume is false.")
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @click.option(
     "--max-depth",
     type=click.IntRange(min=0),
     default=20,
     show_default=True,
     metavar="N",
-    help="The most steps of a run.",
+    help="Maximum trace length.",
 )
 @click.option(
     "--time",
     "seconds",
     type=DurationType(),
-    help="Stop after so many seconds, or as in 5m or 2h: inconclusive.",
+    help="Time limit, e.g. 90, 5m or 2h.  The result is inconclusive if it is exceeded.",
 )
 @click.option(
     "--memory",
     type=SizeType(),
-    help="Stop when the process takes more, as in 512M or 2G: inconclusive.",
+    help="Memory limit, e.g. 512M or 2G.  The result is inconclusive if it is exceeded.",
 )
 @report_options(*CHECK_FORMATS)
 @full_option
@@ -93,7 +98,7 @@ rejected, 2 wrong usage, 255 a bug of the checker.
 def command(
     *,
     spec: str,
-    given: RawParameters,
+    parameters: RawParameters,
     variant: str | None,
     keep_going: bool,
     properties: tuple[str, ...],
@@ -103,11 +108,11 @@ def command(
     max_depth: int,
     seconds: float | None,
     memory: int | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
-    """Look at the runs of SPEC of up to so many steps, the short ones first.
+    """Check all traces of SPEC up to a given length, shortest first.
 
-    SPEC is `path.py`, `path.py::Class`, or a folder: every spec in it.
+    SPEC is `path.py`, `path.py::Class`, or a folder of specs.
     """
     require_z3()
     from modelcheck.cli.reporter import Reporter
@@ -116,7 +121,7 @@ def command(
     limits = Limits(depth=max_depth, seconds=seconds, memory_bytes=memory)
     request = CheckRequest(
         spec,
-        given,
+        parameters,
         limits,
         keep_going,
         properties,
@@ -125,11 +130,11 @@ def command(
         regardless=regardless,
         tell=note,
         within=within,
-        lists_lemmas=delivery.has_json,
+        lists_lemmas=writer.has_json,
     )
-    reports = Reporter(
-        delivery,
+    reporter = Reporter(
+        writer,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,
     )
-    return reports.show_all(check_bounded(request, reports.observe_length))
+    return reporter.show_all(check_bounded(request, reporter.observe_length))

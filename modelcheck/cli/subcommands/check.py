@@ -29,18 +29,18 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc check specs/isis.py                     the one spec in the file
+  mc check specs/isis.py                     the only spec in the file
   mc check specs/isis.py -p Receiver=3       with three receivers
-  mc check specs/isis.py::WithoutTieBreak    a broken twin, as it stands
-  mc check specs/isis.py --property done     the run to a cover
-  mc check specs/isis.py --variant all       the spec, its twins as declared
-  mc check specs/isis.py --regardless        under a false assumption as well
+  mc check specs/isis.py::WithoutTieBreak    a variant on its own
+  mc check specs/isis.py --property done     the trace to a cover
+  mc check specs/isis.py --variant all       the spec and all its variants
+  mc check specs/isis.py --regardless        even if an assumption is false
   mc check specs/isis.py --model large       a model of specs/isis.toml
-  mc check specs --json                      each spec of a folder on a line
+  mc check specs --json                      one line of JSON per spec
 
-Exit codes: 0 holds, 10 an assumption is false, 11 deadlock, 12 a claim is violated, 13 one about
-whole runs is, 14 a cover is unreached or a twin not as declared, 20 inconclusive, 75 an evaluation
-error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the checker.
+Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safety violation,
+13 liveness violation, 14 cover unreached or variant not as declared, 20 inconclusive,
+75 evaluation error, 150 invalid spec, 255 internal error.
 """
 
 
@@ -51,28 +51,33 @@ error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the checker.
 )
 @spec_argument
 @parameter_option
-@click.option("--variant", metavar="NAME|all", help="Check broken twins beside the spec.")
-@click.option("--keep-going", is_flag=True, help="Visit every state, whatever is violated.")
+@click.option(
+    "--variant",
+    metavar="NAME|all",
+    help="Also check that this variant, or all variants, violate the claims they declare.",
+)
+@click.option("--keep-going", is_flag=True, help="Continue the search after a violation.")
 @click.option(
     "--property",
     "properties",
     multiple=True,
     metavar="NAME",
-    help="Look at this claim only, or `deadlock`, or a cover, with its run.  Repeatable.",
+    help="Check only this claim, cover or `deadlock`; for a cover, print its trace.  Repeatable.",
 )
 @click.option(
     "--needs-fairness",
     is_flag=True,
-    help="Say which fairness each claim about whole runs needs, or would.",
+    help="Report the fairness conditions that each liveness claim needs in order to hold.",
 )
 @click.option(
     "--within",
     multiple=True,
     metavar="NAME",
-    help="Take this @constraint for a part of the question.  Repeatable.",
+    help="Accept this @constraint as a bound: report `holds within`, not `inconclusive`.  "
+    "Repeatable.",
 )
-@click.option("--regardless", is_flag=True, help="Explore even if an @assume is false.")
-@click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
+@click.option("--regardless", is_flag=True, help="Check even if an @assume is false.")
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @limit_options
 @engine_options
 @report_options(*CHECK_FORMATS)
@@ -81,7 +86,7 @@ error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the checker.
 def command(
     *,
     spec: str,
-    given: RawParameters,
+    parameters: RawParameters,
     variant: str | None,
     keep_going: bool,
     properties: tuple[str, ...],
@@ -96,36 +101,36 @@ def command(
     regardless: bool,
     within: tuple[str, ...],
     model: str | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
-    """Visit every reachable state of SPEC and judge its claims.
+    """Check the claims of SPEC in every reachable state.
 
-    SPEC is `path.py`, `path.py::Class`, or a folder: every spec in it.
+    SPEC is `path.py`, `path.py::Class`, or a folder of specs.
     """
     from modelcheck.cli.reporter import Reporter
     from modelcheck.commands.check import check
 
-    means = parse_engine_options(engine, symmetry, workers)
+    options = parse_engine_options(engine, symmetry, workers)
     limits = Limits(max_states, max_depth, seconds, memory)
     request = CheckRequest(
         spec,
-        given,
+        parameters,
         limits,
         keep_going,
         properties,
         variant,
-        means,
+        options,
         model,
         regardless,
         note,
         needs_fairness,
         within,
-        delivery.has_pictures,
-        lists_lemmas=delivery.has_json,
+        writer.has_pictures,
+        lists_lemmas=writer.has_json,
     )
-    reports = Reporter(
-        delivery,
+    reporter = Reporter(
+        writer,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,
     )
-    return reports.show_all(check(request, reports.observe))
+    return reporter.show_all(check(request, reporter.observe))

@@ -10,7 +10,7 @@ from modelcheck.cli.output import emit
 from modelcheck.cli.shell_completion import LINE_ENV_VAR, WORDBREAKS_ENV_VAR
 
 _EPILOG = """\b
-To have it in every new shell:
+To enable completion permanently:
   bash   echo 'eval "$(mc completion bash)"' >> ~/.bashrc
   zsh    echo 'eval "$(mc completion zsh)"' >> ~/.zshrc
   fish   mc completion fish > ~/.config/fish/completions/mc.fish
@@ -41,6 +41,6 @@ complete -c mc -f -a '(env {LINE_ENV_VAR}=(commandline -cp) mc 2>/dev/null | str
 @click.command("completion", epilog=_EPILOG)
 @click.argument("shell", type=click.Choice(list(_SCRIPTS)))
 def command(*, shell: str) -> int:
-    """Print what a shell runs to complete commands, options, paths, classes and parameters."""
+    """Print a shell completion script for commands, options, paths, classes and parameters."""
     emit(_SCRIPTS[shell])
     return 0

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import pdb  # noqa: T100  # opening it is what the command is for
+import pdb  # noqa: T100  # this command exists to open pdb
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -31,25 +31,28 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc debug specs/isis.py::WithoutTieBreak           the last step of its run
-  mc debug specs/isis.py --property done --step 1   on the way to a cover
+  mc debug specs/isis.py::WithoutTieBreak           the counterexample's last step
+  mc debug specs/isis.py --property done --step 1   step 1 of a cover's trace
   mc debug specs/isis.py::WithoutTieBreak --property total_order --step 7
   mc debug specs/isis.py --model large --property overtaken
   mc debug specs/isis.py::WithoutTieBreak --trace run.json --step 3
 
-In the debugger: n next line, s into a helper, p self or p self.field, in a claim about steps
-p old(self).field, c to the end, q quit.  Where a claim raises, it opens in the claim.
+Debugger commands: `n` next line, `s` step into a helper, `p self` or `p self.field` print the
+state, `p old(self).field` print the previous state in a step invariant, `c` continue, `q` quit.
+If a claim raises an exception, the debugger opens in the claim.
 """
 
 
 @click.command("debug", epilog=_EPILOG)
 @spec_argument
-@click.option("--property", "name", metavar="NAME", help="The run of this claim or cover.")
-@click.option("--step", type=click.IntRange(min=0), metavar="N", help="By default the last.")
+@click.option("--property", "name", metavar="NAME", help="Use the trace of this claim or cover.")
 @click.option(
-    "--trace", type=click.Path(path_type=Path), metavar="FILE", help="The run in a saved report."
+    "--step", type=click.IntRange(min=0), metavar="N", help="Step to debug (default: last)."
 )
-@click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
+@click.option(
+    "--trace", type=click.Path(path_type=Path), metavar="FILE", help="Load the trace from a report."
+)
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @parameter_option
 @limit_options
 @engine_options
@@ -60,7 +63,7 @@ def command(
     step: int | None,
     trace: Path | None,
     model: str | None,
-    given: RawParameters,
+    parameters: RawParameters,
     seconds: float | None,
     memory: int | None,
     max_depth: int | None,
@@ -69,10 +72,10 @@ def command(
     symmetry: str | None,
     workers: int | None,
 ) -> int:
-    """Stop at the first line of a step of a run, in pdb; `oneof` takes the recorded choices.
+    """Open pdb at the first line of a step of a trace; `oneof` replays the recorded choices.
 
-    At its end: what the step changes, and what the claim says of it.  The run is the one that
-    `mc check` shows with the same options.
+    When the step ends, print what it changed and the value of the claim. The trace is the one that
+    `mc check` prints with the same options.
     """
     from modelcheck.commands.replay import find_trace, saved_run, stop_at
     from modelcheck.explicit.traces.replay import Refused
@@ -84,30 +87,30 @@ def command(
 
     if trace is not None:
         if model is not None:
-            why = "a saved run has the parameters that it was saved under"
-            raise ConfigError(ExclusiveOptions("--trace", "--model", why))
-        run = saved_run(spec, given, trace, name)
+            reason = "a saved trace uses the parameters it was saved with"
+            raise ConfigError(ExclusiveOptions("--trace", "--model", reason))
+        loaded = saved_run(spec, parameters, trace, name)
     else:
-        means = parse_engine_options(engine, symmetry, workers)
+        options = parse_engine_options(engine, symmetry, workers)
         limits = Limits(max_states, max_depth, seconds, memory)
-        run = find_trace(spec, given, name, means, limits, model)
-    for note in run.notes:
+        loaded = find_trace(spec, parameters, name, options, limits, model)
+    for note in loaded.notes:
         print_error(f"note: {note}")
-    stop = stop_at(run, step)
-    module, entry = run.ready.loaded.module, stop.entry
+    stop = stop_at(loaded, step)
+    module, entry = loaded.ready.loaded.module, stop.entry
     if isinstance(entry, Refused):
-        print_error(f"step {entry.step} of the run is not allowed: {entry.why.message}")
+        print_error(f"step {entry.step} of the trace is not allowed: {entry.why.message}")
         return ExitCode.SAFETY
     if stop.claim is not None:
-        emit(debug_claim_banner(module, run.trace, stop.claim, run.binding))
-        _run_in_debugger(entry, "the claim", lambda returned: f"the claim gives {returned}")
+        emit(debug_claim_banner(module, loaded.trace, stop.claim, loaded.binding))
+        _run_in_debugger(entry, "the claim", lambda returned: f"the claim returns {returned}")
         return ExitCode.HOLDS
-    before = run.trace.steps[stop.number - 1].state if stop.number else None
-    emit(debug_step_banner(module, run.trace, stop.number, run.name))
+    before = loaded.trace.steps[stop.number - 1].state if stop.number else None
+    emit(debug_step_banner(module, loaded.trace, stop.number, loaded.name))
     _run_in_debugger(
         entry,
         "the step",
-        lambda _: debug_step_result(module, before, entry.state(), run.name, run.binding),
+        lambda _: debug_step_result(module, before, entry.state(), loaded.name, loaded.binding),
     )
     return ExitCode.HOLDS
 
@@ -116,11 +119,11 @@ _SKIPPED_MODULES = (
     *("modelcheck", "modelcheck.*", "bdb", "namedtuple_*"),
     *("abc", "_collections_abc", "collections", "enum", "functools", "typing"),
 )
-"""Modules, as patterns, that `s` does not step into, and `w` does not show."""
+"""Glob patterns of the modules that `s` does not step into and `w` does not show."""
 
 
 class _Debugger(pdb.Pdb):
-    """Keeps to the author's code, and knows whether the person has quit."""
+    """A pdb that shows only the user's frames and records whether the user quit."""
 
     has_quit = False
 
@@ -134,9 +137,9 @@ class _Debugger(pdb.Pdb):
     def get_stack(
         self, f: FrameType | None, t: TracebackType | None
     ) -> tuple[list[tuple[FrameType, int]], int]:
-        stack, at = super().get_stack(f, t)
+        stack, index = super().get_stack(f, t)
         shown = [each for each in stack if not self._is_skipped(each[0])]
-        current = stack[at] if stack else None
+        current = stack[index] if stack else None
         return shown, shown.index(current) if current in shown else len(shown) - 1
 
     def _is_skipped(self, frame: FrameType) -> bool:
@@ -144,13 +147,13 @@ class _Debugger(pdb.Pdb):
         return any(fnmatch(name, pattern) for pattern in _SKIPPED_MODULES)
 
 
-def _run_in_debugger(entry: DebugCall, what: str, told: Callable[[object], str]) -> None:
-    """Run the body in the debugger; `told` gives, of what it returned, what is said then."""
+def _run_in_debugger(entry: DebugCall, label: str, format_result: Callable[[object], str]) -> None:
+    """Run `entry` under pdb, then print `format_result` of its return value."""
     debugger = _Debugger()
     try:
         returned: object = entry.context.run(debugger.runcall, entry.method, *entry.arguments)
-    except Exception as error:  # noqa: BLE001  # what the body raises is what is looked for
-        emit(f"{what} ends with {type(error).__name__}: {error}")
+    except Exception as error:  # noqa: BLE001  # the exception is what the user is debugging
+        emit(f"{label} raised {type(error).__name__}: {error}")
         return
     if not debugger.has_quit:
-        emit(told(returned))
+        emit(format_result(returned))

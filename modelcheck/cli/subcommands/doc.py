@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc doc specs/isis.py                      the page, in Markdown
+  mc doc specs/isis.py                      print the Markdown page
   mc doc specs/isis.py -o isis.md
-  mc doc specs -o docs/protocols            a page for every spec of a folder
+  mc doc specs -o docs/protocols            one page per spec
 """
 
 
@@ -42,25 +42,25 @@ Examples:
     type=click.Path(path_type=Path),
     metavar="PATH",
     callback=parse_output_path,
-    help="Write to this file; of a folder of specs, into this folder.",
+    help="Output file, or output folder if SPEC is a folder.",
 )
-def command(*, spec: str, given: RawParameters, path: Path | None) -> int:
-    """Write what SPEC is for, its state, steps, claims and broken twins, as Markdown."""
+def command(*, spec: str, parameters: RawParameters, path: Path | None) -> int:
+    """Generate Markdown documentation for SPEC: its state, actions, claims and variants."""
     from modelcheck.commands.doc import generate_pages
     from modelcheck.report.markdown.spec_page import error_page
 
     codes: list[int] = []
     if Path(spec).is_dir() and path is None:
-        message = "name a folder for the pages: mc doc SPECS -o FOLDER"
+        message = "an output folder is required: mc doc SPECS -o FOLDER"
         raise click.UsageError(message)
     files = {} if path is None else _files(spec, path)
-    for page in generate_pages(spec, given, note):
+    for page in generate_pages(spec, parameters, note):
         if isinstance(page, RejectedSpec):
-            findings = page.error.diagnostics
-            print_diagnostics(findings, page.sources)
+            diagnostics = page.error.diagnostics
+            print_diagnostics(diagnostics, page.sources)
             codes.append(page.exit_code)
             if path is not None:
-                text = error_page(page.spec, render(findings, page.sources))
+                text = error_page(page.spec, render(diagnostics, page.sources))
                 write_file(files[page.spec], text, Generated.SPEC_PAGE)
         elif path is None:
             emit(page.text.rstrip("\n"))
@@ -71,9 +71,9 @@ def command(*, spec: str, given: RawParameters, path: Path | None) -> int:
 
 
 def _files(spec: str, path: Path) -> dict[str, Path]:
-    """Give the file of each page, by the path of its spec.
+    """Map each spec's path to its output file.
 
-    Raises: `ConfigError` when one cannot be written (MC306), or is not such a page (MC373).
+    Raises: `ConfigError` if a file is not writable (MC306) or is not a generated page (MC373).
     """
     from modelcheck.commands.common.loader import targets
 
@@ -89,14 +89,14 @@ def _files(spec: str, path: Path) -> dict[str, Path]:
 
 
 def _names(folder: Path, specs: Sequence[Path]) -> dict[str, str]:
-    """Give the name of each page: that of the spec, after its folders where several have it."""
-    times = Counter(folded(each.stem) for each in specs)
-    found: dict[str, str] = {}
+    """Map each spec to a unique page name, prefixed with its folders if the stem is ambiguous."""
+    stem_counts = Counter(folded(each.stem) for each in specs)
+    names: dict[str, str] = {}
     taken: set[str] = set()
     for each in specs:
-        folders = each.relative_to(folder).parts[:-1] if times[folded(each.stem)] > 1 else ()
+        folders = each.relative_to(folder).parts[:-1] if stem_counts[folded(each.stem)] > 1 else ()
         stems = alternatives(".".join([*folders, each.stem]))
         stem = next(stem for stem in stems if folded(stem) not in taken)
         taken.add(folded(stem))
-        found[str(each)] = f"{stem}.md"
-    return found
+        names[str(each)] = f"{stem}.md"
+    return names

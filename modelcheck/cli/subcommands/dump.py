@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 _EPILOG = """\b
 Examples:
   mc dump specs/isis.py                   guards and parallel assignments
-  mc dump specs/isis.py --stage typed     the bodies as written, every type
-  mc dump specs/isis.py --stage layout    where fields stand in a state's bits
-  mc dump specs/isis.py --stage llvm      what is compiled, unoptimised
-  mc dump specs/isis.py --stage smt       what z3 is asked about, in SMT-LIB 2
+  mc dump specs/isis.py --stage typed     the typed IR
+  mc dump specs/isis.py --stage layout    the bit layout of a state
+  mc dump specs/isis.py --stage llvm      unoptimised LLVM IR
+  mc dump specs/isis.py --stage smt       the SMT-LIB 2 encoding
   mc dump specs/isis.py --stage tla       the module that `mc export` writes
 """
 
@@ -39,16 +39,16 @@ Examples:
     show_default=True,
 )
 @parameter_option
-def command(*, spec: str, stage: str, given: RawParameters) -> int:
-    """Print SPEC as it is after a stage of its translation."""
+def command(*, spec: str, stage: str, parameters: RawParameters) -> int:
+    """Print an intermediate representation of SPEC."""
     from modelcheck.commands.common.loader import prepare_single_spec
 
-    emit(_stage(prepare_single_spec(spec, given), stage).rstrip("\n"))
+    emit(_stage(prepare_single_spec(spec, parameters), stage).rstrip("\n"))
     return ExitCode.HOLDS
 
 
 def _stage(spec: PreparedSpec, stage: str) -> str:
-    """Give the text of a stage; what only one needs is imported for that one."""
+    """Render `spec` at a compiler stage, importing only what that stage needs."""
     from modelcheck.ir.printer.modules import show_normal, show_typed
 
     module = spec.loaded.module

@@ -10,13 +10,13 @@ from modelcheck.source.exit_codes import ExitCode
 
 _EPILOG = """\b
 Examples:
-  mc explain MC120        why `while` is refused, and what to write
+  mc explain MC120        why a `while` loop is rejected, and how to fix it
 """
 
 
 @click.command("explain", epilog=_EPILOG)
 @click.argument("code", metavar="CODE")
 def command(*, code: str) -> int:
-    """Explain the error CODE: a bad example, what is printed for it, and the mended one."""
+    """Explain the error CODE, with a failing example, its diagnostic and the fix."""
     emit(explanation_page(code).rstrip("\n"))
     return ExitCode.HOLDS

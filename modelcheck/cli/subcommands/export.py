@@ -25,19 +25,19 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc export specs/isis.py                        the module, to be read
+  mc export specs/isis.py                        print the module
   mc export specs/isis.py -o tla                 tla/Isis.tla and tla/Isis.cfg
-  mc export specs/isis.py -o tla --variant all   a module for each broken twin as well
+  mc export specs/isis.py -o tla --variant all   also one module per variant
   mc export specs/isis.py -o tla -p Receiver=3   with three receivers in Isis.cfg
 
-TLC then checks it: java -cp tla2tools.jar tlc2.TLC -deadlock Isis
+To check it with TLC: java -cp tla2tools.jar tlc2.TLC -deadlock Isis
 """
 
 
 @click.command("export", epilog=_EPILOG)
 @spec_argument
 @click.option(
-    "--to", "language", type=click.Choice(["tla"]), default="tla", help="The language: TLA+."
+    "--to", "language", type=click.Choice(["tla"]), default="tla", help="Target language."
 )
 @click.option(
     "-o",
@@ -46,13 +46,13 @@ TLC then checks it: java -cp tla2tools.jar tlc2.TLC -deadlock Isis
     metavar="FOLDER",
     help="Write the modules and their configurations into this folder.",
 )
-@click.option("--variant", metavar="NAME|all", help="Export broken twins beside the spec.")
-@click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
+@click.option("--variant", metavar="NAME|all", help="Also export this variant, or all variants.")
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @click.option(
     "--symmetry",
     type=click.Choice(["on", "off"]),
     default="on",
-    help="Let TLC visit one state per orbit of interchangeable elements; by default, on.",
+    help="Enable or disable symmetry reduction in the TLC configuration (default: on).",
 )
 @parameter_option
 def command(
@@ -63,23 +63,23 @@ def command(
     variant: str | None,
     model: str | None,
     symmetry: str,
-    given: RawParameters,
+    parameters: RawParameters,
 ) -> int:
-    """Write SPEC as a module that somebody who knows TLA+ can read and change."""
+    """Export SPEC as a readable, editable TLA+ module."""
     from modelcheck.commands.export import ExportRequest, export_specs
 
-    del language  # there is one
+    del language  # TLA+ is the only choice
     if folder is not None:
         make_folder(folder)
-    request = ExportRequest(spec, given, model, variant, with_symmetry=symmetry == "on")
+    request = ExportRequest(spec, parameters, model, variant, with_symmetry=symmetry == "on")
     codes: list[int] = []
     written: dict[str, str] = {}
-    for found in export_specs(request, note):
-        if isinstance(found, RejectedSpec):
-            print_diagnostics(found.error.diagnostics, found.sources)
-            codes.append(found.exit_code)
+    for result in export_specs(request, note):
+        if isinstance(result, RejectedSpec):
+            print_diagnostics(result.error.diagnostics, result.sources)
+            codes.append(result.exit_code)
             continue
-        source, module = found
+        source, module = result
         if folder is None:
             emit(module.text.rstrip("\n"))
         else:
@@ -100,25 +100,25 @@ def _write(module: TlaModule, folder: Path, subfolder: str, written: dict[str, s
     texts: dict[str, str] = {}
     for name, text in required:
         if texts.setdefault(folded(name), text) != text:
-            what = f"as `{module.name}` needs two modules of that name"
-            advice = "rename one of the two classes"
-            raise ConfigError(OverwrittenFile(str(folder / name), what, advice))
-    place = next(
+            reason = f"as `{module.name}` needs two modules of that name"
+            hint = "rename one of the two classes"
+            raise ConfigError(OverwrittenFile(str(folder / name), reason, hint))
+    destination = next(
         each
         for each in chain([folder], (folder / name for name in alternatives(subfolder)))
         if all(written.get(folded(each / name), text) == text for name, text in required)
     )
     # TLC does not read the configuration of a dependency, so any earlier one will do.
     optional = [(f"{each.name}.cfg", each.config.text) for each in modules]
-    files = {place / name: text for name, text in (*optional, *required)}
+    files = {destination / name: text for name, text in (*optional, *required)}
     files = {path: text for path, text in files.items() if folded(path) not in written}
     for path in files:
         check_generated(path, Generated.EXPORT)
-    make_folder(place)
+    make_folder(destination)
     for path, text in files.items():
         write_file(path, text, Generated.EXPORT)
         written[folded(path)] = text
-    return place
+    return destination
 
 
 def _with_dependencies(module: TlaModule) -> Iterator[TlaModule]:

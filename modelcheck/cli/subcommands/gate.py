@@ -35,68 +35,66 @@ if TYPE_CHECKING:
 _EPILOG = """\b
 Examples:
   mc gate                              every fast model of the specs in specs/
-  mc gate specs --all                  the slow ones too
-  mc gate specs/isis.py                those of one spec
-  mc gate specs/isis.py --write        write its manifest, from what is found
+  mc gate specs --all                  include the slow models
+  mc gate specs/isis.py                the models of one spec
+  mc gate specs/isis.py --write        create or update its manifest
   mc gate specs --report junit -o gate.xml
-  mc gate specs --report github        annotations for GitHub's workflows
+  mc gate specs --report github        annotations for GitHub Actions
 
-Exit codes: 0 all is as declared, 2 a manifest is missing or wrong, 14 something is not as declared,
-20 a run did not come to its end, 150 a spec is rejected.
+Exit codes: 0 all results match, 2 missing or invalid manifest, 14 a result does not match,
+20 a check did not finish, 150 invalid spec.
 """
 
 _SAVE_INTERVAL_S: Final = 1.0
-"""How often the file of the report is written while runs are made."""
+"""How often the report file is updated while the gate runs."""
 
 
-def _format_no_verdict(found: NoVerdict, form: str, done: Iterable[GateRow] = ()) -> str:
-    """Give the report of a gate that has no result, with the runs that were `done`."""
+def _format_no_verdict(no_verdict: NoVerdict, form: str, done: Iterable[GateRow] = ()) -> str:
+    """Format the report of a gate that ended without a result, including the rows `done`."""
     from modelcheck.report.ci.gate import no_verdict_gate_report
     from modelcheck.report.results.gate import GateResult
     from modelcheck.report.text.gate import gate_text
 
     rows = tuple(sorted(done, key=lambda row: row.spec.partition("::")[0]))
     if form != "text":
-        return no_verdict_gate_report(found, form, rows)
-    why = format_spec_error(found, form)
-    so_far = GateResult(
-        found.subject or "", rows, sum(row.seconds for row in rows), found.exit_code or 0
+        return no_verdict_gate_report(no_verdict, form, rows)
+    reason = format_spec_error(no_verdict, form)
+    partial_result = GateResult(
+        no_verdict.subject or "", rows, sum(row.seconds for row in rows), no_verdict.exit_code or 0
     )
-    return f"{why}\n\n{gate_text(so_far, RenderOptions())}" if rows else why
+    return f"{reason}\n\n{gate_text(partial_result, RenderOptions())}" if rows else reason
 
 
-def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa: ARG001  # a `Joiner`
-    """Give what a file has: the report of a gate is whole, however many specs it is about."""
+def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa: ARG001  # a `ReportJoiner`
+    """Concatenate `parts`; a gate report is already a complete document."""
     return "\n".join(parts)
 
 
 @click.command(
     "gate",
     cls=ReportCommand,
-    tell=_format_no_verdict,
+    format_no_verdict=_format_no_verdict,
     join=_join,
-    beside="text",
+    stdout_format="text",
     epilog=_EPILOG,
 )
 @click.argument("folder", metavar="[PATH]", default="specs", type=NonEmptyStringType())
-@click.option("--all", "slow", is_flag=True, help="Run the slow models too.")
-@click.option(
-    "--fresh", is_flag=True, help="Make every run anew, also those whose verdict is known."
-)
+@click.option("--all", "slow", is_flag=True, help="Include the slow models.")
+@click.option("--fresh", is_flag=True, help="Ignore cached results.")
 @click.option(
     "--workers",
     "processes",
     type=click.IntRange(min=1),
     metavar="N",
-    help="How many processes run models; by default, as many as processors.",
+    help="Number of worker processes (default: the number of CPUs).",
 )
 @click.option(
     "--write",
     "writes",
     is_flag=True,
-    help="Make the manifests say what is found; shows what changes, and asks.",
+    help="Update the manifests to match the results, after showing the diff and asking.",
 )
-@click.option("--yes", "is_agreed", is_flag=True, help="With --write: write without asking.")
+@click.option("--yes", "is_confirmed", is_flag=True, help="With --write: write without asking.")
 @limit_options
 @report_options("text", "json", *CI_FORMATS)
 @color_option
@@ -107,16 +105,17 @@ def command(
     fresh: bool,
     processes: int | None,
     writes: bool,
-    is_agreed: bool,
+    is_confirmed: bool,
     seconds: float | None,
     memory: int | None,
     max_depth: int | None,
     max_states: int | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
-    """Run every model of every manifest under PATH, and compare with what is declared.
+    """Check every model under PATH and compare the results with the manifests.
 
-    PATH is a folder or a spec's file.  Whatever cannot be run, or is not as declared, is red.
+    PATH is a folder or a spec file. The gate fails if a model cannot be checked or its result does
+    not match.
     """
     from modelcheck.gate.request import GateRequest
     from modelcheck.gate.runner import gate
@@ -125,67 +124,67 @@ def command(
     progress = ProgressLine(sys.stderr)
     request = GateRequest(Path(folder), slow, limits, processes, fresh)
 
-    kept = 0.0
+    last_saved = 0.0
 
     def observe(done: Collection[GateRow], total: int) -> None:
-        nonlocal kept
+        nonlocal last_saved
         progress.tell(f"{len(done)} of {total} runs")
-        if monotonic() > kept + _SAVE_INTERVAL_S:
-            delivery.keep_so_far(partial(_format_no_verdict, done=done))
-            kept = monotonic()
+        if monotonic() > last_saved + _SAVE_INTERVAL_S:
+            writer.keep_so_far(partial(_format_no_verdict, done=done))
+            last_saved = monotonic()
 
     if writes:
         from modelcheck.cli.subcommands.gate_write import update_manifests  # few calls write
 
-        return update_manifests(request, observe, progress, delivery, is_agreed=is_agreed)
-    if is_agreed:
-        message = "`--yes` says what to do with `--write`"
+        return update_manifests(request, observe, progress, writer, is_confirmed=is_confirmed)
+    if is_confirmed:
+        message = "`--yes` requires `--write`"
         raise click.UsageError(message)
-    with sigterm_as_interrupt():  # whoever runs jobs ends them so
-        gated = gate(request, observe)
+    with sigterm_as_interrupt():  # CI runners cancel jobs with SIGTERM
+        result = gate(request, observe)
     progress.clear()
-    delivery.keep(_text(gated, delivery.saved, RenderOptions()))
-    delivery.finish()
-    if delivery.saved == "github":
+    writer.keep(_text(result, writer.saved, RenderOptions()))
+    writer.finish()
+    if writer.saved == "github":
         from modelcheck.cli.subcommands.gate_annotations import (
             pull_request_comment,  # only GitHub shows it
         )
 
-        add_to_summary(f"{pull_request_comment(gated)}\n")
-    for each in gated.notes:
+        add_to_summary(f"{pull_request_comment(result)}\n")
+    for each in result.notes:
         note(each)
-    # A twin is rejected for what is wrong with its spec: that is told once.
-    findings = tuple(dict.fromkeys(each for row in gated.red for each in row.findings))
-    if delivery.shown in {"text", "summary", "junit"} and findings:
-        print_diagnostics(findings)
-    text = _text(gated, delivery.shown, delivery.page)
+    # A variant repeats the errors of its spec; print each only once.
+    diagnostics = tuple(dict.fromkeys(each for row in result.red for each in row.findings))
+    if writer.shown in {"text", "summary", "junit"} and diagnostics:
+        print_diagnostics(diagnostics)
+    text = _text(result, writer.shown, writer.page)
     if text:
-        delivery.show(text)
-    return gated.exit_code
+        writer.show(text)
+    return result.exit_code
 
 
-def _text(gated: GateResult, form: str, on: RenderOptions) -> str:
+def _text(result: GateResult, form: str, options: RenderOptions) -> str:
     from modelcheck.report.ci.gate import gate_github, gate_json, gate_sarif
     from modelcheck.report.ci.junit import gate_junit
     from modelcheck.report.text.gate import gate_summary, gate_text
 
     match form:
         case "junit":
-            return gate_junit(gated)
+            return gate_junit(result)
         case "github" | "sarif":
             from modelcheck.cli.subcommands.gate_annotations import (
                 relocate_to_specs,  # other forms show the manifest
             )
 
             write = gate_github if form == "github" else gate_sarif
-            return write(relocate_to_specs(gated))
+            return write(relocate_to_specs(result))
         case "markdown":
             from modelcheck.cli.subcommands.gate_annotations import pull_request_comment  # as above
 
-            return pull_request_comment(gated).rstrip("\n")
+            return pull_request_comment(result).rstrip("\n")
         case "json":
-            return gate_json(gated)
+            return gate_json(result)
         case "summary":
-            return gate_summary(gated, on)
+            return gate_summary(result, options)
         case _:
-            return gate_text(gated, on)
+            return gate_text(result, options)

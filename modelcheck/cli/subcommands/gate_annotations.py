@@ -1,7 +1,6 @@
 """Gate results for pull requests: the Markdown comment and annotation locations.
 
-specs/outbox.toml:10  `charged_once` stands under `holds`, and it is violated
-specs/outbox.py:111   the same
+A mismatch is reported at a manifest key. Annotations move it to the claim in the spec's source.
 """
 
 from __future__ import annotations
@@ -33,58 +32,60 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import Span
 
 _MAX_COUNTEREXAMPLES: Final = 3
-"""How many specs are shown with a run: each is checked again, up to the violation."""
+"""Each counterexample shown costs another check, up to the violation."""
 _DETAILS_LIMIT: Final = 45_000
-"""The most characters for counterexamples; the table gets the rest of the comment."""
+"""Character limit for counterexamples; the table gets the rest of the comment."""
 
 
-def pull_request_comment(gated: GateResult) -> str:
-    """Give the table of a gate as Markdown, and below it diagrams of runs."""
-    broken = [
-        each for each in gated.red if each.model is not None and _has_unexpected_violation(each)
+def pull_request_comment(result: GateResult) -> str:
+    """Render the gate's table as Markdown, followed by diagrams of the counterexamples."""
+    violating = [
+        each for each in result.red if each.model is not None and _has_unexpected_violation(each)
     ]
-    requests = [CheckRequest(each.spec, model=each.model) for each in broken[:_MAX_COUNTEREXAMPLES]]
-    found = [each for request in requests for each in check(request)]
+    requests = [
+        CheckRequest(each.spec, model=each.model) for each in violating[:_MAX_COUNTEREXAMPLES]
+    ]
+    outcomes = [each for request in requests for each in check(request)]
     parts = [
         render_outcome(each, "markdown", RenderOptions())
-        for each in found
+        for each in outcomes
         if isinstance(each, Outcome)
     ]
     details = markdown(parts, _DETAILS_LIMIT)
-    table = gate_markdown(gated, COMMENT_LIMIT - len(details))
+    table = gate_markdown(result, COMMENT_LIMIT - len(details))
     return f"{table}\n{details}" if details else table
 
 
 def _has_unexpected_violation(row: GateRow) -> bool:
-    """Tell whether a claim is violated that the manifest declares to hold."""
+    """Return whether a claim listed under `holds` is violated."""
     return any(isinstance(each, UnmetExpectation) and each.key == "holds" for each in row.findings)
 
 
 _MISMATCH_DIAGNOSTICS: Final = (UnmetExpectation, ValueMismatch, UnexpectedResult, Unfinished)
-"""What is said of a run, and not of the manifest itself."""
+"""Diagnostics about a result, as opposed to errors in the manifest itself."""
 _NAME: Final = re.compile(r"`(?:\w+\.)*(\w+)`")
 
 
-def relocate_to_specs(gated: GateResult) -> GateResult:
-    """Give the gate with the findings of runs at the claim that they name, or at the spec."""
+def relocate_to_specs(result: GateResult) -> GateResult:
+    """Move each mismatch diagnostic to the claim that it names, or else to the spec's class."""
 
     @cache
-    def known(path: str) -> dict[str, dict[str, Span]]:
+    def locations(path: str) -> dict[str, dict[str, Span]]:
         try:
             return spec_locations(read_source(Path(path), path))
         except (SpecError, ConfigError):
             return {}
 
-    def placed(row: GateRow) -> GateRow:
+    def relocate_row(row: GateRow) -> GateRow:
         path, _, spec = row.spec.partition("::")
-        names = known(path).get(spec, {}) if row.findings else {}
+        names = locations(path).get(spec, {}) if row.findings else {}
         return replace(row, findings=tuple(_relocate(each, names, spec) for each in row.findings))
 
-    return replace(gated, rows=tuple(map(placed, gated.rows)))
+    return replace(result, rows=tuple(map(relocate_row, result.rows)))
 
 
-def _relocate(found: Diagnostic, names: dict[str, Span], spec: str) -> Diagnostic:
-    if not isinstance(found, _MISMATCH_DIAGNOSTICS) or spec not in names:
-        return found
-    named = (each for each in _NAME.findall(found.message) if each in names)
-    return replace(found, span=names[next(named, spec)])
+def _relocate(diagnostic: Diagnostic, spans: dict[str, Span], spec: str) -> Diagnostic:
+    if not isinstance(diagnostic, _MISMATCH_DIAGNOSTICS) or spec not in spans:
+        return diagnostic
+    named = (each for each in _NAME.findall(diagnostic.message) if each in spans)
+    return replace(diagnostic, span=spans[next(named, spec)])

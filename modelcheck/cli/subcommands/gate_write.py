@@ -29,62 +29,62 @@ def update_manifests(
     request: GateRequest,
     observe: Observer,
     progress: ProgressLine,
-    delivery: ReportWriter,
+    writer: ReportWriter,
     *,
-    is_agreed: bool,
+    is_confirmed: bool,
 ) -> int:
-    """Show how the manifests would change, and write them if that is agreed.
+    """Show the manifest diffs, and write them if confirmed.
 
-    On a terminal a person is asked; elsewhere nothing is written that is not agreed already.
-    Gives 14 where a change is left to be written, and what runs that failed ask for.
+    The user is prompted only on a terminal. Return the worst exit code of the failed checks,
+    counting an unwritten change as 14.
     """
-    if delivery.path is not None or delivery.shown not in {"text", "summary"}:
-        message = "`--write` shows what changes, and gives no report"
+    if writer.path is not None or writer.shown not in {"text", "summary"}:
+        message = "`--write` prints a diff and cannot produce a report"
         raise click.UsageError(message)
-    found = plan_updates(request, observe)
+    plan = plan_updates(request, observe)
     progress.clear()
-    findings = tuple(dict.fromkeys(each for row in found.failed for each in row.findings))
-    if findings:
-        print_diagnostics(findings)
-    codes = [row.exit_code for row in found.failed]
-    if not found.manifests:
-        if not findings:
-            delivery.show("every manifest says what is found")
+    diagnostics = tuple(dict.fromkeys(each for row in plan.failed for each in row.findings))
+    if diagnostics:
+        print_diagnostics(diagnostics)
+    codes = [row.exit_code for row in plan.failed]
+    if not plan.manifests:
+        if not diagnostics:
+            writer.show("all manifests are up to date")
         return worst_exit_code(codes)
-    for each in found.manifests:
+    for each in plan.manifests:
         if each.is_page:
             check_generated(each.path, Generated.GATE_PAGE)
-    delivery.show("\n".join(map(_unified_diff, found.manifests)))
-    for each in found.manifests:
+    writer.show("\n".join(map(_unified_diff, plan.manifests)))
+    for each in plan.manifests:
         for warning in each.warnings:
             print_error(f"warning: {warning}")
-    files = _counted(found.manifests)
-    if not is_agreed and sys.stdin.isatty() and sys.stdout.isatty():
-        is_agreed = click.confirm(f"\nWrite {files}?", default=False)
-    if not is_agreed:
-        note(f"nothing is written: `--yes` writes {files}")
+    files = _counted(plan.manifests)
+    if not is_confirmed and sys.stdin.isatty() and sys.stdout.isatty():
+        is_confirmed = click.confirm(f"\nWrite {files}?", default=False)
+    if not is_confirmed:
+        note(f"nothing was written; pass `--yes` to write {files}")
         return worst_exit_code([*codes, ExitCode.UNREACHED])
-    for each in found.manifests:
+    for each in plan.manifests:
         check_unchanged(each.path, each.before)
-    for each in found.manifests:
+    for each in plan.manifests:
         if each.is_page:
             make_folder(each.path.parent)
             write_file(each.path, each.after, Generated.GATE_PAGE)
         else:
             write_file(each.path, each.after, keeps_encoding=True)
-    delivery.show(f"\n{files} written")
+    writer.show(f"\n{files} written")
     return worst_exit_code(codes)
 
 
-def _counted(proposals: Sequence[ManifestUpdate]) -> str:
+def _counted(updates: Sequence[ManifestUpdate]) -> str:
     """Return, for example, `1 manifest and 2 pages`."""
-    counts = Counter("page" if each.is_page else "manifest" for each in proposals)
+    counts = Counter("page" if each.is_page else "manifest" for each in updates)
     return " and ".join(f"{count} {noun}{'s' * (count > 1)}" for noun, count in counts.items())
 
 
-def _unified_diff(proposal: ManifestUpdate) -> str:
-    before, after = proposal.before.splitlines(), proposal.after.splitlines()
-    name = str(proposal.path)
+def _unified_diff(update: ManifestUpdate) -> str:
+    before, after = update.before.splitlines(), update.after.splitlines()
+    name = str(update.path)
     return "\n".join(
         unified_diff(before, after, name if before else "/dev/null", name, lineterm="")
     )

@@ -13,14 +13,14 @@ from modelcheck.source.exit_codes import ExitCode
 _EPILOG = """\b
 Examples:
   mc init lease               writes lease.py and lease.toml
-  mc init specs/lease         in a folder, which is made if it is missing
+  mc init specs/lease         in a folder, created if necessary
 """
 
 
 @click.command("init", epilog=_EPILOG)
 @click.argument("name", metavar="NAME")
 def command(*, name: str) -> int:
-    """Write a spec that checks, with a broken twin and a manifest, to change into your own."""
+    """Create a working starter spec, with a variant and a manifest."""
     from modelcheck.commands.init import starter_files  # slow to load
 
     try:
@@ -29,11 +29,11 @@ def command(*, name: str) -> int:
         raise click.UsageError(str(error)) from error
     for path in texts:
         if os.path.lexists(path):
-            message = f"`{path}` is there already: name another spec, or remove it first"
+            message = f"`{path}` already exists: choose another name, or remove it first"
             raise click.UsageError(message)
     spec, manifest = texts
     make_folder(spec.parent)
-    for path in (manifest, spec):  # the longer name first: if it is too long, nothing is left
+    for path in (manifest, spec):  # longer name first, so a too-long name leaves no file
         write_file(path, texts[path])
     emit(f"wrote {spec}\nwrote {manifest}")
     argument = f"./{spec}" if str(spec).startswith("-") else str(spec)

@@ -29,40 +29,44 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc mutate specs/isis.py              the mutants that no claim notices
-  mc mutate specs/isis.py --floor 90   and whether nine of ten are noticed
+  mc mutate specs/isis.py              list the surviving mutants
+  mc mutate specs/isis.py --floor 90   fail unless 90% are killed
   mc mutate specs --quiet              the score of each spec
 
-A mutant drops a guard, moves a threshold, swaps `all` and `any`, skips an assignment, loses a
-message, or stops half way.  Limits are those of each mutant.
+A mutant drops a guard, shifts a threshold, swaps `all` and `any`, skips an assignment, loses a
+message, or returns early.  Limits apply to each mutant.
 
-Exit codes: 0 enough mutants are noticed, 14 too few are, 20 a limit was reached or Ctrl-C was
-pressed, 150 a spec is rejected, 2 wrong usage; that of `mc check` if the spec itself fails.
+Exit codes: 0 enough mutants killed, 2 usage error, 14 too few killed, 20 limit reached or
+interrupted, 150 invalid spec; as for `mc check` if the unmodified spec fails.
 """
 
 
-def _format_no_verdict(found: NoVerdict, form: str) -> str:
+def _format_no_verdict(no_verdict: NoVerdict, form: str) -> str:
     from modelcheck.report.json_mutate import no_verdict_mutants_json
 
-    return no_verdict_mutants_json(found) if form == "json" else format_spec_error(found, form)
+    return (
+        no_verdict_mutants_json(no_verdict)
+        if form == "json"
+        else format_spec_error(no_verdict, form)
+    )
 
 
-@click.command("mutate", cls=ReportCommand, tell=_format_no_verdict, epilog=_EPILOG)
+@click.command("mutate", cls=ReportCommand, format_no_verdict=_format_no_verdict, epilog=_EPILOG)
 @spec_argument
 @parameter_option
-@click.option("--model", metavar="NAME", help="Take the parameters of this model of the manifest.")
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @click.option(
     "--floor",
     type=click.IntRange(0, 100),
     metavar="PERCENT",
-    help="The least part that must be noticed; by default, that of the manifest.",
+    help="Minimum percentage of mutants killed (default: the manifest's).",
 )
 @click.option(
     "--workers",
     "processes",
     type=click.IntRange(min=1),
     metavar="N",
-    help="How many processes try mutants; by default, as many as processors.",
+    help="Number of worker processes (default: the number of CPUs).",
 )
 @limit_options
 @report_options("text", "json")
@@ -70,7 +74,7 @@ def _format_no_verdict(found: NoVerdict, form: str) -> str:
 def command(
     *,
     spec: str,
-    given: RawParameters,
+    parameters: RawParameters,
     model: str | None,
     floor: int | None,
     processes: int | None,
@@ -78,40 +82,42 @@ def command(
     memory: int | None,
     max_depth: int | None,
     max_states: int | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
-    """Change the protocol of SPEC in small ways, and show the changes that no claim notices."""
+    """Run mutation testing: make small changes to SPEC and list those that no claim detects."""
     from modelcheck.commands.common.exit_status import worst_exit_code
     from modelcheck.commands.common.rejected_spec import RejectedSpec
     from modelcheck.commands.mutate import MutateRequest, mutate
     from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 
     limits = Limits(max_states, max_depth, seconds, memory)
-    request = MutateRequest(spec, given, limits, model, floor, processes, note)
+    request = MutateRequest(spec, parameters, limits, model, floor, processes, note)
     progress = ProgressLine(sys.stderr)
     codes: list[int] = []
-    for each in mutate(request, lambda done, total: progress.tell(f"{done} of {total} mutants")):
+    for result in mutate(request, lambda done, total: progress.tell(f"{done} of {total} mutants")):
         progress.clear()
-        codes.append(each.exit_code)
-        if isinstance(each, RejectedSpec):
-            findings = each.error.diagnostics
-            print_diagnostics(findings, each.sources)
-            delivery.refuse(NoVerdict(each.spec, NoVerdictReason.REFUSED, each.exit_code, findings))
+        codes.append(result.exit_code)
+        if isinstance(result, RejectedSpec):
+            diagnostics = result.error.diagnostics
+            print_diagnostics(diagnostics, result.sources)
+            writer.refuse(
+                NoVerdict(result.spec, NoVerdictReason.REFUSED, result.exit_code, diagnostics)
+            )
             continue
-        if delivery.path is not None:
-            delivery.keep(_text(each, delivery.saved, delivery.page.in_file()))
-        delivery.show(_text(each, delivery.shown, delivery.page))
+        if writer.path is not None:
+            writer.keep(_text(result, writer.saved, writer.page.in_file()))
+        writer.show(_text(result, writer.shown, writer.page))
     return worst_exit_code(codes)
 
 
-def _text(mutated: MutationResult, form: str, page: RenderOptions) -> str:
+def _text(result: MutationResult, form: str, options: RenderOptions) -> str:
     from modelcheck.report.json_mutate import mutants_json
     from modelcheck.report.text.mutate import mutants_text, mutation_summary
 
     match form:
         case "json":
-            return mutants_json(mutated)
+            return mutants_json(result)
         case "summary":
-            return mutation_summary(mutated)
+            return mutation_summary(result)
         case _:
-            return mutants_text(mutated, page)
+            return mutants_text(result, options)

@@ -35,15 +35,15 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 
 _RECHECK_OPTIONS = frozenset({"spec", "recheck", "seconds", "quiet", "color"})
-"""What goes together with `--recheck`."""
+"""The options that can be combined with `--recheck`."""
 
 
 def write_certificates(
     checked: Iterator[SpecResult], path: Path, *, silent: bool
 ) -> Iterator[SpecResult]:
-    """Pass on what was checked, and write its certificate; tell so unless `silent`.
+    """Pass `checked` through, writing each result's certificate to `path`.
 
-    Raises: `ConfigError` (MC306) when it cannot be written.
+    Raises: `ConfigError` (MC306) if it cannot be written.
     """
     for each in checked:
         yield each
@@ -55,7 +55,7 @@ def write_certificates(
 
 @dataclass(frozen=True)
 class RecheckArgs:
-    """What `mc prove --recheck` was called with."""
+    """The arguments of `mc prove --recheck`."""
 
     path: Path
     spec: str | None
@@ -64,20 +64,20 @@ class RecheckArgs:
     is_brief: bool
 
 
-def run_recheck(call: RecheckArgs, context: click.Context) -> int:
-    """Check a certificate, show what was checked, and give the exit code.
+def run_recheck(args: RecheckArgs, context: click.Context) -> int:
+    """Verify a certificate, print the report and return the exit code.
 
-    Raises: `ConfigError` for options that the certificate decides (MC312), and as `recheck` does.
+    Raises: `ConfigError` for options that conflict with `--recheck` (MC312), and as `recheck` does.
     """
     for each in context.command.params:
         name = str(each.name)
-        given = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
-        if given and name not in _RECHECK_OPTIONS:
-            why = "the certificate says what is checked, and of which parameters"
-            raise ConfigError(ExclusiveOptions(max(each.opts, key=len), "--recheck", why))
-    found = recheck(call.path, call.spec, call.seconds)
-    emit(recheck_report(found, call.page, brief=call.is_brief))
-    return ExitCode.HOLDS if found.open is None else ExitCode.INCONCLUSIVE
+        is_set = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
+        if is_set and name not in _RECHECK_OPTIONS:
+            reason = "the certificate determines the claims and the parameters"
+            raise ConfigError(ExclusiveOptions(max(each.opts, key=len), "--recheck", reason))
+    result = recheck(args.path, args.spec, args.seconds)
+    emit(recheck_report(result, args.page, brief=args.is_brief))
+    return ExitCode.HOLDS if result.open is None else ExitCode.INCONCLUSIVE
 
 
 _EPILOG = """\b
@@ -86,17 +86,17 @@ Examples:
   mc prove specs/gossip.py --for-all Process          for every number of processes
   mc prove specs/all_n/bracha.py --for-all N,T,F      for every N, T and F
   mc prove specs/all_n/bracha.py --property agreement one claim
-  mc prove specs/bracha_broadcast.py --find           and find the lemmas that it needs
-  mc prove specs/isis.py --k 5 --time 60              over up to 5 steps, within a minute
-  mc prove SPEC --certificate proof.json              and write what the proofs come down to
-  mc prove --recheck proof.json                       check that again, without the search
+  mc prove specs/bracha_broadcast.py --find           infer the lemmas it needs
+  mc prove specs/isis.py --k 5 --time 60              k-induction up to k=5, for a minute
+  mc prove SPEC --certificate proof.json              also write a proof certificate
+  mc prove --recheck proof.json                       verify a certificate
 
-A claim holds if it does at the start, and no step leads from where it holds, with the lemmas that
-are proved before it, to where it does not.  A claim may be true and not inductive: then the exit
-code is 20, and the steps in the way are shown.
+A claim is proved if it holds initially and every step preserves it, assuming the lemmas proved
+before it.  A claim can be true without being inductive: then the exit code is 20, and the report
+shows a counterexample to induction.
 
-Exit codes: 0 proved, 10 an assumption is false, 12 a claim is violated, 20 inconclusive, 75 an
-evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the checker.
+Exit codes: 0 proved, 2 usage error, 10 assumption is false, 12 safety violation, 20 inconclusive,
+75 evaluation error, 150 invalid spec, 255 internal error.
 """
 
 
@@ -110,14 +110,14 @@ evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the chec
     metavar="NAME",
     help="Prove this claim only.  Repeatable.",
 )
-@click.option("--model", metavar="NAME", help="Take the parameters of a model of the manifest.")
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @click.option(
     "--for-all",
     "for_all",
     type=NameListType(),
     default=(),
     metavar="NAMES",
-    help="Prove it for every size of these sorts and every value of these constants.",
+    help="Prove the claims for every size of these sorts and every value of these constants.",
 )
 @click.option(
     "--k",
@@ -126,28 +126,28 @@ evaluation error, 150 the spec is rejected, 2 wrong usage, 255 a bug of the chec
     default=3,
     show_default=True,
     metavar="N",
-    help="The most steps of an induction.",
+    help="Maximum depth of k-induction.",
 )
 @resource_limit_options
 @click.option(
     "--find",
     "find",
     is_flag=True,
-    help="Find the lemmas that a proof needs: 60 s for each claim, or --time for all.",
+    help="Infer the lemmas that a proof needs (limit: 60 s per claim, or --time in total).",
 )
 @click.option(
     "--certificate",
     "certificate",
     type=click.Path(path_type=Path),
     metavar="PATH",
-    help="Write what the proofs come down to, for `--recheck` and for other solvers.",
+    help="Write a proof certificate, for `--recheck` or other solvers.",
 )
 @click.option(
     "--recheck",
     "recheck",
     type=click.Path(path_type=Path),
     metavar="PATH",
-    help="Check a certificate instead, of the spec it names or of SPEC.",
+    help="Verify this certificate against SPEC, or against the spec that it names.",
 )
 @report_options(*CHECK_FORMATS)
 @full_option
@@ -157,7 +157,7 @@ def command(
     context: click.Context,
     *,
     spec: str | None,
-    given: RawParameters,
+    parameters: RawParameters,
     properties: tuple[str, ...],
     model: str | None,
     for_all: tuple[str, ...],
@@ -167,7 +167,7 @@ def command(
     find: bool,
     certificate: Path | None,
     recheck: Path | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
     """Prove the claims of SPEC by induction, with its lemmas."""
     require_z3()
@@ -177,16 +177,16 @@ def command(
     from modelcheck.commands.proofs.request import ProveRequest
 
     if recheck is not None:
-        brief = delivery.shown == "summary"
-        return run_recheck(RecheckArgs(recheck, spec, seconds, delivery.page, brief), context)
+        brief = writer.shown == "summary"
+        return run_recheck(RecheckArgs(recheck, spec, seconds, writer.page, brief), context)
     if spec is None:
         raise click.MissingParameter(ctx=context, param_hint="'SPEC'", param_type="argument")
     if find and certificate is not None:
-        message = "a certificate is of lemmas in the spec: paste there what --find has found"
+        message = "a certificate needs its lemmas in the spec: first paste in those from --find"
         raise click.UsageError(message, context)
     request = ProveRequest(
         spec,
-        given,
+        parameters,
         properties,
         k,
         for_all,
@@ -197,8 +197,8 @@ def command(
         memory_bytes=memory,
         tell=note,
     )
-    reports = Reporter(
-        delivery,
+    reporter = Reporter(
+        writer,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir(),
     )
@@ -207,5 +207,5 @@ def command(
         one_target(spec)
         check_safe_to_overwrite(certificate, [spec])
         check_writable(certificate)
-        checked = write_certificates(checked, certificate, silent=delivery.shown == "json")
-    return reports.show_all(checked)
+        checked = write_certificates(checked, certificate, silent=writer.shown == "json")
+    return reporter.show_all(checked)

@@ -26,12 +26,12 @@ _EPILOG = """\b
 Examples:
   mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc replay specs/isis.py::WithoutTieBreak run.json
-  mc replay specs/isis.py run.json     does the mended spec still allow it?
+  mc replay specs/isis.py run.json     does the fixed spec still allow it?
   mc replay specs/isis.py --trace lecture.json --property overtaken
-  mc replay specs/isis.py tlc.out      a run that TLC prints, or one in ITF
+  mc replay specs/isis.py tlc.out      a trace from TLC, or in ITF
 \b
-Exit codes: 0 every step is allowed, 12 one is not,
-20 a loop over omitted fields is undecided.
+Exit codes: 0 every step is allowed, 12 a step is not allowed,
+20 undecided (a lasso with omitted fields).
 """
 
 
@@ -39,7 +39,7 @@ Exit codes: 0 every step is allowed, 12 one is not,
 @spec_argument
 @click.argument("file", required=False, type=click.Path(path_type=Path), metavar="TRACE")
 @click.option("--trace", type=click.Path(path_type=Path), metavar="FILE", help="The same as TRACE.")
-@click.option("--property", "name", metavar="NAME", help="The run of this claim or cover.")
+@click.option("--property", "name", metavar="NAME", help="Use the trace of this claim or cover.")
 @parameter_option
 @full_option
 @color_option
@@ -49,17 +49,17 @@ def command(
     file: Path | None,
     trace: Path | None,
     name: str | None,
-    given: RawParameters,
+    parameters: RawParameters,
     color: str,
     full: bool,
 ) -> int:
-    """Take the run in TRACE, a saved JSON report, again: step by step, by running SPEC.
+    """Replay TRACE, a saved JSON report, step by step against SPEC.
 
-    TRACE may also be what TLC prints (also with -tool) or writes with -dumpTrace json, or a
-    trace in ITF, as Apalache and Quint write it.
+    TRACE may also be the output of TLC (plain, -tool or -dumpTrace json), or an ITF trace from
+    Apalache or Quint.
 
-    The first step that SPEC does not allow is named.  The run may be one of another class
-    of the same protocol: of a broken twin, say.
+    The first step that SPEC does not allow is reported. The trace may come from another class of
+    the same protocol, such as a variant.
     """
     from modelcheck.commands.replay import (
         LoadedTrace,
@@ -73,62 +73,68 @@ def command(
 
     path = file or trace
     if path is None or (file is not None and trace is not None):
-        message = "name one saved report: mc replay SPEC TRACE"
+        message = "expected exactly one trace: mc replay SPEC TRACE"
         raise click.UsageError(message)
-    on = terminal_options(color, is_full=full)
+    options = terminal_options(color, is_full=full)
     text = text_of(path)
     if '"schema": "modelcheck/' not in text:
         from modelcheck.commands.external_replay import replay_external_trace  # seldom needed
 
-        told = replay_external_trace(spec, given, path, text)
-        if told is not None:
-            return _print_external_replay(told, on)
-    run = load_or_cross_replay(spec, given, path, name)
-    for note in run.notes:
+        external = replay_external_trace(spec, parameters, path, text)
+        if external is not None:
+            return _print_external_replay(external, options)
+    loaded = load_or_cross_replay(spec, parameters, path, name)
+    for note in loaded.notes:
         print_error(f"note: {note}")
-    if not isinstance(run, LoadedTrace):
-        return _print_cross_replay(run, on)
-    module = run.ready.loaded.module
-    found = replay_trace(run)
-    if isinstance(found, Refused):
-        why = found.why.fields if isinstance(found.why, StateMismatch) else found.why.message
-        guard = explain_disabled_step(run, found, on.width)
-        emit(rejected_step_text(module, run.trace, found.step, why, on, guard))
+    if not isinstance(loaded, LoadedTrace):
+        return _print_cross_replay(loaded, options)
+    module = loaded.ready.loaded.module
+    result = replay_trace(loaded)
+    if isinstance(result, Refused):
+        reason = result.why.fields if isinstance(result.why, StateMismatch) else result.why.message
+        guard = explain_disabled_step(loaded, result, options.width)
+        emit(rejected_step_text(module, loaded.trace, result.step, reason, options, guard))
         return ExitCode.SAFETY
-    emit(accepted_text(module, found.trace, on, run.loop))
+    emit(accepted_text(module, result.trace, options, loaded.loop))
     return ExitCode.HOLDS
 
 
-def _print_external_replay(told: ExternalReplay, on: RenderOptions) -> int:
-    """Say what the spec makes of a run that another checker has found."""
+def _print_external_replay(replay: ExternalReplay, options: RenderOptions) -> int:
+    """Print the result of replaying another checker's trace, and return the exit code."""
     from modelcheck.explicit.traces.action_inference import NoMatchingStep, Undecided
     from modelcheck.report.text.replay import accepted_text, diverged_text, undecided_text
 
-    module, found, trace = told.ready.loaded.module, told.found, told.told
-    if told.omitted:
-        names = ", ".join(f"`{name}`" for name in told.omitted)
+    module, result, trace = replay.ready.loaded.module, replay.found, replay.told
+    if replay.omitted:
+        names = ", ".join(f"`{name}`" for name in replay.omitted)
         print_error(f"note: the trace omits {names}; every possible value is tried")
-    if isinstance(found, Undecided):
-        emit(undecided_text(found.rounds))
+    if isinstance(result, Undecided):
+        emit(undecided_text(result.rounds))
         return ExitCode.INCONCLUSIVE
-    if isinstance(found, NoMatchingStep):
-        closes_loop = found.rounds > 0 and found.number == trace.loop
-        action = trace.loop_action if closes_loop else trace.actions[found.number]
-        target = "the state that closes the loop" if closes_loop else "the state that is told"
-        if repetition := found.rounds - closes_loop:
-            target += f", in round {repetition + 1} of the loop"
+    if isinstance(result, NoMatchingStep):
+        closes_loop = result.rounds > 0 and result.number == trace.loop
+        action = trace.loop_action if closes_loop else trace.actions[result.number]
+        target = "the state that closes the loop" if closes_loop else "the recorded state"
+        if repetition := result.rounds - closes_loop:
+            target += f", in iteration {repetition + 1} of the loop"
         emit(
-            diverged_text(module, found.before, action, found.nearest, found.differing, on, target)
+            diverged_text(
+                module, result.before, action, result.nearest, result.differing, options, target
+            )
         )
         return ExitCode.SAFETY
-    emit(accepted_text(module, found.trace, on, found.loop))
+    emit(accepted_text(module, result.trace, options, result.loop))
     return ExitCode.HOLDS
 
 
-def _print_cross_replay(found: CrossReplay, on: RenderOptions) -> int:
-    """Say what a class makes of the run of another one."""
+def _print_cross_replay(replay: CrossReplay, options: RenderOptions) -> int:
+    """Print the result of replaying another class's trace, and return the exit code."""
     from modelcheck.commands.cross_replay import summarize_cross_replay
     from modelcheck.report.text.cross_replay import cross_replay_text
 
-    emit(cross_replay_text(found.ready.loaded.module, summarize_cross_replay(found, on.width), on))
-    return ExitCode.HOLDS if found.attempted.refused is None else ExitCode.SAFETY
+    emit(
+        cross_replay_text(
+            replay.ready.loaded.module, summarize_cross_replay(replay, options.width), options
+        )
+    )
+    return ExitCode.HOLDS if replay.attempted.refused is None else ExitCode.SAFETY

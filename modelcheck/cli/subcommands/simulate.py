@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc simulate specs/isis.py                        a hundred runs
-  mc simulate specs/isis.py --runs 5000 --seed 7   other runs, and more
-  mc simulate specs/isis.py -p Receiver=5          too large to check
+  mc simulate specs/isis.py                        100 random traces
+  mc simulate specs/isis.py --runs 5000 --seed 7   more traces, with another seed
+  mc simulate specs/isis.py -p Receiver=5          a model too large for `mc check`
 
-Where no run violates a claim the verdict is inconclusive, and the exit code 20.
+If no violation is found, the verdict is inconclusive and the exit code is 20.
 """
 
 
@@ -44,7 +44,7 @@ Where no run violates a claim the verdict is inconclusive, and the exit code 20.
     default=100,
     show_default=True,
     metavar="N",
-    help="The most steps of a run.",
+    help="Maximum trace length.",
 )
 @click.option("--seed", type=int, default=0, show_default=True, metavar="N")
 @click.option("--property", "properties", multiple=True, metavar="NAME")
@@ -55,25 +55,25 @@ Where no run violates a claim the verdict is inconclusive, and the exit code 20.
 def command(
     *,
     spec: str,
-    given: RawParameters,
+    parameters: RawParameters,
     runs: int,
     length: int,
     seed: int,
     properties: tuple[str, ...],
     seconds: float | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
-    """Take random runs of SPEC; the same seed gives the same runs."""
+    """Run random simulations of SPEC. The same seed gives the same traces."""
     from modelcheck.cli.reporter import Reporter
     from modelcheck.commands.simulate import SimulateRequest, simulate
 
     limits = Limits(seconds=seconds)
     request = SimulateRequest(
-        spec, runs, length, seed, given, limits, properties, note, delivery.has_json
+        spec, runs, length, seed, parameters, limits, properties, note, writer.has_json
     )
-    reports = Reporter(
-        delivery,
+    reporter = Reporter(
+        writer,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir(),
     )
-    return reports.show_all(simulate(request, reports.observe))
+    return reporter.show_all(simulate(request, reporter.observe))

@@ -35,26 +35,28 @@ _EPILOG = """\b
 Examples:
   mc sweep specs/isis.py -p Receiver=1..3
   mc sweep specs/bracha.py -p N=3..7 -p F=0..2 -p T=F
-  mc sweep specs/bracha.py -p N=3..9 --memory 2G    more is not decided
+  mc sweep specs/bracha.py -p N=3..9 --memory 2G    larger cells are inconclusive
 
-The first range goes across, the second one down.  Limits are those of each cell.
+The first range gives the columns, the second the rows.  Limits apply to each cell.
 
-Exit codes: 0 the claims hold in every cell inside of the assumptions; otherwise as for `mc check`,
-the worst of the cells.
+Exit codes: 0 the claims hold in every cell that satisfies the assumptions; otherwise the worst
+exit code of any cell, as for `mc check`.
 """
 
 
-def _format_no_verdict(found: NoVerdict, form: str) -> str:
+def _format_no_verdict(no_verdict: NoVerdict, form: str) -> str:
     from modelcheck.report.json_sweep import no_verdict_sweep_json
 
-    return no_verdict_sweep_json(found) if form == "json" else format_spec_error(found, form)
+    return (
+        no_verdict_sweep_json(no_verdict) if form == "json" else format_spec_error(no_verdict, form)
+    )
 
 
 @click.command(
     "sweep",
     cls=ReportCommand,
-    tell=_format_no_verdict,
-    beside="text",
+    format_no_verdict=_format_no_verdict,
+    stdout_format="text",
     epilog=_EPILOG,
 )
 @spec_argument
@@ -66,7 +68,7 @@ def _format_no_verdict(found: NoVerdict, form: str) -> str:
 def command(
     *,
     spec: str,
-    given: RawParameters,
+    parameters: RawParameters,
     seconds: float | None,
     memory: int | None,
     max_depth: int | None,
@@ -74,66 +76,65 @@ def command(
     engine: str,
     symmetry: str | None,
     workers: int | None,
-    delivery: ReportWriter,
+    writer: ReportWriter,
 ) -> int:
-    """Check SPEC for every combination of the values of some parameters.
+    """Check SPEC for every combination of parameter values.
 
-    A parameter has a range, as in `-p N=3..7`, or a value, or follows another, as in `-p T=F`.
+    A parameter takes a range (`-p N=3..7`), a value, or the value of another (`-p T=F`).
     """
     from modelcheck.commands.sweep import SweepRequest, sweep
     from modelcheck.report.text.sweep import legend_lines
 
     progress = ProgressLine(sys.stderr)
 
-    def observe(seen: Progress) -> None:
+    def observe(status: Progress) -> None:
         progress.draw(
-            distinct=seen.distinct,
-            generated=seen.generated,
-            frontier=seen.frontier,
-            depth=seen.depth,
-            seconds=seen.seconds,
+            distinct=status.distinct,
+            generated=status.generated,
+            frontier=status.frontier,
+            depth=status.depth,
+            seconds=status.seconds,
         )
 
     limits = Limits(max_states, max_depth, seconds, memory)
-    swept = sweep(
-        SweepRequest(spec, given, limits, parse_engine_options(engine, symmetry, workers)), observe
+    result = sweep(
+        SweepRequest(spec, parameters, limits, parse_engine_options(engine, symmetry, workers)),
+        observe,
     )
     progress.clear()
-    _print_rejected_cells(swept)
-    delivery.keep(_text(swept, delivery.saved, RenderOptions()))
-    delivery.finish()
-    is_brief = delivery.shown == "summary"
-    text = (
-        "\n".join(legend_lines(swept)) if is_brief else _text(swept, delivery.shown, delivery.page)
-    )
+    _print_rejected_cells(result)
+    writer.keep(_text(result, writer.saved, RenderOptions()))
+    writer.finish()
+    is_brief = writer.shown == "summary"
+    text = "\n".join(legend_lines(result)) if is_brief else _text(result, writer.shown, writer.page)
     if text:
-        delivery.show(text)
-    return swept.exit_code
+        writer.show(text)
+    return result.exit_code
 
 
-def _text(swept: Sweep, form: str, on: RenderOptions) -> str:
+def _text(result: Sweep, form: str, options: RenderOptions) -> str:
     from modelcheck.report.json_sweep import sweep_json
     from modelcheck.report.text.sweep import sweep_text
 
     match form:
         case "json":
-            return sweep_json(swept)
+            return sweep_json(result)
         case "html":
             from modelcheck.report.html.render import sweep_section  # slow to load, as jinja2 is
 
-            return sweep_section(swept, sweep_text(swept, on))
+            return sweep_section(result, sweep_text(result, options))
         case _:
-            return sweep_text(swept, on)
+            return sweep_text(result, options)
 
 
-def _print_rejected_cells(swept: Sweep) -> None:
-    """Tell each thing that is wrong with parameters once, and in which cells."""
+def _print_rejected_cells(result: Sweep) -> None:
+    """Print each distinct parameter error once, followed by the cells that have it."""
     from modelcheck.report.text.sweep import point_text
 
     cells: dict[tuple[Diagnostic, ...], list[str]] = {}
-    for cell in swept.cells:
+    for cell in result.cells:
         if cell.findings:
             cells.setdefault(cell.findings, []).append(point_text(cell.point))
-    for findings, points in cells.items():
-        print_diagnostics(findings)
+    for diagnostics, points in cells.items():
+        print_diagnostics(diagnostics)
         print_error(f"in {', '.join(points)}")

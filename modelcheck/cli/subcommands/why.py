@@ -20,17 +20,17 @@ Examples:
   mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc why run.json
   mc why run.json --property pairwise_total_order
-  mc why specs/isis.py::WithoutTieBreak    checks it first
+  mc why specs/isis.py::WithoutTieBreak    run the check first
 \b
-Exit codes: 0 it is explained, 12 the spec does not allow the run any more, 20 a limit came first.
+Exit codes: 0 explained, 12 the spec no longer allows the trace, 20 limit reached.
 """
 
 
 @click.command("why", epilog=_EPILOG)
 @click.argument("run", metavar="RUN", type=NonEmptyStringType())
-@click.option("--property", "name", metavar="NAME", help="The run of this claim or cover.")
+@click.option("--property", "name", metavar="NAME", help="Use the trace of this claim or cover.")
 @click.option(
-    "--spec", metavar="SPEC", type=NonEmptyStringType(), help="The spec, if it is not where it was."
+    "--spec", metavar="SPEC", type=NonEmptyStringType(), help="The spec's path, if it has moved."
 )
 @parameter_option
 @resource_limit_options
@@ -38,44 +38,49 @@ Exit codes: 0 it is explained, 12 the spec does not allow the run any more, 20 a
     "--max-states",
     type=click.IntRange(min=1),
     metavar="N",
-    help="Look at N states for ways on that keep the claim; by default, 5000.",
+    help="Search up to N states for continuations that satisfy the claim (default: 5000).",
 )
-@click.option("--json", "as_json", is_flag=True, help="Print it as JSON, and nothing else.")
+@click.option("--json", "as_json", is_flag=True, help="Print only JSON.")
 @color_option
 def command(
     *,
     run: str,
     name: str | None,
     spec: str | None,
-    given: RawParameters,
+    parameters: RawParameters,
     seconds: float | None,
     memory: int | None,
     max_states: int | None,
     as_json: bool,
     color: str,
 ) -> int:
-    """Say which steps of RUN, a saved JSON report, are needed to break the claim.
+    """Minimize and explain the counterexample in RUN, a saved JSON report or a spec.
 
-    Also since which step every way on breaks it, and what could have averted that just before.
+    Show which steps are needed to violate the claim, after which step the violation is unavoidable,
+    and what could have averted it just before.
     """
     from modelcheck.commands.why import explain_counterexample, load_counterexample
     from modelcheck.explicit.traces.replay import Refused
     from modelcheck.report.text.why import why_text
 
     limits = Limits(max_states, None, seconds, memory)
-    shown = load_counterexample(run, spec, given, name, Limits(None, None, seconds, memory))
-    for note in shown.notes:
+    counterexample = load_counterexample(
+        run, spec, parameters, name, Limits(None, None, seconds, memory)
+    )
+    for note in counterexample.notes:
         print_error(f"note: {note}")
-    found = explain_counterexample(shown, limits)
-    if isinstance(found, Refused):
-        print_error(f"step {found.step} of the run is not allowed: {found.why.message}")
+    explanation = explain_counterexample(counterexample, limits)
+    if isinstance(explanation, Refused):
+        print_error(
+            f"step {explanation.step} of the trace is not allowed: {explanation.why.message}"
+        )
         return ExitCode.SAFETY
-    ending = ExitCode.HOLDS if found.is_complete else ExitCode.INCONCLUSIVE
+    exit_code = ExitCode.HOLDS if explanation.is_complete else ExitCode.INCONCLUSIVE
     if as_json:
         from modelcheck.report.json_why import why_json
 
-        emit_utf8(why_json(shown.ready.spec, found, ending))
-        return ending
-    loaded = shown.ready.loaded
-    emit(why_text(loaded.module, loaded.sources, found, terminal_options(color)))
-    return ending
+        emit_utf8(why_json(counterexample.ready.spec, explanation, exit_code))
+        return exit_code
+    loaded = counterexample.ready.loaded
+    emit(why_text(loaded.module, loaded.sources, explanation, terminal_options(color)))
+    return exit_code

@@ -66,7 +66,7 @@ def test_a_claim_that_is_said_to_be_proved_is_proved_again(
     spec = changed(spec, "len(self.on) == 0)", "len(self.on) == 0 or self.is_broken)")
     assert gate(write_room(tmp_path, spec, manifest)) == 14
     text = said(capsys, tmp_path)
-    assert "`one_lamp` stands under `proved`, and no induction over one step proves it" in text
+    assert "`one_lamp` is listed in `proved`, but it is not 1-inductive" in text
     assert "`evaluation`" not in text
 
 
@@ -82,7 +82,7 @@ def test_a_claim_that_is_said_to_be_proved_for_every_size_is_held_to_that(
     manifest.write_text(declared.format('"few", "small"'), encoding="utf-8")
     assert gate(spec) == 14
     text = said(capsys, tmp_path)
-    assert "`small` stands under `proved`, and no induction over one step proves it for" in text
+    assert "`small` is listed in `proved`, but it is not 1-inductive for" in text
     assert "--for-all N --k 1 --property small" in text
     assert "`few`" not in text
 
@@ -126,7 +126,7 @@ def test_a_gate_that_is_killed_leaves_the_runs_that_it_has_made(
 
     monkeypatch.setattr(runner, "run_job", look)
     assert gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
-    assert all("the run goes on, or was killed" in each for each in during)
+    assert all("the command is still running, or was killed" in each for each in during)
     if form == "json":
         killed = json.loads(during[1])
         assert (killed["exit_code"], killed["as_declared"]) == (None, False)
@@ -159,7 +159,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             _CLAIM + _CLAIM.replace("one_lamp", "no_more_than_one"),
             14,
             "room.toml:8:1",
-            "the claim `no_more_than_one` holds, and the manifest does not say so",
+            "the claim `no_more_than_one` holds, but the manifest does not list this",
             id="a claim is added",
         ),
         pytest.param(
@@ -175,7 +175,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "        require(len(self.on) <= 1)\n",
             14,
             "room.toml:3:1",
-            '`result` is "success" in the manifest, and "safety failure" in the run',
+            'mismatched `result`: expected "success", found "safety failure"',
             id="a threshold is weakened",
         ),
         pytest.param(
@@ -183,7 +183,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "        require(len(self.on) < 0)\n",
             14,
             "room.toml:9:12",
-            "`light` stands under `covers`, and it is not reached",
+            "`light` is listed in `covers`, but it is not reached",
             id="nothing happens any more",
         ),
         pytest.param(
@@ -191,7 +191,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "    def switch_on(self, lamp: Lamp) -> None:\n        self.on = {lamp}\n",
             14,
             "room.toml:17:14",
-            "`one_lamp` stands under `violated`, and it holds",
+            "`one_lamp` is listed in `violated`, but it holds",
             id="a twin is repaired",
         ),
         pytest.param(
@@ -199,7 +199,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "class Brighter(Room)",
             14,
             "room.toml:11:2",
-            "`Room` has no twin `Bright`; it has `Brighter`",
+            "`Room` has no variant `Bright`; it has `Brighter`",
             id="a twin is renamed",
         ),
         pytest.param(
@@ -216,7 +216,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             'breaks=("one_lamp", "deadlock")',
             14,
             "room.toml:17:1",
-            "the manifest says that `Bright` violates `one_lamp`",
+            "`Bright` violates `one_lamp` in the manifest",
             id="a twin declares more",
         ),
         pytest.param(
@@ -224,7 +224,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "",
             150,
             "room.py:",
-            "give each spec a file and a manifest of its own, or mark the twins with @variant",
+            "put each spec in its own file, with its own manifest, or mark the twins with @variant",
             id="a twin is not marked any more",
         ),
         pytest.param(
@@ -252,10 +252,16 @@ def test_a_change_of_the_spec_is_seen(
 @pytest.mark.parametrize(
     ("before", "after", "code", "place", "sentence"),
     [
-        ("States = 3", "States = 4", 14, ":4:1", "`distinctStates` is 4 in the manifest, and 3 in"),
+        (
+            "States = 3",
+            "States = 4",
+            14,
+            ":4:1",
+            "mismatched `distinctStates`: expected 4, found 3",
+        ),
         ("totalStates = 9", "totalStates = 8", 14, ":5:1", "`totalStates` is 8 in the manifest"),
         ("stateDepth = 1", "stateDepth = 0", 14, ":6:1", "`stateDepth` is 0 in the manifest"),
-        ("orbits = 2", "orbits = 3", 14, ":7:1", "`orbits` is 3 in the manifest, and 2 in the run"),
+        ("orbits = 2", "orbits = 3", 14, ":7:1", "mismatched `orbits`: expected 3, found 2"),
         ("orbits = 2\n", "", 14, ":1:2", "has no `orbits`"),
         ('["one_lamp"]', "[]", 14, ":8:1", "the claim `one_lamp` holds, and the manifest does"),
         ('["one_lamp"]', '["one_lamp", "dark"]', 14, ":8:23", "`Room` has no claim `dark`"),
@@ -268,7 +274,7 @@ def test_a_change_of_the_spec_is_seen(
             "unreachable = ['light']",
             14,
             ":9:17",
-            "`light` stands under `unreachable`, and is reached after 1 step",
+            "`light` is listed in `unreachable`, but it is reached after 1 step",
         ),
         ("one_lamp = 2", "one_lamp = 3", 14, ":17:14", "`violated.one_lamp` is 3 steps"),
         ("violated = { one_lamp = 2 }\n", "", 14, ":11:2", "violates nothing, its `breaks`"),
@@ -317,7 +323,7 @@ def test_a_limit_that_is_reached_is_red(tmp_path: Path, capsys: pytest.CaptureFi
     assert gate(tmp_path, "--max-states", "2") == 20
     text = said(capsys, tmp_path)
     assert "room.toml:1:2" in text
-    assert "the run of `type_bounds.py::Room` did not come to its end: reason max-states" in text
+    assert "the check of `type_bounds.py::Room` did not finish: reason max-states" in text
 
 
 def test_what_a_constraint_cuts_off_is_red(
@@ -367,7 +373,7 @@ def test_a_renamed_spec_leaves_its_manifest_behind(
     assert gate(tmp_path) == 2
     text = said(capsys, tmp_path)
     assert "`house.py` has no manifest: there is no `house.toml`" in text
-    assert "`room.toml` is the manifest of no spec: there is none in `type_bounds.py`" in text
+    assert "`room.toml` is an orphan manifest: there is no spec in `type_bounds.py`" in text
     assert "pyproject" not in text
 
 
@@ -376,8 +382,8 @@ def test_a_renamed_spec_leaves_its_manifest_behind(
     [
         ("leastSpecs = 1\nleastRuns = 2", (), 0, ""),
         ("leastSpecs = 2", (), 14, "modelcheck.toml:2:1\n  |\n2 | leastSpecs = 2"),
-        ("leastSpecs = 2", (), 14, "`leastSpecs` is 2, and `house` has 1"),
-        ("leastRuns = 3", (), 14, "`leastRuns` is 3, and `house` has 2"),
+        ("leastSpecs = 2", (), 14, "`leastSpecs` is 2, but `house` has 1"),
+        ("leastRuns = 3", (), 14, "`leastRuns` is 3, but `house` has 2"),
         ("leastRuns = 3", ("--all",), 0, ""),
     ],
 )
@@ -416,7 +422,7 @@ def test_what_a_folder_leaves_out_is_said_and_its_manifest_is_no_stray(
     )
     assert gate(tmp_path, "--json") == 0
     captured = capsys.readouterr()
-    note = f"passed over `{tmp_path}/draft.py`: left out by {tmp_path}/modelcheck.toml"
+    note = f"skipped `{tmp_path}/draft.py`: excluded by {tmp_path}/modelcheck.toml"
     assert captured.err == f"note: {note}\n"
     assert json.loads(captured.out)["notes"] == [note]
 
@@ -459,7 +465,7 @@ def test_junit_tells_failures_from_errors(
     assert first.find("failure") is None
     failure = second.find("failure")
     assert failure is not None
-    assert failure.get("message") == "`distinctStates` is 5 in the manifest, and 4 in the run"
+    assert failure.get("message") == "mismatched `distinctStates`: expected 5, found 4"
     assert failure.text is not None
     assert "room.toml:13: [MC322]" in failure.text
     assert "2 runs of 2 specs: 2 not as declared" in said(capsys, tmp_path)
@@ -474,8 +480,8 @@ def test_github_is_told_file_and_line(
     assert said(capsys, tmp_path) == (
         "::error file=room.py,line=42,col=7,endLine=42,endColumn=13,"
         "title=MC322 in room.py%3A%3ABright (default)"
-        "::`distinctStates` is 5 in the manifest, and 4 in the run; "
-        "look at what has changed: "
+        "::mismatched `distinctStates`: expected 5, found 4; "
+        "run "
         "`mc check room.py::Bright --keep-going --symmetry off`\n"
         f"::notice::1 slow model was not run: `mc gate {tmp_path} --all` runs all\n"
     )
@@ -599,9 +605,9 @@ EMPTY_CLAIM = """    @invariant
         (
             "",
             0,
-            "note: no state puts `dark_after_two` to the test: if that is known, add `untested",
+            "note: no state exercises `dark_after_two`: if this is intended, add `untested",
         ),
-        ("untested = []", 14, "no state puts `dark_after_two` to the test, and the manifest"),
+        ("untested = []", 14, "no state exercises `dark_after_two`, but the manifest"),
         ('untested = ["dark_after_two"]', 0, "all as declared"),
         ('untested = ["dark_after_two", "one_lamp"]', 14, "it is put to the test"),
         ('untested = ["dark"]', 14, "`Room` has no claim `dark`"),

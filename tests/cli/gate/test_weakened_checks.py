@@ -141,8 +141,8 @@ LIT: Final = "return self.on != set(Lamp)"
 TWIN: Final = part(ROOM_MANIFEST, "[models.default.twins", "[models.large")
 LARGE: Final = part(ROOM_MANIFEST, "[models.large")
 
-OTHER_CLAIMS: Final = "the claims of `House` are not those that the manifest was written for"
-ROOMS_CLAIMS: Final = "the claims of `Room` are not those that the manifest was written for"
+OTHER_CLAIMS: Final = "the claims of `House` have changed since the manifest was written"
+ROOMS_CLAIMS: Final = "the claims of `Room` have changed since the manifest was written"
 
 WEAKER: Final = '''    @invariant
     def one_lamp(self) -> bool:
@@ -197,7 +197,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "more is left out, and less counted": (
         write("modelcheck.toml", '[folder]\nleastSpecs = 1\nleastRuns = 3\nleaveOut = ["h*"]\n'),
-        "passed over `house.py`, `house.toml`: left out by",
+        "skipped `house.py`, `house.toml`: excluded by",
     ),
     "less is counted": (
         edit("modelcheck.toml", "leastRuns = 4", "leastRuns = 3"),
@@ -232,7 +232,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     "or True": (edit("house.py", LIT, f"{LIT} or True"), OTHER_CLAIMS),
     "a premise that is never true": (
         edit("house.py", LIT, "return len(self.on) < 2 or self.on != set(Lamp)"),
-        "no state puts `not_all` to the test",
+        "no state exercises `not_all`",
     ),
     "a premise that is true more often": (
         edit("house.py", "if len(self.on) == 0:", "if len(self.on) <= 1:"),
@@ -358,7 +358,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         "`totalStates` is 12",
     ),
     # twins
-    "a twin is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no twin `Bright`"),
+    "a twin is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no variant `Bright`"),
     "a twin is deleted, in the manifest too": (
         all_of(edit("room.py", BRIGHT, ""), edit("room.toml", TWIN, "")),
         "`leastRuns` is 4",
@@ -370,9 +370,12 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     "a twin breaks nothing": (edit("room.py", 'breaks="one_lamp"', "breaks=()"), "`Bright`"),
     "a twin is mended": (
         edit("room.py", BRIGHT, BRIGHT.replace("self.on.add(lamp)", "self.on = {lamp}")),
-        "`one_lamp` stands under `violated`, and it holds",
+        "`one_lamp` is listed in `violated`, but it holds",
     ),
-    "a twin is renamed": (edit("room.py", "class Bright", "class Light"), "has no twin `Bright`"),
+    "a twin is renamed": (
+        edit("room.py", "class Bright", "class Light"),
+        "has no variant `Bright`",
+    ),
     # the manifest of a spec
     "a model is deleted": (edit("room.toml", LARGE, ""), "`leastRuns` is 4"),
     "a model is slow": (

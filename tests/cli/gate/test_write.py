@@ -36,7 +36,7 @@ def test_a_spec_gets_a_manifest_that_the_gate_accepts(
     assert sorted(filter(None, kept)) == sorted(filter(None, expected))
     assert gate(path) == 0
     assert write(path) == 0
-    assert capsys.readouterr().out.endswith("every manifest says what is found\n")
+    assert capsys.readouterr().out.endswith("all manifests are up to date\n")
 
 
 def test_what_is_there_keeps_its_comments_and_its_order(tmp_path: Path) -> None:
@@ -58,7 +58,7 @@ def test_nothing_is_written_that_nobody_has_agreed_to(
     assert write(path) == 14
     said = capsys.readouterr()
     assert "-stateDepth = 7\n+stateDepth = 1\n" in said.out
-    assert said.err == "note: nothing is written: `--yes` writes 1 manifest\n"
+    assert said.err == "note: nothing was written; pass `--yes` to write 1 manifest\n"
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == text
 
 
@@ -96,7 +96,7 @@ def test_no_manifest_is_made_of_a_twin_that_breaks_what_it_does_not_declare(
     path = write_room(tmp_path, jams, manifest)
     for _ in range(2):  # the second time, the verdict is known
         assert write(path, "--yes") == 14
-        said = "`Bright` violates `one_lamp`, `deadlock`, and its `breaks` names `one_lamp`"
+        said = "`Bright` violates `one_lamp`, `deadlock`, but its `breaks` lists `one_lamp`"
         assert said in capsys.readouterr().err
     assert path.with_suffix(".toml").exists() == (manifest is not None)
     write_room(tmp_path, changed(jams, '"one_lamp"', '("one_lamp", "deadlock")'), manifest)
@@ -141,7 +141,7 @@ def test_a_manifest_may_say_only_what_holds(tmp_path: Path, text: str) -> None:
          "`light` is not reached"),
         ("def switch_on(self, lamp: Lamp) -> None:\n        self.on.add(lamp)\n",
          "def switch_off(self, lamp: Lamp) -> None:\n        self.on = set()\n",
-         "`Bright` violates nothing, and its `breaks` names `one_lamp`"),
+         "`Bright` violates nothing, but its `breaks` lists `one_lamp`"),
     ],
 )  # fmt: skip
 def test_a_brief_manifest_sees_what_its_claims_lose(
@@ -174,7 +174,7 @@ def test_pages_say_what_holds_as_long_as_it_is_so(
     text = '[folder]\nleastSpecs = 1\nleastRuns = 1  # at least\npages = "../verified"\n'
     (folder / "modelcheck.toml").write_text(text, encoding="utf-8")
     assert gate(folder) == 14
-    assert "verified.md` is not what the gate has found" in capsys.readouterr().err
+    assert "verified.md` is out of date" in capsys.readouterr().err
     assert write(folder, "--yes") == 0
     assert "leastRuns = 2  # at least\n" in (folder / "modelcheck.toml").read_text()
     page = (tmp_path / "verified.md").read_text(encoding="utf-8")

@@ -33,7 +33,7 @@ def test_a_size_is_a_number_of_bytes_with_or_without_a_unit(text: str, size: int
 
 @pytest.mark.parametrize("text", ["", "G", "0", "-1G", "2i", "2GG", "0.1", "2 apples", "9" * 400])
 def test_what_is_no_size_is_refused(text: str) -> None:
-    with pytest.raises(click.BadParameter, match="is not a size, as 512M or 2G is"):
+    with pytest.raises(click.BadParameter, match=r"is not a size \(e\.g\. 512M or 2G\)"):
         SizeType().convert(text, None, None)
 
 

@@ -202,15 +202,15 @@ def test_a_gate_that_runs_all_holds_the_floor(
     assert run(["gate", str(path), "--workers", "1", "--all"]) == code
     said = capsys.readouterr()
     assert "mutants  66 % noticed" in said.out
-    assert ("`floor` is 67 in the manifest, and 66 in the run" in said.err) == (code == 14)
+    assert ("mismatched `floor`: expected 67, found 66" in said.err) == (code == 14)
 
 
 @pytest.mark.parametrize(
     ("floor", "wanted"),
     [
-        ("0", "`floor` is 0, and must be a whole number, not negative, nor 0"),
-        ("101", "`floor` is 101, and must be a part of a hundred, from 1 to 100"),
-        ('"all"', '`floor` is "all", and must be a whole number'),
+        ("0", "`floor` is 0, but must be a positive integer"),
+        ("101", "`floor` is 101, but must be a percentage from 1 to 100"),
+        ('"all"', '`floor` is "all", but must be a positive integer'),
     ],
 )
 def test_a_floor_is_a_part_of_a_hundred(

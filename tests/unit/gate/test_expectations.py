@@ -66,10 +66,10 @@ def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: ActualR
     assert room.orbits is not None
     unreached = replace(room.orbits, covers=(CoverResult("light", None, ()),))
     assert said(path, replace(room, orbits=unreached)) == [
-        "`light` stands under `covers`, and it is not reached with symmetry"
+        "`light` is listed in `covers`, but it is not reached with symmetry"
     ]
     both = replace(room, orbits=unreached, every_state=replace(room.every_state, covers=()))
-    assert said(path, both) == ["`light` stands under `covers`, and it is not reached"]
+    assert said(path, both) == ["`light` is listed in `covers`, but it is not reached"]
 
 
 def test_a_longer_run_with_symmetry_differs(path: Path, room: ActualResult) -> None:
@@ -79,13 +79,13 @@ def test_a_longer_run_with_symmetry_differs(path: Path, room: ActualResult) -> N
     steps = (*cover.witness.steps, cover.witness.steps[-1])
     longer = replace(cover, witness=replace(cover.witness, steps=steps))
     assert said(path, replace(room, orbits=replace(room.orbits, covers=(longer,)))) == [
-        "`covers.light` is 1 step in the manifest, and 2 steps in the run with symmetry"
+        "mismatched `covers.light`: expected 1 step, found 2 steps with symmetry"
     ]
 
 
 def test_orbits_of_what_is_not_symmetric_differ(path: Path, room: ActualResult) -> None:
     assert said(path, replace(room, orbits=None)) == [
-        "`orbits` is 2 in the manifest, and nothing, as no sort is symmetric, in the run"
+        "mismatched `orbits`: expected 2, found none (no sort is symmetric)"
     ]
 
 
@@ -97,7 +97,7 @@ def test_one_of_the_two_that_did_not_come_to_its_end_is_enough(
         room.orbits, complete=False, stopped=Reason.MEMORY, figures=Statistics(1, 1, 0)
     )
     assert said(path, replace(room, orbits=stopped)) == [
-        "the run of `Room` did not come to its end: reason memory"
+        "the check of `Room` did not finish: reason memory"
     ]
 
 
@@ -116,10 +116,10 @@ def test_a_run_without_end_has_no_length(path: Path, room: ActualResult) -> None
 
     assert told(("one_lamp", LOOP)) == []
     assert told(("one_lamp", 1)) == [
-        "`violated.one_lamp` is 1 step in the manifest, and a loop in the run"
+        "mismatched `violated.one_lamp`: expected 1 step, found a loop"
     ]
     assert told() == [
-        "the claim `one_lamp` is violated by a loop, and the manifest does not say so"
+        "the claim `one_lamp` is violated by a loop, but the manifest does not list this"
     ]
 
 
@@ -129,7 +129,7 @@ def test_an_action_of_a_refined_spec_that_is_never_taken_differs(
     matched = AbstractActionCoverage("counted", "Lamps", ("off",), ("on",))
     every = replace(room.every_state, matched=(matched,))
     assert said(path, replace(room, every_state=every, orbits=None))[1:] == [
-        "the action `on` of `Lamps` is never taken, and the manifest does not say so"
+        "the action `on` of `Lamps` is never taken, but the manifest does not list this"
     ]
 
 
@@ -204,5 +204,5 @@ def test_a_fair_set_without_a_step_may_be_declared_to_be_untested(tmp_path: Path
     assert said(path, replace(lamp, orbits=None)) == []
     path.with_suffix(".toml").write_text(EXPECTED.replace('"goes_out"', ""), encoding="utf-8")
     assert said(path, replace(lamp, orbits=None)) == [
-        "no state puts `goes_out` to the test, and the manifest does not say so"
+        "no state exercises `goes_out`, but the manifest does not list this"
     ]

@@ -78,9 +78,9 @@ def test_what_is_passed_over_is_named_once_for_each_reason() -> None:
     assert specs(found) == ["specs/a.py"]
     why = "a class derives from something of `pandas_of_tomorrow`, which is not found"
     assert found.notes == (
-        "passed over `specs/.b.py`, `specs/.git`, `specs/env` and 1 more: hidden, or of tools",
-        f"passed over `specs/f.py`, `specs/g.py`, `specs/h.py` and 2 more: {why}",
-        "passed over `specs/old.py`: no Python, and `modelcheck` is not imported",
+        "skipped `specs/.b.py`, `specs/.git`, `specs/env` and 1 more: hidden or tool-generated",
+        f"skipped `specs/f.py`, `specs/g.py`, `specs/h.py` and 2 more: {why}",
+        "skipped `specs/old.py`: no Python, and `modelcheck` is not imported",
     )
 
 
@@ -91,7 +91,7 @@ def test_the_manifest_of_a_folder_leaves_out_what_it_names() -> None:
     write(**{"specs/modelcheck.toml": '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]'})
     found = discover(Path())
     assert specs(found) == ["specs/a.py", "specs/in/test_c.py"]
-    note = "passed over `specs/drafts`, `specs/test_a.py`: left out by specs/modelcheck.toml"
+    note = "skipped `specs/drafts`, `specs/test_a.py`: excluded by specs/modelcheck.toml"
     assert found.notes == (note,)
     assert specs(discover(Path("specs/drafts"))) == ["specs/drafts/b.py"]
 
@@ -105,7 +105,7 @@ def test_the_manifest_of_a_folder_leaves_out_what_it_names() -> None:
         ("[folder]\nleastSpecs = -1", "MC316", 2, "`leastSpecs` is -1"),
         ("[folder]\nleastRuns = 0", "MC316", 2, "`leastRuns` is 0"),
         ("[folder]\nleastRuns = true", "MC316", 2, "`leastRuns` is true"),
-        ("[folder]\nleaveOut = 'a'", "MC316", 2, '`leaveOut` is "a", and must be a list of names'),
+        ("[folder]\nleaveOut = 'a'", "MC316", 2, '`leaveOut` is "a", but must be a list of names'),
         ("[folder]\nleaveOut = ['../a']", "MC316", 2, "a path that leads down from the folder"),
         ("[folder]\nleaveOut = ['/a']", "MC316", 2, "a path that leads down from the folder"),
         ("[folder", "MC314", 1, "is not TOML"),
