@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.common.exit_status import spec_status
 from modelcheck.gate.variant_check import breaks_mismatches
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
-from modelcheck.manifests.editing import inline_toml
 from modelcheck.manifests.errors import (
     MissingKey,
     UnexpectedResult,
@@ -19,6 +18,7 @@ from modelcheck.manifests.errors import (
     ValueMismatch,
 )
 from modelcheck.manifests.manifest import LOOP, Expectation, ResultKind, TraceLength
+from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode

@@ -17,7 +17,6 @@ from modelcheck.gate.runner import Observer, cached_rows, run_jobs
 from modelcheck.gate.summary_pages import render_summary_pages, text_at
 from modelcheck.gate.variant_check import breaks_mismatches
 from modelcheck.manifests.discovery import discover
-from modelcheck.manifests.editing import KeyPath, updated_toml
 from modelcheck.manifests.errors import BrokenManifest
 from modelcheck.manifests.manifest import Mode, Model, TimeClass, expect_violations
 from modelcheck.manifests.parser import (
@@ -28,6 +27,7 @@ from modelcheck.manifests.parser import (
     read_manifest,
     read_tables,
 )
+from modelcheck.manifests.toml_editor import KeyPath, updated_toml
 from modelcheck.manifests.toml_spans import file_span
 from modelcheck.report.results.gate import GateRow
 from modelcheck.source.diagnostic import ConfigError, SpecError

@@ -113,12 +113,12 @@ class OtherBreaks(Diagnostic):
     """The manifest and the variant's `breaks` list different claims."""
 
     code: ClassVar[str] = "MC320"
-    says: ClassVar[str] = "`{twin}` violates {listed} in the manifest, but {breaks} in `breaks`"
+    says: ClassVar[str] = "`{variant}` violates {listed} in the manifest, but {breaks} in `breaks`"
     advises: ClassVar[str] = (
         "list the same claims in both; only lemmas and mappings may be omitted from `breaks`"
     )
 
-    twin: str
+    variant: str
     listed: str
     breaks: str
 
@@ -127,10 +127,10 @@ class VariantViolationMismatch(Diagnostic):
     """The claims that a variant violates differ from its `breaks`."""
 
     code: ClassVar[str] = "MC388"
-    says: ClassVar[str] = "`{twin}` violates {found}, but its `breaks` lists {breaks}"
+    says: ClassVar[str] = "`{variant}` violates {found}, but its `breaks` lists {breaks}"
     advises: ClassVar[str] = "run `{look}` for details; if this is intended, write `{line}`"
 
-    twin: str
+    variant: str
     found: str
     breaks: str
     look: str

@@ -259,14 +259,14 @@ def test_a_change_of_the_spec_is_seen(
             ":4:1",
             "mismatched `distinctStates`: expected 4, found 3",
         ),
-        ("totalStates = 9", "totalStates = 8", 14, ":5:1", "`totalStates` is 8 in the manifest"),
-        ("stateDepth = 1", "stateDepth = 0", 14, ":6:1", "`stateDepth` is 0 in the manifest"),
+        ("totalStates = 9", "totalStates = 8", 14, ":5:1", "mismatched `totalStates`: expected 8,"),
+        ("stateDepth = 1", "stateDepth = 0", 14, ":6:1", "mismatched `stateDepth`: expected 0,"),
         ("orbits = 2", "orbits = 3", 14, ":7:1", "mismatched `orbits`: expected 3, found 2"),
         ("orbits = 2\n", "", 14, ":1:2", "has no `orbits`"),
-        ('["one_lamp"]', "[]", 14, ":8:1", "the claim `one_lamp` holds, and the manifest does"),
+        ('["one_lamp"]', "[]", 14, ":8:1", "the claim `one_lamp` holds, but the manifest does"),
         ('["one_lamp"]', '["one_lamp", "dark"]', 14, ":8:23", "`Room` has no claim `dark`"),
         ('holds = ["one_lamp"]\n', "", 2, ":1:2", "[models.default] has no `holds`"),
-        ("light = 1", "light = 2", 14, ":9:12", "`covers.light` is 2 steps in the manifest"),
+        ("light = 1", "light = 2", 14, ":9:12", "mismatched `covers.light`: expected 2 steps,"),
         ("covers = { light = 1 }\n", "", 14, ":1:2", "the cover `light` is reached after 1 step"),
         ("covers = {", "unreachable = ['light']\nx = {", 2, ":10:1", "`x` is not a key of"),
         (
@@ -276,8 +276,8 @@ def test_a_change_of_the_spec_is_seen(
             ":9:17",
             "`light` is listed in `unreachable`, but it is reached after 1 step",
         ),
-        ("one_lamp = 2", "one_lamp = 3", 14, ":17:14", "`violated.one_lamp` is 3 steps"),
-        ("violated = { one_lamp = 2 }\n", "", 14, ":11:2", "violates nothing, its `breaks`"),
+        ("one_lamp = 2", "one_lamp = 3", 14, ":17:14", "`violated.one_lamp`: expected 3 steps"),
+        ("violated = { one_lamp = 2 }\n", "", 14, ":11:2", "violates nothing in the manifest"),
         ("light = 1", "lihgt = 1", 14, ":9:12", "did you mean `light`?"),
         ("covers", "dead = ['switch_off']\ncovers", 14, ":9:10", "is taken 6 times"),
         ("covers", "dead = ['jump']\ncovers", 14, ":9:10", "`Room` has no action `jump`"),
@@ -286,7 +286,7 @@ def test_a_change_of_the_spec_is_seen(
             "[models.two]\ntime = 'slow'\nholds = []",
             14,
             ":1:2",
-            "the twin",
+            "the variant",
         ),
         ('"fast"', '"slow"', 2, "room.toml", "no model of `room.toml` is fast"),
         ('"slow"\nparameters = { Lamp', '"fast"\nparameters = { Lmap', 2, ":22:1", "`Lmap`"),
@@ -297,8 +297,14 @@ def test_a_change_of_the_spec_is_seen(
             ":22:1",
             "have 0",
         ),
-        ('"fast"', '"fast"\nparameters = { Lamp = 3 }', 2, ":3:1", "`default` is what `mc check"),
-        ('"success"', '"assumption failure"', 14, ":3:1", "`result` is"),
+        (
+            '"fast"',
+            '"fast"\nparameters = { Lamp = 3 }',
+            2,
+            ":3:1",
+            "`default` is the model that `mc check",
+        ),
+        ('"success"', '"assumption failure"', 14, ":3:1", "mismatched `result`"),
     ],
 )
 def test_a_change_of_the_manifest_is_seen(
@@ -323,7 +329,7 @@ def test_a_limit_that_is_reached_is_red(tmp_path: Path, capsys: pytest.CaptureFi
     assert gate(tmp_path, "--max-states", "2") == 20
     text = said(capsys, tmp_path)
     assert "room.toml:1:2" in text
-    assert "the check of `type_bounds.py::Room` did not finish: reason max-states" in text
+    assert "the check of `room.py::Room` did not finish: reason max-states" in text
 
 
 def test_what_a_constraint_cuts_off_is_red(
@@ -346,7 +352,7 @@ def test_an_action_that_is_never_taken_is_red_unless_declared(
     spec = changed(SPEC, "    @invariant", f"{jump}    @invariant")
     write_room(tmp_path, spec=spec)
     assert gate(tmp_path) == 14
-    assert "the action `jump` is never taken, and the manifest does not" in said(capsys, tmp_path)
+    assert "the action `jump` is never taken, but the manifest does not" in said(capsys, tmp_path)
     dead = MANIFEST.replace("covers", "dead = ['jump']\ncovers")
     write_room(tmp_path, spec=spec, manifest=dead)
     assert gate(tmp_path) == 0
@@ -359,7 +365,7 @@ def test_a_cover_that_is_not_reached_is_red_unless_declared(
     spec = changed(SPEC, "    @cover", f"{cover}    @cover")
     write_room(tmp_path, spec=spec)
     assert gate(tmp_path) == 14
-    assert "the cover `dazzling` is not reached, and the manifest" in said(capsys, tmp_path)
+    assert "the cover `dazzling` is not reached, but the manifest" in said(capsys, tmp_path)
     known = MANIFEST.replace("covers", "unreachable = ['dazzling']\ncovers")
     write_room(tmp_path, spec=spec, manifest=known)
     assert gate(tmp_path) == 0
@@ -373,7 +379,7 @@ def test_a_renamed_spec_leaves_its_manifest_behind(
     assert gate(tmp_path) == 2
     text = said(capsys, tmp_path)
     assert "`house.py` has no manifest: there is no `house.toml`" in text
-    assert "`room.toml` is an orphan manifest: there is no spec in `type_bounds.py`" in text
+    assert "`room.toml` is an orphan manifest: there is no spec in `room.py`" in text
     assert "pyproject" not in text
 
 
@@ -481,8 +487,7 @@ def test_github_is_told_file_and_line(
         "::error file=room.py,line=42,col=7,endLine=42,endColumn=13,"
         "title=MC322 in room.py%3A%3ABright (default)"
         "::mismatched `distinctStates`: expected 5, found 4; "
-        "run "
-        "`mc check room.py::Bright --keep-going --symmetry off`\n"
+        "run `mc check room.py::Bright --keep-going --symmetry off` for details\n"
         f"::notice::1 slow model was not run: `mc gate {tmp_path} --all` runs all\n"
     )
     summary = (tmp_path / "summary.md").read_text(encoding="utf-8")
@@ -496,7 +501,7 @@ def test_the_summary_of_a_job_shows_how_a_claim_is_violated(
     assert gate(tmp_path, "--report", "markdown") == 14
     text = said(capsys, tmp_path)
     assert "2 runs, 1 not as declared" in text
-    assert "### `type_bounds.py::Room`: violated" in text
+    assert "### `room.py::Room`: violated" in text
     assert "```mermaid" in text
 
 
@@ -609,7 +614,7 @@ EMPTY_CLAIM = """    @invariant
         ),
         ("untested = []", 14, "no state exercises `dark_after_two`, but the manifest"),
         ('untested = ["dark_after_two"]', 0, "all as declared"),
-        ('untested = ["dark_after_two", "one_lamp"]', 14, "it is put to the test"),
+        ('untested = ["dark_after_two", "one_lamp"]', 14, "it is exercised"),
         ('untested = ["dark"]', 14, "`Room` has no claim `dark`"),
     ],
 )

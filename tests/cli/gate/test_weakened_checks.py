@@ -157,17 +157,17 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         delete("house.py", "house.toml"),
         "`leastSpecs` is 2",
     ),
-    "a spec is deleted": (delete("house.py"), "`house.toml` is the manifest of no spec"),
-    "a spec is emptied": (write("house.py", ""), "`house.toml` is the manifest of no spec"),
+    "a spec is deleted": (delete("house.py"), "`house.toml` is an orphan manifest"),
+    "a spec is emptied": (write("house.py", ""), "`house.toml` is an orphan manifest"),
     "a manifest is deleted": (delete("house.toml"), "`house.py` has no manifest"),
     "a manifest is emptied": (write("house.toml", ""), "the manifest has no `models`"),
     "the folder's manifest is deleted": (
         delete("modelcheck.toml"),
-        "nobody would miss a spec that is deleted with its manifest",
+        "to detect deleted specs",
     ),
     "the folder's manifest is renamed": (
         rename("modelcheck.toml", "modelchecks.toml"),
-        "nobody would miss a spec that is deleted with its manifest",
+        "to detect deleted specs",
     ),
     "a spec is renamed": (rename("house.py", "home.py"), "`home.py` has no manifest"),
     "a spec and its manifest get another suffix": (
@@ -180,15 +180,15 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a spec is there twice": (
         all_of(copy("house.py", "home.py"), copy("house.toml", "home.toml")),
-        "`home.py`, `house.py` have the same text",
+        "`home.py`, `house.py` are identical",
     ),
     "a spec is replaced by another": (
         all_of(copy("room.py", "house.py"), copy("room.toml", "house.toml")),
-        "`house.py`, `type_bounds.py` have the same text",
+        "`house.py`, `room.py` are identical",
     ),
     "a spec is added, and not counted": (
         all_of(write("home.py", HOUSE.replace("House", "Home")), copy("house.toml", "home.toml")),
-        "write `leastSpecs = 3` and `leastRuns = 5`",
+        "set `leastSpecs = 3` and `leastRuns = 5`",
     ),
     # the folder's manifest
     "more is left out": (
@@ -201,7 +201,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "less is counted": (
         edit("modelcheck.toml", "leastRuns = 4", "leastRuns = 3"),
-        "write `leastRuns = 4`",
+        "set `leastRuns = 4`",
     ),
     "a key of the folder is misspelt": (
         edit("modelcheck.toml", "leastRuns", "leastRun"),
@@ -315,7 +315,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     # what the claims use
     "a constant is larger": (edit("limits.py", "MOST = 1", "MOST = 2"), ROOMS_CLAIMS),
     "a constant is smaller": (edit("limits.py", "MOST = 1", "MOST = 0"), "`one_lamp`"),
-    "a sort is smaller": (edit("room.py", "size=2", "size=1"), "`distinctStates` is 3"),
+    "a sort is smaller": (edit("room.py", "size=2", "size=1"), "`distinctStates`: expected 3"),
     "another constant is imported": (
         edit("room.py", "import MOST", "import OTHER as MOST"),
         ROOMS_CLAIMS,
@@ -337,8 +337,8 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         ROOMS_CLAIMS,
     ),
     # steps
-    "an action is deleted": (edit("room.py", OFF, ""), "`totalStates` is 9"),
-    "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates` is 12"),
+    "an action is deleted": (edit("room.py", OFF, ""), "`totalStates`: expected 9"),
+    "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates`: expected 12"),
     "an action loses its mark": (
         edit("house.py", "    @action\n", ""),
         "`fail` is called by nothing",
@@ -355,7 +355,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
             edit("house.py", "import action, invariant", "import action, invariant, require"),
             edit("house.toml", "untested", 'dead = ["fail"]\nuntested'),
         ),
-        "`totalStates` is 12",
+        "`totalStates`: expected 12",
     ),
     # twins
     "a twin is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no variant `Bright`"),
@@ -382,7 +382,10 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         edit("room.toml", LARGE, LARGE.replace("fast", "slow")),
         "`leastRuns` is 4",
     ),
-    "a model is smaller": (edit("room.toml", "Lamp = 3", "Lamp = 2"), "`distinctStates` is 4"),
+    "a model is smaller": (
+        edit("room.toml", "Lamp = 3", "Lamp = 2"),
+        "`distinctStates`: expected 4",
+    ),
     "a model is that of another": (
         edit(
             "room.toml",
@@ -395,18 +398,18 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a result is another": (
         edit("room.toml", '"success"', '"safety failure"'),
-        '`result` is "safety failure"',
+        '`result`: expected "safety failure"',
     ),
     "a claim is not listed": (edit("house.toml", ', "not_all"', ""), "the claim `not_all` holds"),
     "a key is misspelt": (edit("house.toml", "untested", "untestd"), "did you mean `untested`?"),
     "the key of the claims is misspelt": (edit("house.toml", "claims", "claim"), "`claims`?"),
     "what is untested is no longer looked at": (
         edit("house.toml", "untested = []\n", ""),
-        "write `untested = []`",
+        "set `untested = []`",
     ),
     "what is claimed is no longer looked at": (
         edit("house.toml", part(HOUSE_MANIFEST, "claims", "[models"), ""),
-        'write `claims = ""` at the top of `house.toml`',
+        'set `claims = ""` at the top of `house.toml`',
     ),
     # merges
     "a conflict in a spec": (merged("house.py", "    @invariant\n"), "house.py:"),

@@ -73,5 +73,5 @@ def test_a_time_may_have_a_unit(text: str, seconds: float) -> None:
 
 @pytest.mark.parametrize("text", ["", "s", "5x", "-1m", "0h", "nan", "5 m 2 s"])
 def test_what_is_not_a_time_is_refused(text: str) -> None:
-    with pytest.raises(click.BadParameter, match="5m or 2h is"):
+    with pytest.raises(click.BadParameter, match=r"5m or 2h\)"):
         DurationType().convert(text, None, None)

@@ -106,8 +106,8 @@ def test_the_manifest_of_a_folder_leaves_out_what_it_names() -> None:
         ("[folder]\nleastRuns = 0", "MC316", 2, "`leastRuns` is 0"),
         ("[folder]\nleastRuns = true", "MC316", 2, "`leastRuns` is true"),
         ("[folder]\nleaveOut = 'a'", "MC316", 2, '`leaveOut` is "a", but must be a list of names'),
-        ("[folder]\nleaveOut = ['../a']", "MC316", 2, "a path that leads down from the folder"),
-        ("[folder]\nleaveOut = ['/a']", "MC316", 2, "a path that leads down from the folder"),
+        ("[folder]\nleaveOut = ['../a']", "MC316", 2, "a relative path within the folder"),
+        ("[folder]\nleaveOut = ['/a']", "MC316", 2, "a relative path within the folder"),
         ("[folder", "MC314", 1, "is not TOML"),
     ],
 )
