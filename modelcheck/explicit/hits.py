@@ -36,10 +36,10 @@ class ClaimInfo:
 
 @dataclass(frozen=True, slots=True)
 class Hit:
-    """A claim is violated or a cover reached, for this binding.
+    """A violation of a claim, or a reached cover, with the binding of its parameters.
 
-    Of `evaluation`, `message` says what was raised, and `raiser` is the claim that did, if it
-    was not a step.  Of a refinement, `unmatched` is the step.
+    For an evaluation error, `message` describes the exception and `raiser` names the claim that
+    raised it (`None` if a step did).  For a refinement, `unmatched` is the offending step.
     """
 
     name: str
@@ -52,7 +52,7 @@ class Hit:
 
 @dataclass(frozen=True, slots=True)
 class LocatedHit(Generic[_W]):
-    """A hit, how many steps from an initial state it is, and where in the search."""
+    """A hit with its depth and an engine-specific location in the search."""
 
     hit: Hit
     depth: int
@@ -61,30 +61,30 @@ class LocatedHit(Generic[_W]):
 
 @dataclass(slots=True)
 class HitLog(Generic[_W]):
-    """The first of the shortest findings of each property and cover."""
+    """The first hit at minimal depth of each claim and cover."""
 
     by_name: dict[tuple[ClaimKind, str], LocatedHit[_W]] = field(
         default_factory=dict[tuple[ClaimKind, str], LocatedHit[_W]]
     )
     raisers: set[str] = field(default_factory=set[str])
-    """The claims that raised somewhere: what they say of everything is not known."""
+    """The claims that raised in some state, and so cannot be said to hold."""
 
     def add(self, hit: Hit, depth: int, where: _W) -> None:
-        """Keep the hit unless there is one of its property that is as short."""
+        """Record the hit unless its claim already has one that is no deeper."""
         if hit.raiser is not None:
             self.raisers.add(hit.raiser)
         key = hit.kind, hit.name
-        known = self.by_name.get(key)
-        if known is None or depth < known.depth:
+        previous = self.by_name.get(key)
+        if previous is None or depth < previous.depth:
             self.by_name[key] = LocatedHit(hit, depth, where)
 
     @property
     def any_violation(self) -> bool:
-        """Whether a property is violated."""
+        """Whether some claim is violated."""
         return any(kind.has_counterexamples for kind, _ in self.by_name)
 
     def looked_at(self, options: Options) -> list[tuple[ClaimKind, str]]:
-        """Give whose runs somebody looks at: those of violations, and of covers asked for."""
+        """Return the hits whose traces are displayed: violations, and the selected covers."""
         covers = frozenset(name for kind, name in self.by_name if kind is ClaimKind.COVER)
         if not options.shows_covers:
             covers &= options.properties or frozenset()
@@ -94,60 +94,61 @@ class HitLog(Generic[_W]):
         self,
         claims: Iterable[ClaimInfo],
         names: frozenset[str] | None,
-        otherwise: Reason | None,
-        show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
+        incomplete: Reason | None,
+        replay_hit: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
         method: Method = Method.EXHAUSTIVE,
     ) -> tuple[PropertyResult, ...]:
-        """Give the verdicts on the claims in `names`, and on what else is violated.
+        """Return the verdicts of the selected claims and of violated implicit ones.
 
-        Claims that no run breaks hold, by this method, or are inconclusive: for the reason
-        `otherwise`, or because they raised.
+        A claim without a hit holds, unless it raised or the search is `incomplete`.  `replay_hit`
+        returns the replayed trace of a hit, and the hit at its end.
         """
-        wanted = [
+        selected = [
             (each.name, each.kind)
             for each in claims
             if each.kind.has_counterexamples and (names is None or each.name in names)
         ]
-        implied = [
+        implicit = [
             (name, kind) for name, kind in IMPLICIT_CLAIMS.items() if (kind, name) in self.by_name
         ]
-        # `show` gives the run to a finding, and the hit at its end, as they are replayed.
         return tuple(
             PropertyResult(
-                name, kind, self._violated(kind, name, show) or self._open(name, otherwise, method)
+                name,
+                kind,
+                self._violated(kind, name, replay_hit) or self._open(name, incomplete, method),
             )
-            for name, kind in wanted + implied
+            for name, kind in selected + implicit
         )
 
-    def _open(self, name: str, otherwise: Reason | None, method: Method) -> Verdict:
+    def _open(self, name: str, incomplete: Reason | None, method: Method) -> Verdict:
         if name in self.raisers:
             return Inconclusive(Reason.EVALUATION)
-        return Completeness(method, otherwise).verdict()
+        return Completeness(method, incomplete).verdict()
 
     def _violated(
-        self, kind: ClaimKind, name: str, show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]]
+        self, kind: ClaimKind, name: str, replay_hit: Callable[[LocatedHit[_W]], tuple[Trace, Hit]]
     ) -> Violated | None:
-        found = self.by_name.get((kind, name))
-        if found is None:
+        located = self.by_name.get((kind, name))
+        if located is None:
             return None
-        trace, hit = show(found)
+        trace, hit = replay_hit(located)
         return Violated(trace, hit.binding, hit.message, hit.raiser, hit.unmatched)
 
     def covers(
         self,
         claims: Iterable[ClaimInfo],
         names: frozenset[str] | None,
-        show: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
+        replay_hit: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
     ) -> tuple[CoverResult, ...]:
-        """Give the covers in `names`, with the runs that reach them."""
+        """Return the selected covers, each with its witness trace if it was reached."""
         results: list[CoverResult] = []
         for claim in claims:
             if claim.kind is not ClaimKind.COVER or (names is not None and claim.name not in names):
                 continue
-            found = self.by_name.get((claim.kind, claim.name))
-            if found is None:
+            located = self.by_name.get((claim.kind, claim.name))
+            if located is None:
                 results.append(CoverResult(claim.name, None, ()))
             else:
-                trace, hit = show(found)
+                trace, hit = replay_hit(located)
                 results.append(CoverResult(claim.name, trace, hit.binding))
         return tuple(results)

@@ -13,24 +13,24 @@ from modelcheck.host.watchdog import LimitExceeded, run_with_watchdog
 from modelcheck.semantics.results.verdict import Limits, Reason
 
 RESERVED_BYTES: Final = 128 << 20
-"""What a search should leave to others."""
+"""The memory that a search leaves to the rest of the machine."""
 
 
 def is_memory_low() -> bool:
-    """Tell whether the machine itself is about to run out of memory."""
+    """Return whether the machine is about to run out of memory."""
     return available_bytes() < RESERVED_BYTES // 2
 
 
 _BETWEEN_S = 0.2
 _GRACE_S: Final = 0.3
-"""How long a search that looks at the time itself may take to end."""
+"""How long after the deadline the watchdog waits for a search to stop by itself."""
 _REPORT_GRACE_S: Final = 0.6
-"""How long it may take in any case to tell what was found."""
+"""The minimum time allowed for building the result."""
 
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far a search is.  `frontier` counts the states that wait to be expanded."""
+    """A progress report.  `frontier` counts the states that wait to be expanded."""
 
     distinct: int
     generated: int
@@ -45,20 +45,21 @@ _T = TypeVar("_T")
 
 
 class TimeLimitExceeded(LimitExceeded):
-    """The time of the run is used up."""
+    """The time limit was reached."""
 
 
 class MemoryLimitExceeded(LimitExceeded):
-    """The memory that the run may take, or that the machine has, is used up."""
+    """The memory limit was reached, or the machine is low on memory."""
 
 
 STOP_EXCEPTIONS: Final = (TimeLimitExceeded, MemoryLimitExceeded, KeyboardInterrupt, MemoryError)
-"""What may end a run at any moment: none of these is an error, and what is known is told."""
+"""The exceptions that may stop a search at any point.  They yield a partial result, not an error.
+"""
 
 
-def reason_of(end: BaseException) -> Reason:
-    """Give the reason that one of `STOP_EXCEPTIONS` is."""
-    match end:
+def reason_of(error: BaseException) -> Reason:
+    """Return the stop reason for one of `STOP_EXCEPTIONS`."""
+    match error:
         case TimeLimitExceeded():
             return Reason.TIME
         case KeyboardInterrupt():
@@ -68,10 +69,10 @@ def reason_of(end: BaseException) -> Reason:
 
 
 class LimitMonitor:
-    """Looks at time, memory and Ctrl-C after each piece of work; the observer hears every 0.2 s.
+    """Enforces the time and memory limits and Ctrl-C, and reports progress every 0.2 s.
 
-    Without a limit it ends the work before the machine itself runs out of memory.  Work that
-    does not ask is `bounded`.
+    Even without a memory limit it stops before the machine runs out.  Loops call `poll`; code that
+    cannot runs under `run_with_limits`.
     """
 
     def __init__(self, limits: Limits, observer: Observer | None) -> None:
@@ -79,27 +80,27 @@ class LimitMonitor:
         self._limits = limits
         self._observer = observer
         self._start = time.monotonic()
-        self._next = self._start + _BETWEEN_S
+        self._next_report = self._start + _BETWEEN_S
         seconds = limits.seconds
-        self._end = float("inf") if seconds is None else self._start + seconds
+        self._deadline = float("inf") if seconds is None else self._start + seconds
         self._interrupts = current_latch()
 
     def reached(self, progress: Callable[[float], Progress]) -> Reason | None:
-        """Tell why to end, if there is a reason; now and then tell the observer how far it is.
+        """Return the reason to stop, if any, and report progress when that is due.
 
-        `progress` is called with the seconds since the start, if at all.
+        `progress` is called with the elapsed seconds.
         """
         if self._interrupts.noted:
             return Reason.INTERRUPTED
         now = time.monotonic()
-        if now >= self._end:
+        if now >= self._deadline:
             return Reason.TIME
-        most = self._limits.memory_bytes
-        if most is not None and resident_bytes() > most:
+        max_bytes = self._limits.memory_bytes
+        if max_bytes is not None and resident_bytes() > max_bytes:
             return Reason.MEMORY
-        if now < self._next:
+        if now < self._next_report:
             return None
-        self._next = now + _BETWEEN_S
+        self._next_report = now + _BETWEEN_S
         if is_memory_low():
             return Reason.MEMORY
         if self._observer is not None:
@@ -107,29 +108,31 @@ class LimitMonitor:
         return None
 
     def bounded(self, work: Callable[[], _T]) -> _T:
-        """Give what `work` gives, which need not look at any limit.
+        """Call `work` under a watchdog.
 
-        Raises: `TimeLimitExceeded` or `MemoryLimitExceeded`, shortly after the work should have
-        ended.
+        Raises: `TimeLimitExceeded` or `MemoryLimitExceeded`, shortly after a limit is reached.
         """
         return run_with_watchdog(work, self._over)
 
     def telling(self, work: Callable[[], _T]) -> _T:
-        """Give what `work` gives, which tells what was found; it has a moment in any case.
+        """Call `work`, which builds the result, with no memory limit and at least a grace period.
 
-        It may take memory after a search that took too much.  Raises: `TimeLimitExceeded`.
+        Raises: `TimeLimitExceeded`.
         """
-        self._end = max(self._end, time.monotonic() + _REPORT_GRACE_S - _GRACE_S)
+        self._deadline = max(self._deadline, time.monotonic() + _REPORT_GRACE_S - _GRACE_S)
         return self.in_time(work)
 
     def in_time(self, work: Callable[[], _T]) -> _T:
-        """Give what `work` gives, whatever memory it takes.  Raises: `TimeLimitExceeded`."""
+        """Call `work` under the time limit alone.
+
+        Raises: `TimeLimitExceeded`.
+        """
         return run_with_watchdog(work, self._late)
 
     def _late(self) -> type[LimitExceeded] | None:
-        return TimeLimitExceeded if time.monotonic() >= self._end + _GRACE_S else None
+        return TimeLimitExceeded if time.monotonic() >= self._deadline + _GRACE_S else None
 
     def _over(self) -> type[LimitExceeded] | None:
-        most = self._limits.memory_bytes
-        is_over = most is not None and resident_bytes() > most
+        max_bytes = self._limits.memory_bytes
+        is_over = max_bytes is not None and resident_bytes() > max_bytes
         return self._late() or (MemoryLimitExceeded if is_over or is_memory_low() else None)

@@ -9,13 +9,13 @@ from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What to look at, and how far.
+    """Which claims a search checks, and within which limits.
 
-    `properties` names the claims and covers that are asked for, `deadlock` among them; `None`
-    asks for all.  Without `keep_going` the search ends with the level of the first violation.
-    `needs_fairness` asks which fairness each claim about whole runs needs.  `shows_covers` asks for
-    the best run to each cover, as those have that are in `properties`.  Where nobody reads the
-    runs, as in a gate, any shortest one will do: `is_read` is false.
+    `properties` selects claims, covers and `deadlock`; `None` selects all.  Without `keep_going`
+    the search stops after the level of the first violation.  `needs_fairness` computes the fairness
+    that each liveness claim needs.  `shows_covers` picks the best witness of every cover, not only
+    of those named in `properties`.  Without `picks_best_traces`, as in the gate, any shortest trace
+    will do.
     """
 
     limits: Limits = NO_LIMITS

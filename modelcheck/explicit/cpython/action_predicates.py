@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.cpython.execution import InstanceFactory, InternedState, use_context
 from modelcheck.explicit.cpython.state_proxies import PATH, STATE_ATTRIBUTE
 from modelcheck.explicit.cpython.value_conversion import PyObject
+from modelcheck.explicit.model import StepError
 from modelcheck.lang.running import OutsideRunError
 
 if TYPE_CHECKING:
@@ -15,71 +16,71 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
 _CACHE_SIZE: int = 4096
-"""Of how many states the steps are remembered: claims ask again and again about the same."""
+"""The number of states whose successors are cached; claims query the same ones repeatedly."""
 
 
 class ActionPredicates:
-    """The steps from states of a program, by the names of their actions.
+    """The successors of states, grouped by action name.
 
-    They are taken by a machine of their own: the one that a claim is asked by may be in the
-    middle of its steps.
+    They are computed by a separate transition system, because the one that evaluates a claim may be
+    in the middle of an enumeration.
     """
 
     def __init__(self, program: Program, instances: InstanceFactory) -> None:
-        """Prepare to take steps from states of `instances`; there is no machine before one is."""
+        """Share the intern tables of `instances`; the transition system is created lazily."""
         self._program = program
         self._instances = instances
-        self._machine: TransitionSystem | None = None
-        self._known: dict[InternedState, dict[str, list[tuple[Arguments, InternedState]]]] = {}
+        self._system: TransitionSystem | None = None
+        self._cache: dict[InternedState, dict[str, list[tuple[Arguments, InternedState]]]] = {}
 
-    def happened(self, before: PyObject, action: PyObject, first: Arguments) -> bool:
-        """Tell whether `action`, a method of the state after, leads there from `before`."""
+    def happened(self, before: PyObject, action: PyObject, argument_prefix: Arguments) -> bool:
+        """Return whether `action`, a bound method of the new state, leads there from `before`."""
         after = _state(action, "happened")
-        return any(end == after for end in self._ends(_held(before), action, first))
+        return any(target == after for target in self._ends(_held(before), action, argument_prefix))
 
-    def possible(self, action: PyObject, first: Arguments) -> bool:
-        """Tell whether `action` leads from the state whose method it is to another one."""
-        here = _state(action, "possible")
-        return any(end != here for end in self._ends(here, action, first))
+    def possible(self, action: PyObject, argument_prefix: Arguments) -> bool:
+        """Return whether `action` leads from the state that it is bound to to a different one."""
+        state = _state(action, "possible")
+        return any(target != state for target in self._ends(state, action, argument_prefix))
 
     def _ends(
-        self, packed: InternedState, action: PyObject, first: Arguments
+        self, state: InternedState, action: PyObject, argument_prefix: Arguments
     ) -> list[InternedState]:
-        part: object = action.__self__
-        path: str = getattr(type(part), PATH)
+        owner: object = action.__self__
+        path: str = getattr(type(owner), PATH)
         name = f"{path}.{action.__name__}" if path else action.__name__
-        found = self.of(packed).get(name, [])
-        return [end for arguments, end in found if arguments[: len(first)] == first]
+        steps = self.of(state).get(name, [])
+        return [
+            target
+            for arguments, target in steps
+            if arguments[: len(argument_prefix)] == argument_prefix
+        ]
 
-    def of(self, packed: InternedState) -> dict[str, list[tuple[Arguments, InternedState]]]:
-        """Give the steps from a state, the arguments and the state after of each, by action.
-
-        What does not complete is not a step.
-        """
-        known = self._known.get(packed)
-        if known is not None:
-            return known
+    def of(self, state: InternedState) -> dict[str, list[tuple[Arguments, InternedState]]]:
+        """Return the arguments and target of each step from a state, omitting errors."""
+        cached = self._cache.get(state)
+        if cached is not None:
+            return cached
         from modelcheck.explicit.cpython.transition_system import TransitionSystem
-        from modelcheck.explicit.model import StepError
 
-        if self._machine is None:
-            self._machine = TransitionSystem(self._program, self._instances)
-        machine, actions = self._machine, self._program.module.actions
-        found: dict[str, list[tuple[Arguments, InternedState]]] = {}
-        with use_context(machine.run):
-            for at, arguments, _, after in machine.steps(packed):
+        if self._system is None:
+            self._system = TransitionSystem(self._program, self._instances)
+        system, actions = self._system, self._program.module.actions
+        steps: dict[str, list[tuple[Arguments, InternedState]]] = {}
+        with use_context(system.run):
+            for index, arguments, _, after in system.steps(state):
                 if not isinstance(after, StepError):
-                    found.setdefault(actions[at].name, []).append((arguments, after))
-        if len(self._known) >= _CACHE_SIZE:
-            self._known.clear()
-        self._known[packed] = found
-        return found
+                    steps.setdefault(actions[index].name, []).append((arguments, after))
+        if len(self._cache) >= _CACHE_SIZE:
+            self._cache.clear()
+        self._cache[state] = steps
+        return steps
 
 
-def _state(action: PyObject, word: str) -> InternedState:
+def _state(action: PyObject, intrinsic: str) -> InternedState:
     owner = getattr(action, "__self__", None)
     if owner is None or not hasattr(owner, STATE_ATTRIBUTE):
-        message = f"{word}(...) takes an action of the state that is looked at"
+        message = f"{intrinsic}(...) takes an action of the state that is looked at"
         raise OutsideRunError(message)
     return _held(owner)
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class ClaimOutcome:
-    """For these arguments a claim has the truth asked for, or `raised` what this says."""
+    """A binding for which a claim has the sought truth value, or raises the error `raised`."""
 
     arguments: Arguments
     raised: str | None = None
@@ -28,55 +28,52 @@ class BoundClaim:
     """A claim and its bindings, in canonical order."""
 
     def __init__(self, claim: Claim, program: Program) -> None:
-        """Prepare to ask `claim`."""
+        """Look up the claim's method and enumerate its bindings."""
         self.claim = claim
         self.name = claim.name
         self._method: PyObject = program.method(claim.name)
         self._bindings = all_bindings(claim.function, program.classes)
 
     def answers(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
-        """Give the first binding for which the claim is `truth`, and the first that raises.
+        """Return the first binding with this truth value, after the first that raises before it.
 
-        Requires: `view` is an instance over the state, or over the state after the step; of
-        a step, the current run has the state before.
+        Requires: `view` is an instance over the state.  For a step it is over the target, and the
+        context's `previous` is over the source.
         """
         method = self._method
-        found: list[ClaimOutcome] = []
+        outcomes: list[ClaimOutcome] = []
         arguments: Arguments = ()
-        waiting = iter(self._bindings)
+        remaining = iter(self._bindings)
         while True:
             try:
-                for arguments in waiting:
+                for arguments in remaining:
                     if bool(method(view, *arguments)) is truth:
-                        found.append(ClaimOutcome(arguments))
+                        outcomes.append(ClaimOutcome(arguments))
                         break
             except MemoryError:
                 raise
-            except Exception as error:  # noqa: BLE001  # whatever a claim raises is a finding
-                if not found:
-                    said = f"{self.name} raises {describe_exception(error, method)}"
-                    found.append(ClaimOutcome(arguments, said))
+            except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+                if not outcomes:
+                    message = f"{self.name} raises {describe_exception(error, method)}"
+                    outcomes.append(ClaimOutcome(arguments, message))
             else:
-                return found
+                return outcomes
 
     def is_true_in(self, view: PyObject) -> bool:
-        """Tell whether the claim is true for a binding, and does not raise before it."""
+        """Return whether the claim is true for some binding."""
         return any(each.raised is None for each in self.answers(view, truth=True))
 
 
 def bound_claims(
     program: Program, kind: ClaimKind, names: frozenset[str] | None = None
 ) -> list[BoundClaim]:
-    """Give the claims of `kind`, of those only that are in `names`, in the source's order."""
+    """Return the claims of `kind` that are in `names`, or all of them, in source order."""
     claims = program.module.of_kind(kind)
     return [BoundClaim(each, program) for each in claims if names is None or each.name in names]
 
 
 def check_assumptions(program: Program) -> tuple[AssumptionResult, ...]:
-    """Tell which assumptions hold of the parameters; one that raises does not.
-
-    Runs no other body of the spec.
-    """
+    """Evaluate the assumptions, and no other spec code; one that raises is false."""
     instance = object.__new__(program.spec_class)
     return tuple(
         AssumptionResult(each.name, not each.answers(instance, truth=False))

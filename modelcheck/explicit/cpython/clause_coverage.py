@@ -1,8 +1,8 @@
 """Measure clause coverage of claims by interpreting them on the visited states.
 
-The interpreter sees it, which is slow, but a clause that is asked at all is mostly asked in many
-states.  So claims are asked at the end of a search, in states that differ much, until each clause
-was asked.  Of those that differ only in what a claim does not read, one is enough.
+The IR interpreter is slow, but a clause that is evaluated at all is usually evaluated in many
+states.  So most states are deferred to the end of the search and sampled until every clause is
+covered.  States that agree on the fields that a claim reads count once.
 """
 
 from __future__ import annotations
@@ -28,17 +28,18 @@ if TYPE_CHECKING:
 
 _S = TypeVar("_S", bound=tuple[object, ...])
 _Projection: TypeAlias = tuple[object, ...]
-"""The values of the fields that a claim reads: in a state, or in the two of a step."""
+"""The values of the fields that a claim reads, in a state or in both states of a step."""
 
 _STRIDE: Final = 2_654_435_761
-"""A prime that is far from the multiples of small numbers: its multiples are everywhere."""
+"""Knuth's multiplicative hashing prime, whose multiples scatter evenly."""
 
 
 @dataclass(frozen=True)
 class _PendingClaim(Generic[_S]):
-    """A claim, the clauses of it that are `left` to be asked, and the places of what it reads.
+    """A claim with uncovered clauses, and the indexes of the fields that it reads.
 
-    `seen` has what it read where it was asked, `noted` the states or steps where it was not yet.
+    `seen` holds the projections observed so far, and `deferred` the states or steps on which the
+    claim is yet to be interpreted.
     """
 
     claim: Claim
@@ -49,115 +50,115 @@ class _PendingClaim(Generic[_S]):
     noted: list[tuple[_S, _S | None]] = field(default_factory=list[tuple[_S, _S | None]])
 
     def is_new(self, now: _S, old: _S | None) -> bool:
-        """Tell whether the claim would read something else than before, and take note of it."""
-        both = (now,) if old is None else (now, old)
-        read = tuple([each[place] for each in both for place in self.places])
+        """Record the projection of a state or step; return whether it is new."""
+        states = (now,) if old is None else (now, old)
+        read = tuple([each[index] for each in states for index in self.places])
         if read in self.seen:
             return False
         self.seen.add(read)
         return True
 
 
-def _sampling_order(many: int) -> Iterator[int]:
-    """Give the numbers below `many`, some twice: in turn the last that is left, and any.
+def _sampling_order(count: int) -> Iterator[int]:
+    """Yield all indexes below `count`, alternating between the last and scattered ones.
 
-    What is rare is mostly found late, and what is found together is alike.
+    Rare states tend to be found late, and neighbours tend to be alike.  Indexes may repeat.
     """
-    for at in range(many):
-        yield many - 1 - at
-        yield at * _STRIDE % many
+    for index in range(count):
+        yield count - 1 - index
+        yield index * _STRIDE % count
 
 
 def _field_indexes(module: Module, claim: Claim) -> tuple[int, ...]:
     if uses_action_predicates(claim.function):
         return tuple(range(len(module.fields)))
     read = set(read_set(claim.function))
-    return tuple(at for at, each in enumerate(module.fields) if each.name in read)
+    return tuple(index for index, each in enumerate(module.fields) if each.name in read)
 
 
 class ClauseCoverage(Generic[_S]):
-    """The clauses that no state has asked yet, by their numbers in `marks`."""
+    """Tracks the clauses that no state has evaluated, by their index in `probes`."""
 
     def __init__(
         self,
         module: Module,
-        marks: InstrumentedClaims,
+        probes: InstrumentedClaims,
         names: frozenset[str] | None,
-        state: Callable[[_S], State],
+        decode: Callable[[_S], State],
     ) -> None:
-        """Begin with all clauses of the claims in `names`, or of all of them.
+        """Start with all clauses of the claims in `names`, or of all claims.
 
-        States are looked at as something for each field, from which `state` makes the values.
+        A state is a tuple with one entry per field, which `decode` converts to values.
         """
         self._module = module
-        self._state = state
-        self.marks = marks
+        self._decode = decode
+        self.marks = probes
         self.unasked = {
-            number
-            for number, each in enumerate(marks.clauses)
+            index
+            for index, each in enumerate(probes.clauses)
             if names is None or each.claim in names
         }
-        """Those that were not asked so far: before `finish`, too many."""
-        left = [(each, self.unasked & {*marks.of(each.name)}) for each in marks.claims]
-        self._waiting: list[_PendingClaim[_S]] = [
-            _PendingClaim(claim, numbers, _field_indexes(module, claim), _bindings(claim))
-            for claim, numbers in left
-            if numbers
+        """The uncovered clauses; an over-approximation until `finish` is called."""
+        uncovered = [(each, self.unasked & {*probes.of(each.name)}) for each in probes.claims]
+        self._pending: list[_PendingClaim[_S]] = [
+            _PendingClaim(claim, clauses, _field_indexes(module, claim), _bindings(claim))
+            for claim, clauses in uncovered
+            if clauses
         ]
         self._drop()
 
     def _drop(self) -> None:
-        self._waiting = [each for each in self._waiting if each.left]
-        self.looks_at_steps = any(each.claim.over_steps for each in self._waiting)
-        """Whether a clause of a claim over steps is still looked for."""
-        self.looks_at_states = any(not each.claim.over_steps for each in self._waiting)
-        """Whether a clause of a claim over states is still looked for."""
+        self._pending = [each for each in self._pending if each.left]
+        self.looks_at_steps = any(each.claim.over_steps for each in self._pending)
+        """Whether a claim over steps still has an uncovered clause."""
+        self.looks_at_states = any(not each.claim.over_steps for each in self._pending)
+        """Whether a claim over states still has an uncovered clause."""
 
     def look(self, now: _S, old: _S | None = None) -> None:
-        """Take note of a state or, after `old`, of a step; ask in the 1st, 2nd, 4th, 8th, .."""
-        before = len(self.unasked)
-        for each in self._waiting:
-            if each.claim.over_steps is (old is not None) and each.is_new(now, old):
-                many = len(each.seen)
-                if many & (many - 1):
-                    each.noted.append((now, old))
+        """Observe a state, or a step from `old`; interpret only the 1st, 2nd, 4th, 8th, ..."""
+        uncovered_before = len(self.unasked)
+        for pending in self._pending:
+            if pending.claim.over_steps is (old is not None) and pending.is_new(now, old):
+                count = len(pending.seen)
+                if count & (count - 1):
+                    pending.noted.append((now, old))
                 else:
-                    self._ask(each, now, old)
-        if len(self.unasked) < before:
+                    self._ask(pending, now, old)
+        if len(self.unasked) < uncovered_before:
             self._drop()
 
     def finish(self, states: Sequence[_S] = ()) -> None:
-        """Ask the claims in what was noted and in these states, until all clauses were asked."""
-        for each in self._waiting:
-            noted: list[tuple[_S, _S | None] | None] = [*each.noted]
-            for at in _sampling_order(len(noted)):
-                moment, noted[at] = noted[at], None
-                if moment is not None and each.left:
-                    self._ask(each, *moment)
-            if each.claim.over_steps:
+        """Interpret the claims on the deferred states and on `states`, until all are covered."""
+        for pending in self._pending:
+            deferred: list[tuple[_S, _S | None] | None] = [*pending.noted]
+            for index in _sampling_order(len(deferred)):
+                sample, deferred[index] = deferred[index], None
+                if sample is not None and pending.left:
+                    self._ask(pending, *sample)
+            if pending.claim.over_steps:
                 continue
-            for at in _sampling_order(len(states)):
-                if not each.left:
+            for index in _sampling_order(len(states)):
+                if not pending.left:
                     break
-                if each.is_new(states[at], None):
-                    self._ask(each, states[at], None)
-        self._waiting.clear()
+                if pending.is_new(states[index], None):
+                    self._ask(pending, states[index], None)
+        self._pending.clear()
 
-    def _ask(self, waiting: _PendingClaim[_S], now: _S, old: _S | None) -> None:
-        state, before = self._state(now), None if old is None else self._state(old)
-        at = claim_env(self._module, (), state, before)
-        asked: set[int] = set()
-        for binding in waiting.bindings:
-            moment = Env(at.fields, binding, at.before, marks=asked, module=at.module)
-            with suppress(EvaluationError, ActionDisabled):  # that it raises is told elsewhere
-                execute(waiting.claim.function.body, moment)
-            if waiting.left <= asked:
+    def _ask(self, pending: _PendingClaim[_S], now: _S, old: _S | None) -> None:
+        state, before = self._decode(now), None if old is None else self._decode(old)
+        base = claim_env(self._module, (), state, before)
+        covered: set[int] = set()
+        for binding in pending.bindings:
+            env = Env(base.fields, binding, base.before, marks=covered, module=base.module)
+            with suppress(EvaluationError, ActionDisabled):  # # the search reports the error
+                execute(pending.claim.function.body, env)
+            if pending.left <= covered:
                 break
-        waiting.left.difference_update(asked)
-        self.unasked -= asked
+        pending.left.difference_update(covered)
+        self.unasked -= covered
 
 
 def _bindings(claim: Claim) -> tuple[dict[str, Value], ...]:
-    """Give the values of the parameters, by name, for which a claim is asked everywhere."""
+    """Return every binding of the claim's parameters."""
     every = bindings(claim.function.parameters, Env({}, {}))
     return tuple(dict(each) for each in every if not isinstance(each, DomainError))

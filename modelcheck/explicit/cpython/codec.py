@@ -1,8 +1,7 @@
 """Per-type codecs between mutable Python objects and hashable frozen values.
 
-A frozen value is hashable and has one form: immutable values stand for themselves, a `set`
-is a frozenset, a `list` a tuple, a `dict` and a `Counter` are their keys in canonical order
-and the values under them.
+A frozen value is canonical.  Immutable values stand for themselves, a `set` becomes a frozenset, a
+`list` a tuple, and a `dict` or `Counter` the pair of its sorted keys and their values.
 """
 
 from __future__ import annotations
@@ -40,14 +39,13 @@ Thaw: TypeAlias = Callable[[PyObject], PyObject]
 
 @dataclass(frozen=True, slots=True)
 class Codec:
-    """The way of a type's values into the store, and back.
+    """Freezes and thaws the values of one type.
 
-    `freeze` raises `TypeMismatch`; `thaw` makes a new object where CPython's can be changed in
-    place.
+    `freeze` raises `TypeMismatch`; `thaw` returns a new object if the type is mutable.
     """
 
     classes: tuple[type, ...]
-    """The classes of CPython's objects; several of a union."""
+    """The Python classes of the values; a union has several."""
     mutable: bool
     freeze: Freezer
     thaw: Thaw
@@ -55,13 +53,13 @@ class Codec:
 
 @dataclass(frozen=True, slots=True)
 class Codecs:
-    """The codecs of a program, one per type: values of one type share what is known of them."""
+    """A program's codecs, one per type, so that values of a type share their intern tables."""
 
     classes: Mapping[str, type]
     _made: dict[Type, Codec] = field(default_factory=dict[Type, Codec])
 
     def of(self, type_: Type) -> Codec:
-        """Give the codec of a field's type.
+        """Return the codec of a field's type.
 
         Raises: `InternalError` for a type that no field can have.
         """
@@ -78,12 +76,12 @@ class Codecs:
             case IntType(low, high):
                 return _immutable_codec(int, freezing.int_freezer(low, high, type_))
             case EnumType(name) | SortType(name):
-                kind = self.classes[name]
-                return _immutable_codec(kind, freezing.leaf_freezer(kind, type_))
+                cls = self.classes[name]
+                return _immutable_codec(cls, freezing.leaf_freezer(cls, type_))
             case RecordType(name, fields):
-                kind = tuple if is_tuple(name) else self.classes[name]
-                parts = tuple(self.of(each).freeze for _, each in fields)
-                return _immutable_codec(kind, freezing.record_freezer(kind, parts, type_))
+                cls = tuple if is_tuple(name) else self.classes[name]
+                field_freezers = tuple(self.of(each).freeze for _, each in fields)
+                return _immutable_codec(cls, freezing.record_freezer(cls, field_freezers, type_))
             case SetType(element, frozen=True):
                 inner = self.of(element).freeze
                 return _immutable_codec(frozenset, freezing.frozen_set_freezer(inner, type_))
@@ -99,49 +97,49 @@ class Codecs:
                 is_sort = isinstance(element, SortType)
                 freeze = freezing.set_freezer(self.of(element).freeze, type_, is_sort=is_sort)
                 return Codec((set,), mutable=True, freeze=freeze, thaw=set)
-            case ListType(element, most):
+            case ListType(element, bound):
                 inner = self.of(element)
-                freeze = freezing.list_freezer(inner.freeze, most, type_)
+                freeze = freezing.list_freezer(inner.freeze, bound, type_)
                 return Codec((list,), mutable=True, freeze=freeze, thaw=_list_of(inner))
             case MapType(key, item):
                 keys, items = self.of(key), self.of(item)
                 is_sort = isinstance(key, SortType)
                 freeze = freezing.map_freezer(keys.freeze, items.freeze, type_, is_sort=is_sort)
                 return Codec((dict,), mutable=True, freeze=freeze, thaw=_dict_of(items))
-            case BagType(element, most):
-                freeze = freezing.bag_freezer(self.of(element).freeze, most, type_)
+            case BagType(element, bound):
+                freeze = freezing.bag_freezer(self.of(element).freeze, bound, type_)
                 return Codec((Counter,), mutable=True, freeze=freeze, thaw=_counter)
-            case UnionType(options):
-                return self._union(type_, tuple(map(self.of, options)))
+            case UnionType(members):
+                return self._union(type_, tuple(map(self.of, members)))
             case _:
                 message = f"no field can have the type {show_type(type_)}"
                 raise InternalError(message)
 
-    def _union(self, type_: UnionType, options: tuple[Codec, ...]) -> Codec:
-        freezers = [(option.classes, option.freeze) for option in options]
-        classes = tuple(kind for option in options for kind in option.classes)
-        if not any(option.mutable for option in options):
+    def _union(self, type_: UnionType, members: tuple[Codec, ...]) -> Codec:
+        freezers = [(member.classes, member.freeze) for member in members]
+        classes = tuple(cls for member in members for cls in member.classes)
+        if not any(member.mutable for member in members):
             freeze = freezing.plain_union_freezer(freezers, type_)
             return Codec(classes, mutable=False, freeze=freeze, thaw=_identity)
-        thawers = [option.thaw for option in options]
+        thawers = [member.thaw for member in members]
         freeze = freezing.union_freezer(freezers, type_)
         return Codec(classes, mutable=True, freeze=freeze, thaw=_option_of(thawers))
 
 
-def describe_type_error(error: TypeMismatch, thing: PyObject, type_: Type, place: str) -> str:
-    """Say which part of `thing`, called `place`, is not of its type: `freeze` raised `error`."""
+def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: str) -> str:
+    """Describe the part of `obj`, named `place`, for which `freeze` raised `error`."""
     try:
-        fault = bounds_violation(to_value(thing), type_, place)
+        violation = bounds_violation(to_value(obj), type_, place)
     except TypeError:
-        fault = None
-    kind, what = type(error.thing).__name__, format_object(error.thing)
-    described = what if what == f"a {kind}" else f"the {kind} {what}"
-    # Values do not tell a `set` from a `frozenset`: objects do.
-    return fault or f"{place} holds {described}, not of type {show_type(error.type)}"
+        violation = None
+    class_name, text = type(error.thing).__name__, format_object(error.thing)
+    described = text if text == f"a {class_name}" else f"the {class_name} {text}"
+    # # Values do not distinguish `set` from `frozenset`, so fall back to the object.
+    return violation or f"{place} holds {described}, not of type {show_type(error.type)}"
 
 
-def _immutable_codec(kind: type, freeze: Freezer) -> Codec:
-    return Codec((kind,), mutable=False, freeze=freeze, thaw=_identity)
+def _immutable_codec(cls: type, freeze: Freezer) -> Codec:
+    return Codec((cls,), mutable=False, freeze=freeze, thaw=_identity)
 
 
 def _identity(frozen: PyObject) -> PyObject:
@@ -160,27 +158,27 @@ def _list_of(inner: Codec) -> Thaw:
         return list
     thaw = inner.thaw
 
-    def thawed(frozen: PyObject) -> PyObject:
+    def thaw_value(frozen: PyObject) -> PyObject:
         return list(map(thaw, frozen))
 
-    return thawed
+    return thaw_value
 
 
 def _dict_of(items: Codec) -> Thaw:
     thaw = items.thaw
 
-    def plain(frozen: PyObject) -> PyObject:
-        return dict(zip(*frozen))  # noqa: B905  # of one length, and this is faster
+    def thaw_flat(frozen: PyObject) -> PyObject:
+        return dict(zip(*frozen))  # noqa: B905  # # equal lengths, and faster without the check
 
-    def thawed(frozen: PyObject) -> PyObject:
+    def thaw_nested(frozen: PyObject) -> PyObject:
         return dict(zip(frozen[0], map(thaw, frozen[1]), strict=True))
 
-    return thawed if items.mutable else plain
+    return thaw_nested if items.mutable else thaw_flat
 
 
 def _option_of(thawers: list[Thaw]) -> Thaw:
-    def thawed(frozen: PyObject) -> PyObject:
+    def thaw_value(frozen: PyObject) -> PyObject:
         tag: int = frozen[0]
         return thawers[tag](frozen[1])
 
-    return thawed
+    return thaw_value

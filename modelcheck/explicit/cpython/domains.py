@@ -20,7 +20,7 @@ Arguments: TypeAlias = tuple[PyObject, ...]
 
 @dataclass(frozen=True, slots=True)
 class DomainError:
-    """The container that bounds the next parameter could not be computed: `error` was raised."""
+    """Evaluating the domain of the parameter after `arguments` raised `error`."""
 
     domain: Domain
     arguments: Arguments
@@ -28,13 +28,13 @@ class DomainError:
 
 
 Bindings: TypeAlias = Callable[[PyObject], Sequence[Arguments | DomainError]]
-"""Gives the bindings of an action in the state that the instance is over."""
+"""Returns an action's bindings in the state of the given instance."""
 
 
 def all_bindings(function: Function, classes: Mapping[str, type]) -> list[Arguments]:
-    """Give all bindings of the parameters, the first the slowest.
+    """Return all bindings of the parameters, in lexicographic order.
 
-    Requires: every parameter's type can be listed.
+    Requires: every parameter's type is enumerable.
     """
     return list(product(*(_members(each.type, classes) for each in function.parameters)))
 
@@ -44,30 +44,30 @@ def binding_enumerator(
     domains: Mapping[tuple[str, str], Domain],
     classes: Mapping[str, type],
 ) -> Bindings:
-    """Give the function that gives the bindings of the action `function` in a state."""
-    bounded = [domains.get((function.name, each.name)) for each in function.parameters]
-    if not any(bounded):
+    """Return a function from a state to the bindings of the action `function`."""
+    parameter_domains = [domains.get((function.name, each.name)) for each in function.parameters]
+    if not any(parameter_domains):
         fixed = all_bindings(function, classes)
         return lambda _: fixed
     ranges = [
         _static_domain(_members(each.type, classes))
         if domain is None
         else _dynamic_domain(each, domain, classes)
-        for each, domain in zip(function.parameters, bounded, strict=True)
+        for each, domain in zip(function.parameters, parameter_domains, strict=True)
     ]
 
-    def extended(instance: PyObject, before: Arguments) -> Iterator[Arguments | DomainError]:
-        if len(before) == len(ranges):
-            yield before
+    def extend_binding(instance: PyObject, prefix: Arguments) -> Iterator[Arguments | DomainError]:
+        if len(prefix) == len(ranges):
+            yield prefix
             return
-        values = ranges[len(before)](instance, before)
+        values = ranges[len(prefix)](instance, prefix)
         if isinstance(values, DomainError):
             yield values
             return
         for value in values:
-            yield from extended(instance, (*before, value))
+            yield from extend_binding(instance, (*prefix, value))
 
-    return lambda instance: list(extended(instance, ()))
+    return lambda instance: list(extend_binding(instance, ()))
 
 
 _Range: TypeAlias = Callable[[PyObject, Arguments], list[PyObject] | DomainError]
@@ -78,24 +78,24 @@ def _static_domain(values: list[PyObject]) -> _Range:
 
 
 def _dynamic_domain(parameter: Parameter, domain: Domain, classes: Mapping[str, type]) -> _Range:
-    kinds = Codecs(classes).of(parameter.type).classes
+    accepted_classes = Codecs(classes).of(parameter.type).classes
 
-    in_order: dict[frozenset[PyObject], list[PyObject]] = {}  # to sort is what costs here
+    sorted_cache: dict[frozenset[PyObject], list[PyObject]] = {}  # # sorting dominates the cost
 
-    def members(instance: PyObject, before: Arguments) -> list[PyObject] | DomainError:
+    def sorted_members(instance: PyObject, prefix: Arguments) -> list[PyObject] | DomainError:
         try:
-            found = frozenset(domain(instance, *before))
+            container = frozenset(domain(instance, *prefix))
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001  # whatever the author's code raises
-            return DomainError(domain, before, error)
-        values = in_order.get(found)
+        except Exception as error:  # noqa: BLE001  # # user code may raise anything
+            return DomainError(domain, prefix, error)
+        values = sorted_cache.get(container)
         if values is None:
-            of_kind = [each for each in found if class_of(each) in kinds]
-            values = in_order[found] = sorted(of_kind, key=place_of)
+            accepted = [each for each in container if class_of(each) in accepted_classes]
+            values = sorted_cache[container] = sorted(accepted, key=place_of)
         return values
 
-    return members
+    return sorted_members
 
 
 def _members(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:

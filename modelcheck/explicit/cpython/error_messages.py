@@ -11,7 +11,7 @@ from modelcheck.lang.running import Failure
 
 
 def describe_exception(error: Exception, body: PyObject) -> str:
-    """Give what `error`, raised out of the author's function `body`, says, and the line."""
+    """Format an exception raised by the spec's function `body`, with its line number."""
     line = _innermost_spec_line(error, unwrap(body).__code__)
     return f"{_message(error)} (line {line})" if line else _message(error)
 
@@ -27,17 +27,17 @@ def _message(error: Exception) -> str:
         case Disabled():
             return "Disabled: only steps have guards"
         case _:
-            said = ", ".join(
+            text = ", ".join(
                 each if isinstance(each, str) else format_object(each) for each in error.args
             )
-            return f"{type(error).__name__}: {said}" if said else type(error).__name__
+            return f"{type(error).__name__}: {text}" if text else type(error).__name__
 
 
 def _innermost_spec_line(error: Exception, code: CodeType) -> int | None:
-    """Give the line of the author's file in which the error arose, as far in as it is there."""
-    line, trace = None, error.__traceback__
-    while trace is not None:
-        if trace.tb_frame.f_code.co_filename == code.co_filename:
-            line = trace.tb_lineno
-        trace = trace.tb_next
+    """Return the line of the innermost traceback frame in the file of `code`."""
+    line, traceback = None, error.__traceback__
+    while traceback is not None:
+        if traceback.tb_frame.f_code.co_filename == code.co_filename:
+            line = traceback.tb_lineno
+        traceback = traceback.tb_next
     return line

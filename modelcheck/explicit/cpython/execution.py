@@ -1,8 +1,7 @@
 """Instantiate the spec over a state and enumerate its choices by DFS with re-execution.
 
-An instance over a state has the fields of the state; those that can be changed in place are
-thawed when they are first looked at.  What a body leaves in the instance's `__dict__` is
-thus all that it may have changed.
+An instance over a state thaws each mutable field on first access.  After a method has run, the
+instance's `__dict__` therefore holds everything that it may have changed.
 """
 
 from __future__ import annotations
@@ -34,18 +33,18 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 InternedState: TypeAlias = tuple[int, ...]
-"""A state as the search stores it: of each field, the number that its value has."""
+"""A state as the Python engine stores it: the id of each field's interned value."""
 
 
-class OutOfBounds(Exception):  # of the spec's run, not of the checker
-    """A step ended in a state whose fields are not all of their types."""
+class OutOfBounds(Exception):
+    """A step of the spec left a field outside its declared type."""
 
 
 class InstanceFactory:
-    """Makes instances of the author's class over states, and takes states from them."""
+    """Converts between interned states and instances of the spec's class."""
 
     def __init__(self, program: Program) -> None:
-        """Prepare a subclass whose fields come from a state, and one without any state."""
+        """Create a subclass whose fields come from a state, and one for `@init`."""
         self._codecs = Codecs(program.classes)
         self._program = program
         self._fields = [
@@ -53,38 +52,40 @@ class InstanceFactory:
             for each in program.module.fields
         ]
         self._shape = shape_of(self._fields, program.components)
-        self._over: PyObject = make_proxy_class(program.spec_class, self._shape, program.components)
-        self._blank: PyObject = subclass(program.spec_class, told(self._shape))
+        self._proxy_class: PyObject = make_proxy_class(
+            program.spec_class, self._shape, program.components
+        )
+        self._blank_class: PyObject = subclass(program.spec_class, told(self._shape))
 
-    def over(self, packed: InternedState) -> PyObject:
-        """Give a new instance whose fields are those of the state."""
-        instance: PyObject = object.__new__(self._over)
-        instance.modelcheck_state = packed
+    def over(self, state: InternedState) -> PyObject:
+        """Return a new instance whose fields are those of the state."""
+        instance: PyObject = object.__new__(self._proxy_class)
+        instance.modelcheck_state = state
         return instance
 
     def blank(self) -> PyObject:
-        """Give a new instance that has no field yet."""
-        return object.__new__(self._blank)
+        """Return a new instance without any fields."""
+        return object.__new__(self._blank_class)
 
-    def changed(self, packed: InternedState, instance: PyObject) -> InternedState:
-        """Give the state of an instance over `packed`, after a body ran on it.
+    def changed(self, state: InternedState, instance: PyObject) -> InternedState:
+        """Return the state of an instance over `state` after an action has run on it.
 
-        Raises: `OutOfBounds`, saying which field is not of its type.
+        Raises: `OutOfBounds`, naming the field that is outside its type.
         """
-        numbers = list(packed)
+        value_ids = list(state)
         try:
-            for at, store, thing in self._shape.held(instance):
-                numbers[at] = store.number(thing)
+            for field, table, obj in self._shape.held(instance):
+                value_ids[field] = table.number(obj)
         except TypeMismatch:
             raise self._left(instance) from None
-        return tuple(numbers)
+        return tuple(value_ids)
 
     def begun(self, instance: PyObject) -> InternedState:
-        """Give the state of a blank instance, after the body that sets its fields.
+        """Return the state of a blank instance after `@init` has run on it.
 
-        Raises: `OutOfBounds`, saying which field is not of its type, or not set.
+        Raises: `OutOfBounds`, naming the field that is unset or outside its type.
         """
-        fields = {store.name: thing for _, store, thing in self._shape.held(instance)}
+        fields = {table.name: obj for _, table, obj in self._shape.held(instance)}
         for each in self._fields:
             if each.name not in fields:
                 message = f"{each.name} is not set"
@@ -95,26 +96,28 @@ class InstanceFactory:
             raise self._left(instance) from None
 
     def _left(self, instance: PyObject) -> OutOfBounds:
-        """Find the first field that is not of its type."""
+        """Return the error for the first field that is outside its type."""
         for each in self._fields:
-            thing = attrgetter(each.name)(instance)
+            obj = attrgetter(each.name)(instance)
             try:
-                each.codec.freeze(thing)
+                each.codec.freeze(obj)
             except TypeMismatch as error:
-                return OutOfBounds(describe_type_error(error, thing, each.type, each.name))
-        message = "a field was not of its type, and now every one is"
+                return OutOfBounds(describe_type_error(error, obj, each.type, each.name))
+        message = "a type mismatch does not recur when the fields are frozen again"
         raise InternalError(message)
 
-    def state(self, packed: InternedState) -> State:
-        """Give the state as values."""
-        return tuple(each.value(number) for each, number in zip(self._fields, packed, strict=True))
+    def state(self, state: InternedState) -> State:
+        """Convert an interned state to values."""
+        return tuple(
+            each.value(value_id) for each, value_id in zip(self._fields, state, strict=True)
+        )
 
-    def value(self, at: int, number: int) -> Value:
-        """Give the value that has this number in the field at this place."""
-        return self._fields[at].value(number)
+    def value(self, field: int, value_id: int) -> Value:
+        """Return the value that has this id in the field with this index."""
+        return self._fields[field].value(value_id)
 
     def packed(self, state: State) -> InternedState:
-        """Give the state that has these values.
+        """Intern a state that is given as values.
 
         Raises: `TypeError` or `TypeMismatch` if a value is not of its field's type.
         """
@@ -125,7 +128,7 @@ class InstanceFactory:
         )
 
     def values_left(self, instance: PyObject) -> State | None:
-        """Give the fields of an instance as values, in bounds or not; `None` if one is none."""
+        """Return an instance's fields without checking bounds; `None` if one is not a value."""
         try:
             return tuple(to_value(attrgetter(each.name)(instance)) for each in self._fields)
         except (AttributeError, TypeError):
@@ -133,112 +136,111 @@ class InstanceFactory:
 
 
 class ChoiceEnumerator:
-    """The run of a body again and again, with other choices: depth first, in canonical order.
+    """The execution context, which enumerates choices depth first by re-running a method.
 
-    Choices already made are forced; after them each body takes the first option.
+    The choices of the script are forced; beyond it, the first option in canonical order is taken.
     """
 
-    def __init__(self, ways: ActionPredicates) -> None:
-        """Start without choices, and outside of any step; `ways` tell what actions lead to."""
-        self._ways = ways
+    def __init__(self, predicates: ActionPredicates) -> None:
+        """Start with an empty script, outside any step."""
+        self._predicates = predicates
         self._script: list[tuple[list[PyObject], int]] = []
-        self._wanted: tuple[Value, ...] = ()
-        self._places: tuple[int, ...] = ()
-        self._made = 0
+        self._forced_values: tuple[Value, ...] = ()
+        self._forced_indexes: tuple[int, ...] = ()
+        self._position = 0
         self.previous: PyObject = None
-        """An instance over the state before the step that is looked at."""
+        """An instance over the source of the step that is being checked."""
         self.is_still = False
-        """Whether no step led here, though there is a state before: a run begins or has ended."""
+        """Whether the position has a previous state but no step: it is initial or stuttering."""
 
     def forget(self) -> None:
-        """Force no choice: another body is to run."""
+        """Clear the script, before running another method."""
         self._script.clear()
-        self._wanted = self._places = ()
+        self._forced_values = self._forced_indexes = ()
 
     def follow(self, choices: Sequence[Value]) -> None:
-        """Force these choices, by their values, on the body that is to run.
-
-        It is disabled by the first that it does not offer.
-        """
+        """Force these choices, by value.  The method is disabled if it does not offer one."""
         self.forget()
-        self._wanted = tuple(choices)
+        self._forced_values = tuple(choices)
 
-    def follow_places(self, places: Sequence[int]) -> None:
-        """Force the options at these places, in canonical order, on the body that is to run."""
+    def follow_places(self, indexes: Sequence[int]) -> None:
+        """Force the options with these indexes in canonical order."""
         self.forget()
-        self._places = tuple(places)
+        self._forced_indexes = tuple(indexes)
 
     def begin(self) -> None:
-        """Let a body run from its start, with the choices that are forced."""
-        self._made = 0
+        """Rewind the script, before running the method again."""
+        self._position = 0
 
     def choose(self, options: Sequence[PyObject]) -> PyObject:
-        """Give the forced option, or the first in canonical order."""
-        at = self._made
-        self._made += 1
-        if at == len(self._script):
-            inorder = sorted(options, key=place_of) if len(options) > 1 else list(options)
-            self._script.append((inorder, self._wanted_place(at, inorder)))
-        offered, taken = self._script[at]
-        return offered[taken]
+        """Return the forced option, or the first in canonical order."""
+        position = self._position
+        self._position += 1
+        if position == len(self._script):
+            ordered = sorted(options, key=place_of) if len(options) > 1 else list(options)
+            self._script.append((ordered, self._wanted_place(position, ordered)))
+        offered, chosen = self._script[position]
+        return offered[chosen]
 
     @property
     def is_followed(self) -> bool:
-        """Whether choices are forced by their values: there is one run of the body then."""
-        return bool(self._wanted)
+        """Whether choices are forced by value, so that the method runs only once."""
+        return bool(self._forced_values)
 
-    def _wanted_place(self, at: int, options: list[PyObject]) -> int:
-        if at < len(self._places):
-            return self._places[at]
-        if at >= len(self._wanted):
+    def _wanted_place(self, position: int, options: list[PyObject]) -> int:
+        if position < len(self._forced_indexes):
+            return self._forced_indexes[position]
+        if position >= len(self._forced_values):
             return 0
-        places = [
-            number for number, each in enumerate(options) if to_value(each) == self._wanted[at]
+        indexes = [
+            index
+            for index, each in enumerate(options)
+            if to_value(each) == self._forced_values[position]
         ]
-        if not places:
+        if not indexes:
             raise Disabled
-        return places[0]
+        return indexes[0]
 
     @property
     def choices(self) -> tuple[PyObject, ...]:
-        """The choices that the body made."""
-        return tuple(offered[taken] for offered, taken in self._script)
+        """The choices of the last execution."""
+        return tuple(offered[chosen] for offered, chosen in self._script)
 
     def advance(self) -> bool:
-        """Force the next choices; tell whether there are any."""
+        """Backtrack to the next sequence of choices; return whether there is one."""
         script = self._script
         while script:
-            offered, taken = script.pop()
-            if taken + 1 < len(offered):
-                script.append((offered, taken + 1))
+            offered, chosen = script.pop()
+            if chosen + 1 < len(offered):
+                script.append((offered, chosen + 1))
                 return True
         return False
 
-    def before(self, state: PyObject) -> PyObject:  # there is one spec in a run
-        """Give the instance over the state before the step that is looked at."""
+    def before(self, state: PyObject) -> PyObject:  # # a context serves one spec
+        """Implement `old`: return the instance over the source of the current step."""
         if self.previous is None:
             message = "old(...) speaks of the step that is being checked: there is none"
             raise OutsideRunError(message)
         return self.previous
 
     def happened(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
-        """Tell whether the step that is looked at is one of `action`, or any at all if `None`."""
+        """Return whether the current step is one of `action`, or of any action for `None`."""
         if self.previous is None:
             message = "happened(...) speaks of the step that is being checked: there is none"
             raise OutsideRunError(message)
         if action is None or self.is_still:
             return not self.is_still
-        return self._ways.happened(self.previous, action, first)
+        return self._predicates.happened(self.previous, action, first)
 
     def possible(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
-        """Tell whether `action` leads from the state that is looked at to another one."""
-        return self._ways.possible(action, first)
+        """Return whether `action` leads from the current state to a different one."""
+        return self._predicates.possible(action, first)
 
 
 @contextmanager
-def use_context(run: ChoiceEnumerator) -> Generator[None]:
-    """Make `run` the current one, for the bodies that run meanwhile."""
-    token = current_run.set(run)
+def use_context(context: ChoiceEnumerator) -> Generator[None]:
+    """Make `context` the one that `oneof`, `old` and the like use."""
+    token = current_run.set(context)
     try:
         yield
     finally:

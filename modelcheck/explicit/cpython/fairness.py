@@ -1,7 +1,7 @@
 """Evaluate weak and strong fairness constraints (enabled, taken) in CPython.
 
-There is a set for each value of the parameters of a `@fair` method or of a fair action; only the
-few that may object to a run are ever looked at.
+A `@fair` method or fair action has one constraint per binding of its parameters.  Only the few that
+a lasso may violate are ever instantiated.
 """
 
 from __future__ import annotations
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 
 _BATCH_SIZE: Final = 16
-"""How many sets of a method or action are asked for at once."""
+"""A method or action with at most this many constraints has them all activated together."""
 
 
 @dataclass(frozen=True, slots=True)
 class FairnessConstraint:
-    """A set of steps that runs are fair to: that of a method, or action, for these arguments."""
+    """Weak or strong fairness for the steps of a method or action with these arguments."""
 
     name: str
     arguments: Arguments
@@ -44,171 +44,178 @@ class FairnessConstraint:
 
 
 class FairnessEvaluator:
-    """All that a spec says about fairness.
+    """Evaluates a spec's fairness constraints.
 
-    Requires: the machine's run is the current one, here and below.
+    Requires: the transition system's context is active.
     """
 
     def __init__(
         self,
-        machine: TransitionSystem,
-        ways: ActionPredicates,
+        system: TransitionSystem,
+        predicates: ActionPredicates,
         kinds: Mapping[str, FairKind] | None = None,
         *,
         excludes_faults: bool = False,
     ) -> None:
-        """Prepare to ask the class; `ways` tell the steps from a state.
+        """`kinds` maps the fair methods and actions to their kinds; the default is the spec's.
 
-        `kinds` has the methods and actions to whose steps runs are fair: without it, what the spec
-        says.  With `excludes_faults`, a step that only faults can take is in no `@fair` set.
+        With `excludes_faults`, a step that only faults can take is in no `@fair` set.
         """
-        self._machine = machine
-        self._ways = ways
+        self._system = system
+        self._predicates = predicates
         self.excludes_faults = excludes_faults
-        self._faults = {each.name for each in machine.program.module.actions if each.fault}
-        self.kinds = machine.program.module.fairness() if kinds is None else kinds
+        self._faults = {each.name for each in system.program.module.actions if each.fault}
+        self.kinds = system.program.module.fairness() if kinds is None else kinds
         self._actions = [
-            each.name for each in machine.program.module.actions if each.name in self.kinds
+            each.name for each in system.program.module.actions if each.name in self.kinds
         ]
         self._methods: dict[str, tuple[Function, PyObject]] = {
-            each.name: (each.function, machine.program.method(each.name))
-            for each in machine.program.module.fair
+            each.name: (each.function, system.program.method(each.name))
+            for each in system.program.module.fair
             if each.name in self.kinds
         }
 
     def only(self, kinds: Mapping[str, FairKind]) -> FairnessEvaluator:
-        """Give the fairness of these methods and actions."""
-        return FairnessEvaluator(self._machine, self._ways, kinds)
+        """Return an evaluator for only these methods and actions."""
+        return FairnessEvaluator(self._system, self._predicates, kinds)
 
     def without_faults(self) -> FairnessEvaluator:
         """Return the same fairness with the fault steps taken out of every set."""
         kinds = {name: kind for name, kind in self.kinds.items() if name not in self._faults}
-        return FairnessEvaluator(self._machine, self._ways, kinds, excludes_faults=True)
+        return FairnessEvaluator(self._system, self._predicates, kinds, excludes_faults=True)
 
-    def like(self, steps: FairnessConstraint) -> list[FairnessConstraint]:
-        """Give the sets of the same method or action, if they are few, which mostly object too."""
-        return self.few(steps.name) or [steps]
+    def like(self, constraint: FairnessConstraint) -> list[FairnessConstraint]:
+        """Return the constraint with its siblings if they are few; they are often violated too."""
+        return self.few(constraint.name) or [constraint]
 
     def few(self, name: str) -> list[FairnessConstraint]:
         """Return all sets of a method or action if they are few, otherwise none."""
-        of = self._methods.get(name)
-        function = of[0] if of else self._machine.program.module.action(name).function
-        many = prod(cardinality(each.type) for each in function.parameters)
-        if many > _BATCH_SIZE or any(each.domain is not None for each in function.parameters):
+        method = self._methods.get(name)
+        function = method[0] if method else self._system.program.module.action(name).function
+        count = prod(cardinality(each.type) for each in function.parameters)
+        if count > _BATCH_SIZE or any(each.domain is not None for each in function.parameters):
             return []
         return [
             FairnessConstraint(name, each, self.kinds[name]) for each in self._bindings(function)
         ]
 
     def of(self, name: str) -> list[FairnessConstraint]:
-        """Give the sets of a method, if runs are fair to them."""
+        """Return all constraints of a `@fair` method, or none if it is not selected."""
         if name not in self.kinds:
             return []
         bindings = self._bindings(self._methods[name][0])
         return [FairnessConstraint(name, each, self.kinds[name]) for each in bindings]
 
     def named(self, names: AbstractSet[str]) -> tuple[tuple[str, FairKind], ...]:
-        """Give these methods and actions, each with its kind."""
+        """Return the fairness kind of each of these methods and actions."""
         return tuple((name, kind) for name, kind in self.kinds.items() if name in names)
 
-    def has(self, steps: FairnessConstraint, before: InternedState, after: InternedState) -> bool:
-        """Tell whether the step is in the set; the two states differ.
+    def has(
+        self, constraint: FairnessConstraint, before: InternedState, after: InternedState
+    ) -> bool:
+        """Return whether a step between two different states belongs to the constraint.
 
-        Raises: `PropositionError`.
+        Raises: `PropositionError` if its method raises.
         """
-        found = self._methods.get(steps.name)
-        if found is None:
-            return (steps.arguments, after) in self._ways.of(before).get(steps.name, ())
+        method = self._methods.get(constraint.name)
+        if method is None:
+            return (constraint.arguments, after) in self._predicates.of(before).get(
+                constraint.name, ()
+            )
         if self.excludes_faults and self._is_fault(before, after):
             return False
-        run, over = self._machine.run, self._machine.instances.over
-        run.previous = over(before)
+        context, over = self._system.run, self._system.instances.over
+        context.previous = over(before)
         try:
-            return bool(found[1](over(after), *steps.arguments))
+            return bool(method[1](over(after), *constraint.arguments))
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001  # whatever the method raises is a finding
-            message = f"{steps.name} raises {describe_exception(error, found[1])}"
-            raise PropositionError(steps.name, before, after, message) from None
+        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+            message = f"{constraint.name} raises {describe_exception(error, method[1])}"
+            raise PropositionError(constraint.name, before, after, message) from None
         finally:
-            run.previous = None
+            context.previous = None
 
     def _is_fault(self, before: InternedState, after: InternedState) -> bool:
-        others = (each for name, each in self._ways.of(before).items() if name not in self._faults)
-        return not any(end == after for steps in others for _, end in steps)
+        others = (
+            each for name, each in self._predicates.of(before).items() if name not in self._faults
+        )
+        return not any(target == after for steps in others for _, target in steps)
 
-    def is_possible(self, steps: FairnessConstraint, state: InternedState) -> bool:
-        """Tell whether a step of the set begins in the state."""
-        return any(self.has(steps, state, end) for end in self.ends(state))
+    def is_possible(self, constraint: FairnessConstraint, state: InternedState) -> bool:
+        """Return whether some step of the constraint is enabled in the state."""
+        return any(self.has(constraint, state, target) for target in self.ends(state))
 
     def first(self, state: InternedState) -> str | None:
-        """Name the first method or action of which a step begins in the state.
+        """Return the first fair action or method that is enabled in the state.
 
-        Without one, a run may end there.
+        If there is none, a fair behaviour may stutter there forever.
         """
         for name in self._actions:
-            if any(end != state for _, end in self._ways.of(state).get(name, ())):
+            if any(target != state for _, target in self._predicates.of(state).get(name, ())):
                 return name
         return next((each.name for each in self._in_methods(state, self.ends(state))), None)
 
     def ends(self, state: InternedState) -> list[InternedState]:
-        """Give the other states that a step leads to, also out of a constraint, each once."""
-        found = (end for steps in self._ways.of(state).values() for _, end in steps)
-        return [end for end in dict.fromkeys(found) if end != state]
+        """Return the distinct successors other than `state`, including excluded ones."""
+        targets = (target for steps in self._predicates.of(state).values() for _, target in steps)
+        return [target for target in dict.fromkeys(targets) if target != state]
 
-    def objections(self, run: Sequence[InternedState], loop: int) -> list[FairnessConstraint]:
-        """Give the sets to which a run is not fair that repeats its states from number `loop` on.
+    def objections(self, lasso: Sequence[InternedState], loop: int) -> list[FairnessConstraint]:
+        """Return the constraints violated by the lasso whose cycle starts at index `loop`.
 
-        Of a run that has ended, that is the last state.
+        A behaviour that ends in stuttering has its last state as the cycle.
         """
-        states = run[loop:]
-        taken = [*pairwise(states)]
+        states = lasso[loop:]
+        cycle_steps = [*pairwise(states)]
         if len(states) > 1:
-            taken.append((states[-1], states[0]))
-        return [each for each in self.beginning(states) if self._objects(each, states, taken)]
+            cycle_steps.append((states[-1], states[0]))
+        return [each for each in self.beginning(states) if self._objects(each, states, cycle_steps)]
 
     def _objects(
         self,
-        steps: FairnessConstraint,
+        constraint: FairnessConstraint,
         states: Sequence[InternedState],
-        taken: list[tuple[InternedState, InternedState]],
+        cycle_steps: list[tuple[InternedState, InternedState]],
     ) -> bool:
-        if any(self.has(steps, *each) for each in taken):
+        if any(self.has(constraint, *each) for each in cycle_steps):
             return False
-        # One that is possible nowhere was not given.
-        return steps.kind == "strong" or all(self.is_possible(steps, each) for each in states)
+        # # The caller passes only constraints that are enabled somewhere on the cycle.
+        return constraint.kind == "strong" or all(
+            self.is_possible(constraint, each) for each in states
+        )
 
     def beginning(self, states: Iterable[InternedState]) -> Iterator[FairnessConstraint]:
-        """Give the sets of which a step begins in one of the states, each once."""
+        """Yield each constraint that is enabled in one of the states, once."""
         seen: set[FairnessConstraint] = set()
         for state in states:
-            for steps in self._beginning(state):
-                if steps not in seen:
-                    seen.add(steps)
-                    yield steps
+            for constraint in self._beginning(state):
+                if constraint not in seen:
+                    seen.add(constraint)
+                    yield constraint
 
     def _beginning(self, state: InternedState) -> Iterator[FairnessConstraint]:
         for name in self._actions:
-            for arguments, end in self._ways.of(state).get(name, ()):
-                if end != state:
+            for arguments, target in self._predicates.of(state).get(name, ()):
+                if target != state:
                     yield FairnessConstraint(name, arguments, self.kinds[name])
         yield from dict.fromkeys(self._in_methods(state, self.ends(state)))
 
     def _in_methods(
-        self, state: InternedState, ends: list[InternedState]
+        self, state: InternedState, targets: list[InternedState]
     ) -> Iterator[FairnessConstraint]:
-        """Give the sets of methods that these steps are in, step by step."""
-        for end in ends:
+        """Yield the constraints of `@fair` methods that contain the steps to `targets`."""
+        for target in targets:
             for name, (function, _) in self._methods.items():
                 for arguments in self._bindings(function):
-                    steps = FairnessConstraint(name, arguments, self.kinds[name])
-                    if self.has(steps, state, end):
-                        yield steps
+                    constraint = FairnessConstraint(name, arguments, self.kinds[name])
+                    if self.has(constraint, state, target):
+                        yield constraint
 
     def _bindings(self, function: Function) -> Iterator[Arguments]:
-        classes = self._machine.program.classes
-        lists = [
+        classes = self._system.program.classes
+        domains = [
             [to_object(value, each.type, classes) for value in enumerate_type(each.type)]
             for each in function.parameters
         ]
-        return product(*lists)
+        return product(*domains)

@@ -12,17 +12,16 @@ from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 
 Domain = Callable[..., Iterable[object]]
-"""Called with the spec's instance and the arguments before; gives the container's members."""
+"""Returns the members of a parameter's domain, given the instance and the earlier arguments."""
 
 
 @dataclass(frozen=True)
 class Program:
     """A spec as CPython runs it.
 
-    `classes` has the sorts, enums and records by name; `domains` has, for every record
-    parameter of an action, by the action's and the parameter's name, the container that its
-    leading `require(m in ...)` names, as a function compiled from the author's expression.
-    `components` tells how each is made over a state, those that contain others before these.
+    `classes` maps names to sorts, enums and records.  `domains` maps an action's and a record
+    parameter's name to the container in its leading `require(m in ...)`, compiled from the user's
+    expression.  `components` describes how each component is built, outermost first.
     """
 
     module: Typed
@@ -31,19 +30,19 @@ class Program:
     domains: Mapping[tuple[str, str], Domain]
     components: tuple[Wiring, ...] = ()
     abstract: Mapping[str, Program] = field(default_factory=dict[str, "Program"])
-    """The specs that this one refines, by the names of the mappings."""
+    """The specs that this one refines, by the name of the refinement mapping."""
 
     def method(self, name: str) -> Callable[..., object]:
-        """Give a method by its name in the module, to be called with the spec's instance."""
+        """Return the method with this IR name, as a function of the spec's instance."""
         path, _, last = name.rpartition(".")
         if not path:
-            found: Callable[..., object] = getattr(self.spec_class, last)
-            return found
+            function: Callable[..., object] = getattr(self.spec_class, last)
+            return function
         component = attrgetter(path)
 
-        # What it raises is told as from the spec's own file.
+        # # Attribute its exceptions to the spec's own file.
         @wraps(getattr(self.spec_class, self.module.init.name))
-        def called(instance: object, *arguments: object) -> object:
+        def call_on_component(instance: object, *arguments: object) -> object:
             return getattr(component(instance), last)(*arguments)
 
-        return called
+        return call_on_component

@@ -1,7 +1,7 @@
 """Check step simulation under a refinement mapping, in CPython.
 
-A state is mapped by running the author's method on it.  Abstract states are few, mostly, and
-what leads from one is computed once.
+A state is mapped by running the user's mapping method on it.  Abstract states are usually few, so
+their successors are memoised.
 """
 
 from __future__ import annotations
@@ -27,89 +27,89 @@ from modelcheck.ir.module import Refinement
 from modelcheck.semantics.results.verdict import AbstractActionCoverage, RefinementViolation
 
 _IMAGE_CACHE_SIZE: Final = 1 << 17
-"""Of how many states it is kept what they are mapped to: mostly they are met again soon."""
+"""The number of states whose images are cached; most are needed again soon."""
 
 
 @dataclass(frozen=True, slots=True)
 class MappingError:
-    """A state to which the mapping gives no abstract state, since it raises."""
+    """The refinement mapping raised, or produced an invalid abstract state."""
 
     message: str
 
 
 _AbstractSuccessors: TypeAlias = dict[InternedState, list[int]]
-"""The abstract states after, and the places of the actions that lead to each; `INIT` of starts."""
+"""Maps each abstract successor to the indexes of the actions that lead to it."""
 
 
 class RefinementChecker:
-    """The mapping of a program, and what of the abstract spec was seen through it.
+    """Checks one refinement, and records which abstract actions are exercised.
 
-    The abstract spec's constraints, claims and fairness are not looked at, and a step of it that
-    is an evaluation error is none.
+    The abstract spec's constraints, claims and fairness are ignored, as are its steps that are
+    evaluation errors.
     """
 
     def __init__(
         self, refinement: Refinement, program: Program, instances: InstanceFactory
     ) -> None:
-        """Prepare to map the states of `instances`, which are those of `program`.
+        """Prepare to map the states of `instances`.
 
-        Requires: the `refinement` is one of `program`.
+        Requires: `refinement` and `instances` belong to `program`.
         """
         abstract = program.abstract[refinement.name]
         self.name = refinement.name
         self._method: PyObject = program.method(refinement.name)
-        self._over = instances.over
+        self._instance_over = instances.over
         self.abstract = TransitionSystem(abstract)
         self._images: dict[InternedState, InternedState | MappingError] = {}
-        self._ways: dict[InternedState | None, _AbstractSuccessors] = {}
+        self._successors: dict[InternedState | None, _AbstractSuccessors] = {}
         self._taken: set[int] = set()
 
     def of_start(self, after: InternedState) -> list[Hit]:
-        """Give what there is to say of an initial state."""
+        """Return a hit unless the state maps to an abstract initial state."""
         return self._of_image(None, after)
 
     def of_step(self, before: InternedState, after: InternedState) -> list[Hit]:
-        """Give what there is to say of a step.
+        """Return a hit unless the step maps to an abstract step or to stuttering.
 
-        Of a state that is not mapped to one, it was said when that was reached.
+        An error in mapping `before` was reported when that state was reached.
         """
         image = self.image(before)
         return [] if isinstance(image, MappingError) else self._of_image(image, after)
 
     def _of_image(self, image: InternedState | None, after: InternedState) -> list[Hit]:
-        to = self.image(after)
-        if isinstance(to, MappingError):
-            return [Hit("evaluation", ClaimKind.EVALUATION, (), to.message, self.name)]
-        if self.allows(image, to):
+        target = self.image(after)
+        if isinstance(target, MappingError):
+            return [Hit("evaluation", ClaimKind.EVALUATION, (), target.message, self.name)]
+        if self.allows(image, target):
             return []
-        return [Hit(self.name, ClaimKind.REFINEMENT, unmatched=self.unmatched(image, to))]
+        return [Hit(self.name, ClaimKind.REFINEMENT, unmatched=self.unmatched(image, target))]
 
-    def image(self, packed: InternedState) -> InternedState | MappingError:
-        """Give the abstract state that a state is mapped to."""
-        found = self._images.get(packed)
-        if found is None:
+    def image(self, state: InternedState) -> InternedState | MappingError:
+        """Return the abstract state that a state maps to."""
+        image = self._images.get(state)
+        if image is None:
             if len(self._images) == _IMAGE_CACHE_SIZE:
                 self._images.clear()
-            found = self._images[packed] = self._mapped(packed)
-        return found
+            image = self._images[state] = self._mapped(state)
+        return image
 
-    def _mapped(self, packed: InternedState) -> InternedState | MappingError:
+    def _mapped(self, state: InternedState) -> InternedState | MappingError:
         instances = self.abstract.instances
         blank = instances.blank()
         try:
-            self._method(self._over(packed), blank)
+            self._method(self._instance_over(state), blank)
             return instances.begun(blank)
         except MemoryError:
             raise
         except OutOfBounds as error:
             return MappingError(f"{self.name} gives no abstract state: {error}")
-        except Exception as error:  # noqa: BLE001  # whatever a mapping raises is a finding
+        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
             return MappingError(f"{self.name} raises {describe_exception(error, self._method)}")
 
     def allows(self, before: InternedState | None, after: InternedState) -> bool:
-        """Tell whether an abstract state may follow `before`, or where that is `None` begin a run.
+        """Return whether the abstract spec has this step; `before` is `None` for an initial state.
 
-        Notes which actions lead there.
+        Records the actions that take it.
         """
         if before == after:
             return True
@@ -120,49 +120,52 @@ class RefinementChecker:
         return True
 
     def _from(self, before: InternedState | None) -> _AbstractSuccessors:
-        known = self._ways.get(before)
-        if known is not None:
-            return known
-        ways: _AbstractSuccessors = {}
+        cached = self._successors.get(before)
+        if cached is not None:
+            return cached
+        successors: _AbstractSuccessors = {}
         with use_context(self.abstract.run):
-            for place, _, _, after in self._taken_from(before):
+            for index, _, _, after in self._taken_from(before):
                 if not isinstance(after, StepError):
-                    actions = ways.setdefault(after, [])
-                    if place not in actions:
-                        actions.append(place)
-        self._ways[before] = ways  # complete: Ctrl-C may have come before
-        return ways
+                    actions = successors.setdefault(after, [])
+                    if index not in actions:
+                        actions.append(index)
+        self._successors[before] = successors  # # stored only when complete, in case of Ctrl-C
+        return successors
 
     def _taken_from(self, before: InternedState | None) -> Iterator[Transition]:
         return self.abstract.initial() if before is None else self.abstract.steps(before)
 
     def unmatched(self, before: InternedState | None, after: InternedState) -> RefinementViolation:
-        """Tell what the abstract spec does instead of leading from `before` to `after`."""
+        """Return the violation, with the steps that the abstract spec can take instead."""
         state = self.abstract.instances.state
         module = self.abstract.program.module
         names = {INIT_ACTION: module.init.name} if before is None else dict(self._names())
-        ways = self._from(before)
+        successors = self._from(before)
         return RefinementViolation(
             None if before is None else state(before),
             state(after),
             tuple(
-                (name, tuple(state(each) for each, actions in ways.items() if place in actions))
-                for place, name in names.items()
+                (
+                    name,
+                    tuple(state(each) for each, actions in successors.items() if index in actions),
+                )
+                for index, name in names.items()
             ),
         )
 
     def _names(self) -> Iterator[tuple[int, str]]:
-        for place, action in enumerate(self.abstract.program.module.actions):
-            yield place, action.name
+        for index, action in enumerate(self.abstract.program.module.actions):
+            yield index, action.name
 
     def matched(self, seen: Container[tuple[str, str]] = ()) -> AbstractActionCoverage:
-        """Tell which actions of the abstract spec were seen, in the order of its source.
+        """Return which abstract actions were exercised, in source order.
 
-        Others have `seen` some, each with the name of the mapping.
+        `seen` adds the (mapping, action) pairs that another engine has observed.
         """
         taken, missed = list[str](), list[str]()
-        for place, name in self._names():
-            is_taken = place in self._taken or (self.name, name) in seen
+        for index, name in self._names():
+            is_taken = index in self._taken or (self.name, name) in seen
             (taken if is_taken else missed).append(name)
         return AbstractActionCoverage(
             self.name, self.abstract.program.module.name, tuple(taken), tuple(missed)

@@ -1,8 +1,7 @@
 """Proxy subclasses that thaw fields lazily from a stored state; field intern tables.
 
-The fields of an object that can be changed in place are thawed when they are first looked at,
-and so is a component made.  What a body leaves in an object's `__dict__` is all that it may
-have changed.
+Mutable fields and components are built on first access and kept in the object's `__dict__`, which
+therefore holds everything that a method may have changed.
 """
 
 from __future__ import annotations
@@ -19,20 +18,20 @@ from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
 
 _LINE = 100
-"""How long an instance may be that is shown on one line."""
+"""The longest `repr` that stays on one line."""
 
 STATE_ATTRIBUTE = "modelcheck_state"
-"""The attribute of an object that holds the state it is over."""
+"""The instance attribute that holds a proxy's interned state."""
 
 PATH = "modelcheck_path"
-"""The attribute of its class that tells where it is in the spec; empty for the spec itself."""
+"""The class attribute that holds a component's dotted path; empty for the spec itself."""
 
 
 class InternTable:
-    """The values of one field that were met, numbered as they came."""
+    """The values of one field, with consecutive ids in order of first appearance."""
 
     def __init__(self, name: str, type_: Type, codec: Codec) -> None:
-        """Start without values."""
+        """Start empty."""
         self.name = name
         self.type = type_
         self.codec = codec
@@ -40,29 +39,29 @@ class InternTable:
         self.values: list[Frozen] = []
         self._told: dict[int, Value] = {}
 
-    def number(self, thing: PyObject) -> int:
-        """Give the number of the value of `thing`.
+    def number(self, obj: PyObject) -> int:
+        """Freeze an object and return the id of its value.
 
-        Raises: `Unfit` if it is not of the field's type.
+        Raises: `TypeMismatch` if it is not of the field's type.
         """
-        frozen = self.codec.freeze(thing)
-        number = self.numbers.get(frozen)
-        if number is None:
-            number = len(self.values)
-            self.values.append(frozen)  # first: Ctrl-C between the two leaves no wrong number
-            self.numbers[frozen] = number
-        return number
+        frozen = self.codec.freeze(obj)
+        value_id = self.numbers.get(frozen)
+        if value_id is None:
+            value_id = len(self.values)
+            self.values.append(frozen)  # # first, so that Ctrl-C leaves no dangling id
+            self.numbers[frozen] = value_id
+        return value_id
 
-    def value(self, number: int) -> Value:
-        """Give the value that has this number."""
-        if number not in self._told:
-            self._told[number] = to_value(self.codec.thaw(self.values[number]))
-        return self._told[number]
+    def value(self, value_id: int) -> Value:
+        """Return the value with this id."""
+        if value_id not in self._told:
+            self._told[value_id] = to_value(self.codec.thaw(self.values[value_id]))
+        return self._told[value_id]
 
 
 @dataclass(frozen=True)
 class ObjectLayout:
-    """What one object holds: its fields, with their places in a state, and its components."""
+    """The fields of a spec or component, with their indexes in a state, and its components."""
 
     fields: dict[str, tuple[int, InternTable]] = field(
         default_factory=dict[str, tuple[int, InternTable]]
@@ -70,87 +69,89 @@ class ObjectLayout:
     parts: dict[str, ObjectLayout] = field(default_factory=dict[str, "ObjectLayout"])
 
     def at(self, path: str) -> ObjectLayout:
-        """Give the shape of the component that `path` leads to; empty if it is new."""
-        shape = self
+        """Return the layout of the component at `path`, creating it if necessary."""
+        layout = self
         for name in path.split(".") if path else ():
-            shape = shape.parts.setdefault(name, ObjectLayout())
-        return shape
+            layout = layout.parts.setdefault(name, ObjectLayout())
+        return layout
 
-    def held(self, thing: PyObject) -> Iterator[tuple[int, InternTable, PyObject]]:
-        """Give the fields in the `__dict__` of an object and its components, and their values."""
-        for name, value in thing.__dict__.items():
-            place = self.fields.get(name)
-            if place is not None:
-                yield *place, value
+    def held(self, obj: PyObject) -> Iterator[tuple[int, InternTable, PyObject]]:
+        """Yield the fields in the `__dict__` of an object and its components, with their values."""
+        for name, value in obj.__dict__.items():
+            entry = self.fields.get(name)
+            if entry is not None:
+                yield *entry, value
             elif name in self.parts:
                 yield from self.parts[name].held(value)
 
 
-def shape_of(stores: list[InternTable], components: tuple[Wiring, ...]) -> ObjectLayout:
-    """Give the shape of a spec whose fields, in the order of its states, are `stores`."""
+def shape_of(tables: list[InternTable], components: tuple[Wiring, ...]) -> ObjectLayout:
+    """Return the layout of a spec whose fields, in state order, have these intern tables."""
     root = ObjectLayout()
     for each in components:
         root.at(each.path)
-    for at, store in enumerate(stores):
-        path, _, name = store.name.rpartition(".")
-        root.at(path).fields[name] = (at, store)
+    for index, table in enumerate(tables):
+        path, _, name = table.name.rpartition(".")
+        root.at(path).fields[name] = (index, table)
     return root
 
 
 def make_proxy_class(
-    cls: type, shape: ObjectLayout, components: tuple[Wiring, ...], path: str = ""
+    cls: type, layout: ObjectLayout, components: tuple[Wiring, ...], path: str = ""
 ) -> PyObject:
-    """Make a subclass whose objects have their fields from the state that they hold.
+    """Return a subclass whose instances read their fields from the state that they hold.
 
-    `shape` is that of its objects, to which `path` leads from the spec.
+    `path` leads from the spec to the instances, and `layout` is theirs.
     """
-    contents: dict[str, object] = {
-        name: _reader(store, at, name) for name, (at, store) in shape.fields.items()
+    namespace: dict[str, object] = {
+        name: _reader(table, index, name) for name, (index, table) in layout.fields.items()
     }
     for each in components:
         owner, _, name = each.path.rpartition(".")
         if owner == path:
-            kind = make_proxy_class(each.cls, shape.parts[name], components, each.path)
-            contents[name] = _LazyField(_made(name, kind, each))
-    return subclass(cls, {"__slots__": (STATE_ATTRIBUTE,), PATH: path, **contents, **told(shape)})
+            proxy_class = make_proxy_class(each.cls, layout.parts[name], components, each.path)
+            namespace[name] = _LazyField(_made(name, proxy_class, each))
+    return subclass(cls, {"__slots__": (STATE_ATTRIBUTE,), PATH: path, **namespace, **told(layout)})
 
 
-def told(shape: ObjectLayout) -> dict[str, object]:
-    """Give what lets objects of a shape tell their fields."""
-    return {"__repr__": _make_repr((*shape.fields, *shape.parts))}
+def told(layout: ObjectLayout) -> dict[str, object]:
+    """Return the class attributes that give instances a `repr` listing their fields."""
+    return {"__repr__": _make_repr((*layout.fields, *layout.parts))}
 
 
-def _made(name: str, kind: type[Component], wiring: Wiring) -> Callable[[PyObject], PyObject]:
-    def made(owner: PyObject) -> PyObject:
-        part: PyObject = object.__new__(kind)
-        part.modelcheck_state = owner.modelcheck_state
-        part.__dict__.update(wiring.things)
-        for given, known in wiring.handlers.items():
-            part.__dict__[given] = attrgetter(known)(owner)
-        owner.__dict__[name] = part
-        return part
+def _made(
+    name: str, proxy_class: type[Component], wiring: Wiring
+) -> Callable[[PyObject], PyObject]:
+    def build_component(owner: PyObject) -> PyObject:
+        component: PyObject = object.__new__(proxy_class)
+        component.modelcheck_state = owner.modelcheck_state
+        component.__dict__.update(wiring.things)
+        for attribute, handler in wiring.handlers.items():
+            component.__dict__[attribute] = attrgetter(handler)(owner)
+        owner.__dict__[name] = component
+        return component
 
-    return made
+    return build_component
 
 
-def subclass(spec_class: type, contents: dict[str, object]) -> type:
-    """Make a subclass that a person takes for the class itself."""
+def subclass(spec_class: type, namespace: dict[str, object]) -> type:
+    """Return a subclass with the name, module and docstring of `spec_class`."""
     names = ("__module__", "__qualname__", "__doc__")
     return type(
         spec_class.__name__,
         (spec_class,),
-        {**{name: getattr(spec_class, name) for name in names}, **contents},
+        {**{name: getattr(spec_class, name) for name in names}, **namespace},
     )
 
 
-def _shown(thing: PyObject) -> str:
-    return repr(thing) if isinstance(thing, Component) else format_object(thing)
+def _shown(obj: PyObject) -> str:
+    return repr(obj) if isinstance(obj, Component) else format_object(obj)
 
 
 def _make_repr(names: tuple[str, ...]) -> Callable[[PyObject], str]:
-    """Give the `__repr__` of instances: the fields that have a value, as a person reads them."""
+    """Return a `__repr__` that lists those of the attributes that are set."""
 
-    def tell(instance: PyObject) -> str:
+    def format_instance(instance: PyObject) -> str:
         parts = [
             f"{name}={_shown(getattr(instance, name))}" for name in names if hasattr(instance, name)
         ]
@@ -159,13 +160,13 @@ def _make_repr(names: tuple[str, ...]) -> Callable[[PyObject], str]:
             return line
         return "\n  ".join([f"{type(instance).__name__}(", *(f"{each}," for each in parts)]) + "\n)"
 
-    return tell
+    return format_instance
 
 
 class _LazyField:
-    """Reads a field of an instance from the state that the instance is over.
+    """A non-data descriptor that reads a field from the instance's state.
 
-    An attribute of the instance itself comes first: it has what was assigned, or thawed.
+    An instance attribute, which was assigned or thawed, takes precedence.
     """
 
     __slots__ = ("_read",)
@@ -173,18 +174,18 @@ class _LazyField:
     def __init__(self, read: Callable[[PyObject], PyObject]) -> None:
         self._read = read
 
-    def __get__(self, instance: PyObject, owner: type) -> PyObject:  # Python's word
+    def __get__(self, instance: PyObject, owner: type) -> PyObject:
         return self._read(instance)
 
 
-def _reader(store: InternTable, at: int, name: str) -> _LazyField:
-    values, thaw = store.values, store.codec.thaw
+def _reader(table: InternTable, index: int, name: str) -> _LazyField:
+    values, thaw = table.values, table.codec.thaw
 
-    def look(instance: PyObject) -> PyObject:
-        return values[instance.modelcheck_state[at]]
+    def read_shared(instance: PyObject) -> PyObject:
+        return values[instance.modelcheck_state[index]]
 
-    def thawed(instance: PyObject) -> PyObject:
-        thing = instance.__dict__[name] = thaw(values[instance.modelcheck_state[at]])
-        return thing
+    def thaw_and_keep(instance: PyObject) -> PyObject:
+        obj = instance.__dict__[name] = thaw(values[instance.modelcheck_state[index]])
+        return obj
 
-    return _LazyField(thawed if store.codec.mutable else look)
+    return _LazyField(thaw_and_keep if table.codec.mutable else read_shared)

@@ -31,13 +31,13 @@ if TYPE_CHECKING:
 _JOINED: Final = {"all_of": Conjunction, "any_of": Disjunction}
 
 
-class PropositionError(Exception):  # a finding about the spec, no error of the checker
-    """What `name` asks raises at the moment that the step from `before` leads to."""
+class PropositionError(Exception):
+    """An atomic proposition of `name` raised on the step from `before` to `after`."""
 
     def __init__(
         self, name: str, before: InternedState, after: InternedState, message: str
     ) -> None:
-        """Say where, and what."""
+        """Record the step and the error message."""
         super().__init__(message)
         self.name = name
         self.before = before
@@ -46,64 +46,67 @@ class PropositionError(Exception):  # a finding about the spec, no error of the 
 
 
 class TemporalInstance:
-    """A claim for one binding of its parameters: `formula` is about its numbered conditions.
+    """A temporal claim with bound parameters, as a formula over numbered propositions.
 
-    Requires: the machine's run is the current one, here and below.
+    Requires: the transition system's context is active.
     """
 
     premise: int | None = None
-    """Which premise of the claim is negated instead, as for `witness_claim`."""
+    """The premise that is negated in place of the claim; see `witness_claim`."""
 
     def __init__(
-        self, machine: TransitionSystem, claim: Temporal, arguments: Arguments, start: InternedState
+        self, system: TransitionSystem, claim: Temporal, arguments: Arguments, start: InternedState
     ) -> None:
-        """Make the formula, which is the same in all states: in `start`, say."""
+        """Build the formula, which is the same in every state, by running the claim in `start`."""
         self.name = claim.name
         self.arguments = arguments
-        self._machine = machine
-        self._method: PyObject = machine.program.method(claim.name)
-        made = self._method(machine.instances.over(start), *arguments)
-        self.formula = _number_propositions(made, [])
+        self._system = system
+        self._method: PyObject = system.program.method(claim.name)
+        expression = self._method(system.instances.over(start), *arguments)
+        self.formula = _number_propositions(expression, [])
 
     def truths(self, before: InternedState, after: InternedState) -> int:
-        """Give a bit for each condition that is true at a moment; of no step, both are the same.
+        """Return a bit for each proposition that is true after a step; equal states mean none.
 
         Raises: `PropositionError`.
         """
-        over, run = self._machine.instances.over, self._machine.run
-        run.previous, run.is_still = over(before), before == after
+        over, context = self._system.instances.over, self._system.run
+        context.previous, context.is_still = over(before), before == after
         conditions: list[PyObject] = []
         try:
             _number_propositions(self._method(over(after), *self.arguments), conditions)
-            return sum(1 << number for number, each in enumerate(conditions) if each())
+            return sum(1 << bit for bit, each in enumerate(conditions) if each())
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001  # whatever a condition raises is a finding
+        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
             message = f"{self.name} raises {describe_exception(error, self._method)}"
             raise PropositionError(self.name, before, after, message) from None
         finally:
-            run.previous, run.is_still = None, False
+            context.previous, context.is_still = None, False
 
 
 class WitnessQuery(TemporalInstance):
-    """A `witness_claim` for one binding.  The class has no method for it, so it is interpreted."""
+    """A `witness_claim` with bound parameters.  It has no Python method, so it is interpreted."""
 
     def __init__(
-        self, machine: TransitionSystem, claim: Temporal, premise: int | None, arguments: Arguments
+        self, system: TransitionSystem, claim: Temporal, premise: int | None, arguments: Arguments
     ) -> None:
         """Ground the negated premise."""
         self.name, self.premise, self.arguments = claim.name, premise, arguments
-        self._machine = machine
-        binding = machine.binding(claim.parameters, arguments)
+        self._system = system
+        binding = system.binding(claim.parameters, arguments)
         self._ground = ground(witness_claim(claim, premise), binding)
         self.formula = self._ground.formula
 
     def truths(self, before: InternedState, after: InternedState) -> int:
-        """Return a bit for each condition that is true after a step.  Raises: `ConditionRaises`."""
+        """Return a bit for each proposition that is true after a step.
+
+        Raises: `PropositionError`.
+        """
         conditions = self._ground.conditions
         if not conditions:
             return 0
-        module, state = self._machine.program.module, self._machine.instances.state
+        module, state = self._system.program.module, self._system.instances.state
         step = None if before == after else state(before), state(after)
         try:
             return sum(holds_at(module, each, *step) << n for n, each in enumerate(conditions))
@@ -112,17 +115,17 @@ class WitnessQuery(TemporalInstance):
 
 
 def _number_propositions(claim: PyObject, conditions: list[Callable[[], bool]]) -> Formula:
-    """Give what a claim says about its conditions, which are listed in their order."""
+    """Convert a claim to a formula, appending its atomic propositions to `conditions`."""
     if not isinstance(claim, Word):
         conditions.append(claim)
         return Proposition(len(conditions) - 1)
-    parts = [_number_propositions(each, conditions) for each in claim.claims]
+    operands = [_number_propositions(each, conditions) for each in claim.claims]
     match claim.word:
         case "always":
-            return Always(parts[0])
+            return Always(operands[0])
         case "eventually":
-            return Eventually(parts[0])
+            return Eventually(operands[0])
         case "implies":
-            return Implies(parts[0], parts[1])
+            return Implies(operands[0], operands[1])
         case "all_of" | "any_of":
-            return _JOINED[claim.word](tuple(parts))
+            return _JOINED[claim.word](tuple(operands))

@@ -30,16 +30,20 @@ from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
 Outcome: TypeAlias = InternedState | StepError
 
 Transition: TypeAlias = tuple[int, Arguments, Arguments, Outcome]
-"""The action's place in the module, its arguments, the choices, and what came of it."""
+"""A `model.Transition` over interned states."""
 
 _NO_START: Final[Transition] = (INIT_ACTION, (), (), StepError(str(NO_INITIAL_STATE.error), None))
 
 
 class TransitionSystem:
-    """A program made ready to be run, with the values of its states numbered."""
+    """Runs a program's `@init` and actions over interned states.
+
+    Requires: `context` is active while transitions are enumerated (see `use_context`), and
+    enumerations are not interleaved.
+    """
 
     def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:
-        """Prepare `program`; runs no body of it.  States are those of `instances`, if given."""
+        """Prepare `program` without running it; share the states of `instances`, if given."""
         module = program.module
         self.program = program
         self.instances = instances or InstanceFactory(program)
@@ -48,175 +52,177 @@ class TransitionSystem:
         self._init: PyObject = program.method(module.init.name)
         self._actions: list[tuple[int, PyObject, Bindings]] = [
             (
-                at,
+                index,
                 program.method(each.name),
                 binding_enumerator(each.function, program.domains, program.classes),
             )
-            for at, each in enumerate(module.actions)
+            for index, each in enumerate(module.actions)
         ]
 
     def initial(self) -> Iterator[Transition]:
-        """Give the outcomes of `@init`, one per sequence of choices, at least one.
+        """Yield an outcome of `@init` for each sequence of choices.
 
-        Where a guard in it is false whatever is chosen, that there is none is an error.
-        Requires: `run` is the current one, here and below; see `use_context`.  No steps are asked
-        for before the last of these is there.
+        If a guard fails for all of them, yields one evaluation error.
         """
         self.run.forget()
-        is_none = True
-        for taken in self._outcomes(INIT_ACTION, self._init, (), None):
-            is_none = False
-            yield taken
-        if is_none:
+        is_empty = True
+        for transition in self._outcomes(INIT_ACTION, self._init, (), None):
+            is_empty = False
+            yield transition
+        if is_empty:
             yield _NO_START
 
-    def initial_within(self, most: int) -> list[Transition] | None:
-        """Give what `initial` does, `None` where its body has to run more than `most` times."""
+    def initial_within(self, max_runs: int) -> list[Transition] | None:
+        """Return the initial transitions, or `None` if `@init` must run over `max_runs` times."""
         self.run.forget()
-        found: list[Transition] = []
-        for _ in range(most):
-            taken = self._outcome(INIT_ACTION, self._init, (), None)
-            if taken is not None:
-                found.append(taken)
+        transitions: list[Transition] = []
+        for _ in range(max_runs):
+            transition = self._outcome(INIT_ACTION, self._init, (), None)
+            if transition is not None:
+                transitions.append(transition)
             if not self.run.advance():
-                return found or [_NO_START]
+                return transitions or [_NO_START]
         return None
 
-    def start_by(self, places: Sequence[int]) -> Transition | None:
-        """Give the initial state that comes of these choices: of each, which of its options."""
-        self.run.follow_places(places)
+    def start_by(self, option_indexes: Sequence[int]) -> Transition | None:
+        """Run `@init` once, choosing the options with these indexes."""
+        self.run.follow_places(option_indexes)
         return self._outcome(INIT_ACTION, self._init, (), None)
 
-    def steps(self, packed: InternedState) -> Iterator[Transition]:
-        """Give every step from the state: by action, binding and choices.
-
-        Requires: no other steps are asked for before the last of these is there.
-        """
-        view = self.instances.over(packed)
+    def steps(self, state: InternedState) -> Iterator[Transition]:
+        """Yield every transition from a state, ordered by action, binding and choices."""
+        view = self.instances.over(state)
         self.run.forget()
         for action in self._actions:
-            yield from self._of_action(action, view, packed)
+            yield from self._of_action(action, view, state)
 
-    def steps_by(self, at: int, packed: InternedState) -> Iterator[Transition]:
-        """Give the steps from the state by the action at this place, as `steps` does."""
+    def steps_by(self, index: int, state: InternedState) -> Iterator[Transition]:
+        """Yield the transitions of the action with this index."""
         self.run.forget()
-        yield from self._of_action(self._actions[at], self.instances.over(packed), packed)
+        yield from self._of_action(self._actions[index], self.instances.over(state), state)
 
     def _of_action(
-        self, action: tuple[int, PyObject, Bindings], view: PyObject, packed: InternedState
+        self, action: tuple[int, PyObject, Bindings], view: PyObject, state: InternedState
     ) -> Iterator[Transition]:
-        at, body, bound = action
-        for arguments in bound(view):
+        index, body, enumerate_bindings = action
+        for arguments in enumerate_bindings(view):
             if isinstance(arguments, DomainError):
                 raised = StepError(describe_exception(arguments.error, arguments.domain), None)
-                yield at, arguments.arguments, (), raised
+                yield index, arguments.arguments, (), raised
             else:
-                yield from self._outcomes(at, body, arguments, packed)
+                yield from self._outcomes(index, body, arguments, state)
 
     def following(
         self,
-        at: int,
-        wanted: tuple[Value, ...],
+        index: int,
+        argument_values: tuple[Value, ...],
         choices: tuple[Value, ...],
-        packed: InternedState | None,
+        state: InternedState | None,
     ) -> Transition | None:
-        """Give the step with these arguments and choices out of the state, if there is one.
+        """Return the transition with these arguments and choices, if there is one.
 
-        Of `@init`, `at` is `INIT_ACTION`, and there is no state.
+        For `@init`, `index` is `INIT_ACTION` and `state` is `None`.
         """
-        if packed is None:
+        if state is None:
             return self._followed(INIT_ACTION, self._init, (), choices, None)
-        _, body, bound = self._actions[at]
-        for arguments in bound(self.instances.over(packed)):
+        _, body, enumerate_bindings = self._actions[index]
+        for arguments in enumerate_bindings(self.instances.over(state)):
             if isinstance(arguments, DomainError):
                 return None
-            if tuple(map(to_value, arguments)) == wanted:
-                return self._followed(at, body, arguments, choices, packed)
+            if tuple(map(to_value, arguments)) == argument_values:
+                return self._followed(index, body, arguments, choices, state)
         return None
 
     def _followed(
         self,
-        at: int,
+        index: int,
         body: PyObject,
         arguments: Arguments,
         choices: tuple[Value, ...],
-        packed: InternedState | None,
+        state: InternedState | None,
     ) -> Transition | None:
         self.run.follow(choices)
-        return next(self._outcomes(at, body, arguments, packed), None)
+        return next(self._outcomes(index, body, arguments, state), None)
 
     def _outcomes(
-        self, at: int, body: PyObject, arguments: Arguments, packed: InternedState | None
+        self, index: int, body: PyObject, arguments: Arguments, state: InternedState | None
     ) -> Iterator[Transition]:
-        run = self.run
+        context = self.run
         while True:
-            taken = self._outcome(at, body, arguments, packed)
-            if taken is not None:
-                yield taken
-            elif run.is_followed:
+            transition = self._outcome(index, body, arguments, state)
+            if transition is not None:
+                yield transition
+            elif context.is_followed:
                 return
-            if not run.advance():
+            if not context.advance():
                 return
 
     def _outcome(
-        self, at: int, body: PyObject, arguments: Arguments, packed: InternedState | None
+        self, index: int, body: PyObject, arguments: Arguments, state: InternedState | None
     ) -> Transition | None:
-        """Run a body with the choices that are forced; give what comes of it, if it is enabled."""
-        instances, run = self.instances, self.run
-        instance = instances.blank() if packed is None else instances.over(packed)
-        run.begin()
+        """Run a method once with the current script; return `None` if it is disabled."""
+        instances, context = self.instances, self.run
+        instance = instances.blank() if state is None else instances.over(state)
+        context.begin()
         try:
             body(instance, *arguments)
             after = (
-                instances.begun(instance) if packed is None else instances.changed(packed, instance)
+                instances.begun(instance) if state is None else instances.changed(state, instance)
             )
         except Disabled:
             return None
         except MemoryError:
             raise
         except OutOfBounds as error:
-            left = instances.values_left(instance)
-            return at, arguments, run.choices, StepError(str(error), left)
-        except Exception as error:  # noqa: BLE001  # whatever a body raises is a finding
-            return at, arguments, run.choices, StepError(describe_exception(error, body), None)
-        return at, arguments, run.choices, after
+            unchecked = instances.values_left(instance)
+            return index, arguments, context.choices, StepError(str(error), unchecked)
+        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+            return (
+                index,
+                arguments,
+                context.choices,
+                StepError(describe_exception(error, body), None),
+            )
+        return index, arguments, context.choices, after
 
-    def is_fault(self, taken: Transition) -> bool:
-        """Tell whether a step is one that no design wants."""
-        return taken[0] != INIT_ACTION and self.program.module.actions[taken[0]].fault
+    def is_fault(self, transition: Transition) -> bool:
+        """Return whether a transition is one of a fault action."""
+        return transition[0] != INIT_ACTION and self.program.module.actions[transition[0]].fault
 
-    def step(self, taken: Transition) -> Step:
-        """Give a step as values."""
-        at, arguments, choices, outcome = taken
+    def step(self, transition: Transition) -> Step:
+        """Convert a transition to the values of a trace."""
+        index, arguments, choices, outcome = transition
         actions = self.program.module.actions
-        made = tuple(to_value(each) for each in choices)
-        named = (
-            self.binding(actions[at].function.parameters, arguments) if at != INIT_ACTION else ()
+        choice_values = tuple(to_value(each) for each in choices)
+        binding = (
+            self.binding(actions[index].function.parameters, arguments)
+            if index != INIT_ACTION
+            else ()
         )
-        action = None if at == INIT_ACTION else actions[at].name
+        action = None if index == INIT_ACTION else actions[index].name
         if isinstance(outcome, StepError):
-            return Step(action, named, made, outcome.state, outcome.message)
-        return Step(action, named, made, self.instances.state(outcome))
+            return Step(action, binding, choice_values, outcome.state, outcome.message)
+        return Step(action, binding, choice_values, self.instances.state(outcome))
 
     @staticmethod
     def binding(parameters: tuple[PyObject, ...], arguments: Arguments) -> Binding:
-        """Give the arguments as values, by the names of the first parameters."""
+        """Pair the arguments, as values, with the names of the leading parameters."""
         pairs = zip(parameters, arguments, strict=False)
         return tuple((each.name, to_value(argument)) for each, argument in pairs)
 
 
 def initial_states(program: Program) -> list[Step]:
-    """Give the initial states as enumerated: one step per sequence of choices of `@init`."""
-    machine = TransitionSystem(program)
-    with use_context(machine.run):
-        return [machine.step(each) for each in machine.initial()]
+    """Return the initial states, one step for each sequence of choices of `@init`."""
+    system = TransitionSystem(program)
+    with use_context(system.run):
+        return [system.step(each) for each in system.initial()]
 
 
 def successors(program: Program, state: State) -> list[Step]:
-    """Give every step from `state`: actions as in the source, bindings and choices in order.
+    """Return every step from `state`, ordered by action, binding and choices.
 
-    Raises: `TypeError` or `Unfit` if `state` is none of the program's.
+    Raises: `TypeError` or `TypeMismatch` if `state` is not one of the program's.
     """
-    machine = TransitionSystem(program)
-    with use_context(machine.run):
-        return [machine.step(each) for each in machine.steps(machine.instances.packed(state))]
+    system = TransitionSystem(program)
+    with use_context(system.run):
+        return [system.step(each) for each in system.steps(system.instances.packed(state))]

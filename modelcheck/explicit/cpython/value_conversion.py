@@ -36,56 +36,56 @@ from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, is_a
 from modelcheck.lang.sorts import Sort
 
-PyObject: TypeAlias = Any  # Any: an object of the author's program, known at run time only
+PyObject: TypeAlias = Any  # # an object of the user's program, whose type is known only at run time
 
 
-def to_value(thing: PyObject) -> Value:
-    """Give the value that an object of the author's program stands for.
+def to_value(obj: PyObject) -> Value:
+    """Convert an object of the user's program to a semantic value.
 
-    Raises: `TypeError` if it stands for none: it is a string, a function, ...
+    Raises: `TypeError` if it has none, like a string or a function.
     """
-    if thing is None or type(thing) in (bool, int):
-        return thing
-    if isinstance(thing, Sort):
-        return Atom(type(thing).__name__, repr(thing), thing.index)
-    if isinstance(thing, Enum):
-        return Atom(type(thing).__name__, thing.name, list(type(thing)).index(thing))
-    return _container(thing)
+    if obj is None or type(obj) in (bool, int):
+        return obj
+    if isinstance(obj, Sort):
+        return Atom(type(obj).__name__, repr(obj), obj.index)
+    if isinstance(obj, Enum):
+        return Atom(type(obj).__name__, obj.name, list(type(obj)).index(obj))
+    return _container(obj)
 
 
-def _container(thing: PyObject) -> Value:
-    if is_a(thing, tuple) and hasattr(thing, "_fields"):
-        return Record(type(thing).__name__, thing._fields, tuple(map(to_value, thing)))
-    if is_a(thing, tuple):
-        return tuple_of(tuple(map(to_value, thing)))
-    if is_a(thing, list):
-        return tuple(map(to_value, thing))
-    if (names := field_names(class_of(thing))) is not None:
-        values = tuple(to_value(getattr(thing, name)) for name in names)
-        return Record(type(thing).__name__, names, values)
-    if is_a(thing, (set, frozenset)):
-        return frozenset(map(to_value, thing))
-    if is_a(thing, Counter):
-        return BagValue((to_value(key), count) for key, count in thing.items())
-    if is_a(thing, Mapping):
-        return MapValue((to_value(key), to_value(item)) for key, item in thing.items())
-    message = f"a {type(thing).__name__} is not a value of the language"
+def _container(obj: PyObject) -> Value:
+    if is_a(obj, tuple) and hasattr(obj, "_fields"):
+        return Record(type(obj).__name__, obj._fields, tuple(map(to_value, obj)))
+    if is_a(obj, tuple):
+        return tuple_of(tuple(map(to_value, obj)))
+    if is_a(obj, list):
+        return tuple(map(to_value, obj))
+    if (names := field_names(class_of(obj))) is not None:
+        values = tuple(to_value(getattr(obj, name)) for name in names)
+        return Record(type(obj).__name__, names, values)
+    if is_a(obj, (set, frozenset)):
+        return frozenset(map(to_value, obj))
+    if is_a(obj, Counter):
+        return BagValue((to_value(key), count) for key, count in obj.items())
+    if is_a(obj, Mapping):
+        return MapValue((to_value(key), to_value(item)) for key, item in obj.items())
+    message = f"a {type(obj).__name__} is not a value of the language"
     raise TypeError(message)
 
 
-def format_object(thing: PyObject) -> str:
-    """Give the object as a person reads it; of a stranger, its class only."""
+def format_object(obj: PyObject) -> str:
+    """Format an object as a value, or by its class if it is not a value."""
     try:
-        return format_value(to_value(thing))
+        return format_value(to_value(obj))
     except TypeError:
-        return f"a {type(thing).__name__}"
+        return f"a {type(obj).__name__}"
 
 
 def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObject:
-    """Give a new object of `type_` that stands for `value`.
+    """Convert a semantic value to a new Python object of `type_`, without checking bounds.
 
     Requires: `classes` has the sorts, enums and records of `type_` by name.
-    Raises: `TypeError` if `value` is of another kind than `type_`; bounds are not looked at.
+    Raises: `TypeError` if `value` is of a different type.
     """
     match type_, value:
         case (BoolType(), bool()) | (IntType(), int()) | (NoneType(), None):

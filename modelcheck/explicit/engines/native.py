@@ -1,8 +1,7 @@
 """The native engine: compile the spec, run BFS, rebuild traces, check liveness.
 
-The search knows states as words and claims as bits.  Whatever is shown to a person is made
-from them by the reference engine: the steps between states, the bindings, the messages; and
-every run is replayed before it is shown.
+The search sees states as machine words and claims as bits.  The Python engine reconstructs the
+steps, bindings and messages from them, and replays every trace before it is reported.
 """
 
 from __future__ import annotations

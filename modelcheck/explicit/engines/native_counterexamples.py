@@ -1,7 +1,4 @@
-"""Rebuild and replay the counterexamples and cover witnesses of a native search.
-
-Each run is replayed before it is shown.
-"""
+"""Rebuild and replay the counterexamples and cover witnesses of a native search."""
 
 from __future__ import annotations
 
@@ -46,19 +43,19 @@ from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 
 _DiscoveryOrder: TypeAlias = tuple[int, int, int]
-"""When something was found: the state it was a step from, the step, and what was looked at
-first of its own: the step itself, or the state that it leads to."""
+"""Orders hits as the Python engine would find them: by parent id, by the step's index, and then a
+hit on the step (0) before one on its target (1).
+"""
 
 _NO_PARENT: Final = -1
-"""What stands for the state before an initial one."""
 
 
 @dataclass(frozen=True)
 class HitLocation:
-    """Where something was found: in the last of these packed states, or beyond it.
+    """The path of packed states to a hit, which is in its last state or on a step from there.
 
-    `step_to` is the state that a step from there leads to, where the finding is about a step;
-    `raises` says that it is about a step that raises, `is_stuck` that about there being none.
+    `step_to` is the target of that step; `raises` means that the step raises; `is_stuck` means that
+    there is no step.
     """
 
     path: tuple[int, ...]
@@ -68,132 +65,138 @@ class HitLocation:
 
     @property
     def depth(self) -> int:
-        """The steps of a run that shows it."""
+        """The length of the hit's trace."""
         return len(self.path) - 1 + (self.step_to is not None or self.raises)
 
 
 def hit_location(
-    found: SearchResult,
+    search: SearchResult,
     index: int,
     *,
     step_to: int | None = None,
     raises: bool = False,
     is_stuck: bool = False,
 ) -> HitLocation:
-    """Say that something was found in the state of this number, or beyond it."""
-    return HitLocation(tuple(found.path(index)), step_to, raises, is_stuck)
+    """Return the location of a hit in the state with this id, or on a step from it."""
+    return HitLocation(tuple(search.path(index)), step_to, raises, is_stuck)
 
 
 class TraceBuilder:
-    """Takes the runs to what a search saw, by the class: see `Witness`."""
+    """Reconstructs traces from a native search by re-executing its steps in CPython."""
 
     def __init__(
         self,
         program: Program,
         code: CompiledSpec,
-        reference: ReferenceFallback,
-        starts: InitialStates,
-        found: SearchResult,
-        refining: InitialRefinementCheck | None,
+        fallback: ReferenceFallback,
+        initial_states: InitialStates,
+        search: SearchResult,
+        initial_refinement: InitialRefinementCheck | None,
         names: frozenset[str] | None,
     ) -> None:
-        """`names` are the claims that were asked for; `None` stands for all."""
+        """`names` selects the claims; `None` selects all."""
         self._names = names
         self._program = program
         self._code = code
-        self._reference = reference
-        self._machine = reference.machine
-        self._model = SpecModel(reference.machine)
-        self._starts = starts
-        self._found = found
-        self._seen = (
-            dict[tuple[ClaimKind, str], InitialStateHit]() if refining is None else refining.seen
+        self._fallback = fallback
+        self._system = fallback.machine
+        self._model = SpecModel(fallback.machine)
+        self._initial_states = initial_states
+        self._search = search
+        self._initial_hits = (
+            dict[tuple[ClaimKind, str], InitialStateHit]()
+            if initial_refinement is None
+            else initial_refinement.seen
         )
-        self._steps: dict[tuple[InternedState | None, int], tuple[Transition, InternedState]] = {}
+        self._concrete_steps: dict[
+            tuple[InternedState | None, int], tuple[Transition, InternedState]
+        ] = {}
         self._best: dict[tuple[ClaimKind, str], tuple[Trace, Hit]] = {}
 
     @property
     def raisers(self) -> set[str]:
-        """The claims that raised somewhere."""
-        return self._reference.raisers
+        """The claims that raised in some state."""
+        return self._fallback.raisers
 
     @property
     def assumptions(self) -> tuple[AssumptionResult, ...]:
-        """What the spec assumes of its parameters."""
+        """The results of the spec's assumptions."""
         return check_assumptions(self._program)
 
     def matched(self) -> tuple[AbstractActionCoverage, ...]:
-        """Give what was seen of the abstract specs."""
+        """Return which abstract actions each selected refinement has exercised."""
         actions = abstract_actions(self._program.module)
-        first = len(self._reference.asking.marks.clauses)
+        first = len(self._fallback.asking.marks.clauses)
         unseen = (
-            uncovered_probes(self._found, first + len(actions)) if actions else frozenset[int]()
+            uncovered_probes(self._search, first + len(actions)) if actions else frozenset[int]()
         )
-        seen = {each for number, each in enumerate(actions, first) if number not in unseen}
-        return self._reference.judge_of.matched(seen)
+        seen = {each for position, each in enumerate(actions, first) if position not in unseen}
+        return self._fallback.judge_of.matched(seen)
 
     def untested(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
-        """Give what was not put to the test."""
-        asking, names = self._reference.asking, self._names
-        asking.finish()
-        marks = asking.marks
-        left = coverage_gaps(self._found, self._code, len(marks.clauses), properties, names)
-        unasked = left.unasked & asking.unasked
-        found = vacuity_diagnostics(self._program.module, marks, unasked, left.finals, properties)
-        if left.rest is None:
-            return found
-        run, last = self._run(left.rest)
-        ways = [at for at, _, _, _ in self._machine.steps(last)]
-        return *found, hidden_deadlock_diagnostic(self._machine, run, ways)
+        """Return the vacuity diagnostics of a complete search, and its hidden deadlock, if any."""
+        coverage, names = self._fallback.asking, self._names
+        coverage.finish()
+        probes = coverage.marks
+        gaps = coverage_gaps(self._search, self._code, len(probes.clauses), properties, names)
+        uncovered = gaps.unasked & coverage.unasked
+        diagnostics = vacuity_diagnostics(
+            self._program.module, probes, uncovered, gaps.finals, properties
+        )
+        if gaps.rest is None:
+            return diagnostics
+        transitions_so_far, last = self._run(gaps.rest)
+        enabled = [action for action, _, _, _ in self._system.steps(last)]
+        return *diagnostics, hidden_deadlock_diagnostic(self._system, transitions_so_far, enabled)
 
     def others(self) -> Iterator[tuple[Hit, HitLocation]]:
-        """Give what was seen that no bit stands for."""
-        for (kind, _), seen in self._seen.items():
+        """Yield the hits that have no claim bit of their own."""
+        for (kind, _), seen in self._initial_hits.items():
             if kind is ClaimKind.REFINEMENT:
                 yield seen.hit, HitLocation((seen.state,))
         evaluation = Hit("evaluation", ClaimKind.EVALUATION)
         for _, where in sorted(self._raised(), key=itemgetter(0)):
             yield evaluation, where
-        if self._found.stopped in NONDETERMINISTIC_STOPS:
+        if self._search.stopped in NONDETERMINISTIC_STOPS:
             yield from self._of_shared()
 
     def _of_shared(self) -> Iterator[tuple[Hit, HitLocation]]:
-        """Give which claims that share a bit are false where that was seen first."""
-        found, bits, known = self._found, self._code.bits, self._reference.known
-        judge = self._reference.judge_of
-        if bits.more_states and SHARED_BIT in found.first:
-            index = found.first[SHARED_BIT]
+        """Yield the claims sharing a bit that are violated where that bit was first set."""
+        search, bits, to_interned = self._search, self._code.bits, self._fallback.known
+        claims = self._fallback.judge_of
+        if bits.more_states and SHARED_BIT in search.first:
+            index = search.first[SHARED_BIT]
             names = {each.name for each in bits.more_states}
-            for hit in judge.of_state(known(found.state(index))):
+            for hit in claims.of_state(to_interned(search.state(index))):
                 if hit.name in names:
-                    yield Hit(hit.name, hit.kind), hit_location(found, index)
-        if bits.more_steps and SHARED_BIT in found.steps:
-            before, after = found.steps[SHARED_BIT]
+                    yield Hit(hit.name, hit.kind), hit_location(search, index)
+        if bits.more_steps and SHARED_BIT in search.steps:
+            before, after = search.steps[SHARED_BIT]
             names = {each.name for each in bits.more_steps}
-            for hit in judge.of_step(known(found.state(before)), known(after)):
+            for hit in claims.of_step(to_interned(search.state(before)), to_interned(after)):
                 if hit.name in names:
-                    yield Hit(hit.name, hit.kind), hit_location(found, before, step_to=after)
+                    yield Hit(hit.name, hit.kind), hit_location(search, before, step_to=after)
 
     def _raised(self) -> Iterator[tuple[_DiscoveryOrder, HitLocation]]:
-        """Give what was seen first of each kind that raises, and when."""
-        found = self._found
-        if RAISED in found.first:
-            *before, index = found.store.path(found.first[RAISED])
-            state = found.state(index)
-            moment = self._leading(before[-1], state) if before else self._beginning(state)
-            yield (*moment, 1), hit_location(found, index)
-        if RAISED in found.steps:
-            parent, after = found.steps[RAISED]
-            moment = self._leading(parent, after)
-            yield (*moment, 0), hit_location(found, parent, step_to=after)
-        if found.raising is not None:
-            moment = self._moment(found.raising, lambda _, each: isinstance(each[3], StepError))
-            yield (*moment, 0), hit_location(found, found.raising, raises=True)
-        for (kind, _), seen in self._seen.items():
+        """Yield the first evaluation error of each origin, with its discovery order."""
+        search = self._search
+        if RAISED in search.first:
+            *before, index = search.store.path(search.first[RAISED])
+            state = search.state(index)
+            order = self._leading(before[-1], state) if before else self._beginning(state)
+            yield (*order, 1), hit_location(search, index)
+        if RAISED in search.steps:
+            parent, after = search.steps[RAISED]
+            order = self._leading(parent, after)
+            yield (*order, 0), hit_location(search, parent, step_to=after)
+        if search.raising is not None:
+            order = self._moment(search.raising, lambda _, each: isinstance(each[3], StepError))
+            yield (*order, 0), hit_location(search, search.raising, raises=True)
+        for (kind, _), seen in self._initial_hits.items():
             if kind is ClaimKind.EVALUATION:
                 yield (_NO_PARENT, seen.number, 1), HitLocation((seen.state,))
-        if found.unclear is not None:
-            yield (found.unclear, 0, 0), hit_location(found, found.unclear, is_stuck=True)
+        if search.unclear is not None:
+            yield (search.unclear, 0, 0), hit_location(search, search.unclear, is_stuck=True)
 
     def _beginning(self, stored: int) -> tuple[int, int]:
         return _NO_PARENT, self._start(stored)
@@ -202,119 +205,133 @@ class TraceBuilder:
         return self._moment(parent, lambda before, each: self._leads_to(before, each, stored))
 
     def _moment(
-        self, parent: int, fits: Callable[[InternedState, Transition], bool]
+        self, parent: int, matches: Callable[[InternedState, Transition], bool]
     ) -> tuple[int, int]:
-        """Tell when a step was taken: from which state, and as which of its steps."""
-        before = self._reference.known(self._found.state(parent))
-        ways = self._machine.steps(before)
-        return parent, next(number for number, each in enumerate(ways) if fits(before, each))
+        """Return `parent` and the index of its first transition that `matches`."""
+        before = self._fallback.known(self._search.state(parent))
+        transitions = self._system.steps(before)
+        return parent, next(
+            position for position, each in enumerate(transitions) if matches(before, each)
+        )
 
     def _start(self, stored: int) -> int:
-        """Give the number of the first initial state for which this one is stored."""
-        size = self._reference.layout.words * 8
-        for number, packed in enumerate(each_state(self._starts, size)):
+        """Return the index of the first initial state whose canonical form is `stored`."""
+        size = self._fallback.layout.words * 8
+        for position, packed in enumerate(each_state(self._initial_states, size)):
             if self._code.canonical(int.from_bytes(packed, "little")) == stored:
-                return number
-        message = "an initial state is not made again"
+                return position
+        message = "a stored initial state is missing from the enumeration"
         raise InternalError(message)
 
-    def choose(self, findings: HitLog[HitLocation], options: Options, cache: Cache) -> None:
-        """Look for the best of the shortest runs to what was found."""
-        if not findings.looked_at(options):
+    def choose(self, hits: HitLog[HitLocation], options: Options, cache: Cache) -> None:
+        """Pick the best of the shortest traces for each hit that is displayed."""
+        if not hits.looked_at(options):
             return
 
-        found, known = self._found, len(self._found.store.level_starts)
-        wanted = targets(self._model, findings, options, lambda where: where.is_stuck)
-        near = [each for each in wanted if known > each.depth + each.is_over]
-        if not near:
+        search, level_count = self._search, len(self._search.store.level_starts)
+        all_targets = targets(self._model, hits, options, lambda where: where.is_stuck)
+        reachable = [
+            target for target in all_targets if level_count > target.depth + target.is_over
+        ]
+        if not reachable:
             return
 
-        functions = functions_for(self._code, found.kernels[-1].engine, cache)
-        steps_of = memoised_successors(self._model)
-        for each in near:
-            nearer = NativePathOracle(
-                functions, found, self._reference, steps_of, self._starts, each
+        functions = functions_for(self._code, search.kernels[-1].engine, cache)
+        successors = memoised_successors(self._model)
+        for target in reachable:
+            oracle = NativePathOracle(
+                functions, search, self._fallback, successors, self._initial_states, target
             )
-            best = best_shown(self._model, each, nearer)
+            best = best_shown(self._model, target, oracle)
             if best is not None:
-                self._best[each.key] = best
+                self._best[target.key] = best
 
-    def shown(self, finding: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
-        """Give the run to a finding, and the hit at its end."""
-        wanted = finding.hit
-        best = self._best.get((wanted.kind, wanted.name))
+    def shown(self, located: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
+        """Return the replayed trace of a hit, and the hit at its end."""
+        expected = located.hit
+        best = self._best.get((expected.kind, expected.name))
         if best is None:
-            return self._shown(wanted, finding.where)
+            return self._shown(expected, located.where)
         return validate_trace(self._model, *best)
 
-    def _shown(self, wanted: Hit, where: HitLocation) -> tuple[Trace, Hit]:
-        run, last = self._run(where.path)
-        for taken in self._ends(where, last):
-            for hit in self._hits(last, taken, where):
-                if (hit.kind, hit.name) == (wanted.kind, wanted.name) and self._was_asked(hit):
-                    steps = [*run, taken] if taken is not None else run
-                    trace = Trace(tuple(map(self._machine.step, steps)))
+    def _shown(self, expected: Hit, where: HitLocation) -> tuple[Trace, Hit]:
+        transitions_so_far, last = self._run(where.path)
+        for transition in self._ends(where, last):
+            for hit in self._hits(last, transition, where):
+                if (hit.kind, hit.name) == (expected.kind, expected.name) and self._was_asked(hit):
+                    steps = (
+                        [*transitions_so_far, transition]
+                        if transition is not None
+                        else transitions_so_far
+                    )
+                    trace = Trace(tuple(map(self._system.step, steps)))
                     return validate_trace(self._model, trace, hit)
-        message = f"what was found of {wanted.name} is not there when it is looked at again"
+        message = f"the Python engine does not reproduce the hit of {expected.name}"
         raise InternalError(message)
 
     def _run(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
-        """Give real steps along stored states, which may have been renamed, and the last state."""
-        run: list[Transition] = []
+        """Return concrete transitions along a path of canonical states, and the last state."""
+        transitions_so_far: list[Transition] = []
         last: InternedState | None = None
         for stored in path:
-            taken, last = self._next(last, stored)
-            run.append(taken)
-        return run, last or ()
+            transition, last = self._next(last, stored)
+            transitions_so_far.append(transition)
+        return transitions_so_far, last or ()
 
     def _next(self, last: InternedState | None, stored: int) -> tuple[Transition, InternedState]:
-        """Give the first real step to a stored state, and where it leads; runs share many."""
-        found = self._steps.get((last, stored))
-        if found is None:
+        """Return the first transition into the orbit of `stored`, and its target; memoised."""
+        cached = self._concrete_steps.get((last, stored))
+        if cached is None:
             if last is None:
-                ways = self._starts.taken([self._start(stored)])
+                transitions = self._initial_states.taken([self._start(stored)])
             else:
-                ways = self._machine.steps(last)
-            taken = next((each for each in ways if self._leads_to(last, each, stored)), None)
-            if taken is None or isinstance(taken[3], StepError):
-                message = "a state was not reached again from the one before it"
+                transitions = self._system.steps(last)
+            transition = next(
+                (each for each in transitions if self._leads_to(last, each, stored)), None
+            )
+            if transition is None or isinstance(transition[3], StepError):
+                message = "a stored state is not a successor of its parent"
                 raise InternalError(message)
-            found = self._steps[last, stored] = taken, taken[3]
-        return found
+            cached = self._concrete_steps[last, stored] = transition, transition[3]
+        return cached
 
-    def _leads_to(self, before: InternedState | None, taken: Transition, stored: int) -> bool:
-        after = taken[3]
+    def _leads_to(self, before: InternedState | None, transition: Transition, stored: int) -> bool:
+        after = transition[3]
         if isinstance(after, StepError):
             return False
-        reference = self._reference
-        packed = reference.packed(after) if before is None else reference.after(before, after)
+        fallback = self._fallback
+        packed = fallback.packed(after) if before is None else fallback.after(before, after)
         return self._code.canonical(packed) == stored
 
     def _ends(self, where: HitLocation, last: InternedState) -> Iterator[Transition | None]:
-        """Give the steps with which the run may end; `None` where it ends before them."""
+        """Yield the candidates for the trace's last step; `None` if the hit is in the state."""
         if where.step_to is None and not where.raises:
             yield None
             return
-        for taken in list(self._machine.steps(last)):
+        for transition in list(self._system.steps(last)):
             if where.raises:
-                fits = isinstance(taken[3], StepError)
+                matches = isinstance(transition[3], StepError)
             else:
-                fits = where.step_to is not None and self._leads_to(last, taken, where.step_to)
-            if fits:
-                yield taken
+                matches = where.step_to is not None and self._leads_to(
+                    last, transition, where.step_to
+                )
+            if matches:
+                yield transition
 
     def _was_asked(self, hit: Hit) -> bool:
-        """Tell whether it comes from a claim that was asked: a cover is, until it is reached."""
-        return hit.raiser is None or hit.raiser in self._reference.raisers
+        """Return whether the search saw this error too; it skips the covers it has reached."""
+        return hit.raiser is None or hit.raiser in self._fallback.raisers
 
-    def _hits(self, last: InternedState, taken: Transition | None, where: HitLocation) -> list[Hit]:
-        judge = self._reference.judge_of
+    def _hits(
+        self, last: InternedState, transition: Transition | None, where: HitLocation
+    ) -> list[Hit]:
+        claims = self._fallback.judge_of
         if where.is_stuck:
-            return judge.of_stuck(last)
-        if taken is None:
-            hits = judge.outside(last)[1] + judge.of_state(last)
-            return hits if len(where.path) > 1 else hits + judge.of_start(last)
-        after = taken[3]
+            return claims.of_stuck(last)
+        if transition is None:
+            hits = claims.outside(last)[1] + claims.of_state(last)
+            return hits if len(where.path) > 1 else hits + claims.of_start(last)
+        after = transition[3]
         if isinstance(after, StepError):
             return [Hit("evaluation", ClaimKind.EVALUATION, (), after.message)]
-        return judge.of_step(last, after)
+        return claims.of_step(last, after)

@@ -32,9 +32,9 @@ _NO_CLAIMS: Final = frozenset[str]()
 def native_reachable_states(
     program: Program, limits: Limits, native: NativeOptions
 ) -> PackedStates:
-    """Give the reachable states, one per orbit where `native` is symmetric, within the limits.
+    """Return the states reachable within the limits, one per orbit under symmetry reduction.
 
-    Raises: `Unsupported` where the spec cannot be compiled, or an initial state raises.
+    Raises: `Unsupported` if the spec cannot be compiled or an initial state raises.
     """
     group = symmetry_group(program.module) if native.is_symmetric else TRIVIAL_GROUP
     try:
@@ -46,29 +46,29 @@ def native_reachable_states(
 def _collect(
     program: Program, limits: Limits, native: NativeOptions, group: SymmetryGroup
 ) -> PackedStates:
-    module, watch = program.module, LimitMonitor(limits, None)
-    most = max_budget_bytes(limits.memory_bytes)
-    code = compile_spec(module, group, native.cache, most, native.care)
+    module, monitor = program.module, LimitMonitor(limits, None)
+    max_bytes = max_budget_bytes(limits.memory_bytes)
+    code = compile_spec(module, group, native.cache, max_bytes, native.care)
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
-    machine = TransitionSystem(program)
-    with use_context(machine.run):
-        reference = ReferenceFallback(
-            machine, code.layout, code.bits, _NO_CLAIMS, is_symmetric=group.order > 1
+    system = TransitionSystem(program)
+    with use_context(system.run):
+        fallback = ReferenceFallback(
+            system, code.layout, code.bits, _NO_CLAIMS, is_symmetric=group.order > 1
         )
-        found = search(
+        result = search(
             code.kernel,
             code.bits.meaning(_NO_CLAIMS),
-            enumerate_initial_states(reference, native.cache).pieces(),
-            reference,
+            enumerate_initial_states(fallback, native.cache).pieces(),
+            fallback,
             search_config(module, options, native, code, 0),
-            watch,
+            monitor,
             code.better,
         )
-    return _to_state_set(found, code.layout)
+    return _to_state_set(result, code.layout)
 
 
-def _to_state_set(found: SearchResult, layout: Layout) -> PackedStates:
-    states, size = found.store.packed(), layout.words * WORD_BITS // 8
+def _to_state_set(result: SearchResult, layout: Layout) -> PackedStates:
+    states, size = result.store.packed(), layout.words * WORD_BITS // 8
     return PackedStates(
-        len(states) // size, size, states, scalar_fields(layout), is_complete=found.stopped is None
+        len(states) // size, size, states, scalar_fields(layout), is_complete=result.stopped is None
     )

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ResultBuilder:
-    """A search of a spec, and who knows the runs to what it saw; `names` was asked for."""
+    """Builds the `Result` of a native search for the claims in `names`."""
 
     module: Module
     names: frozenset[str] | None
@@ -43,58 +43,55 @@ class ResultBuilder:
     found: SearchResult
     witness: TraceBuilder
 
-    def result(self, watch: LimitMonitor) -> Result:
-        """Give the result, with every run replayed.
+    def result(self, monitor: LimitMonitor) -> Result:
+        """Return the verdicts, with every trace replayed.
 
-        Whatever ends that leaves the figures: nothing is then said of any claim.
+        If a limit or an interrupt prevents that, every claim is inconclusive.
         """
         try:
-            return watch.telling(self._told)
-        except STOP_EXCEPTIONS as end:
-            return self._result(HitLog(), reason_of(end))
-
-    def _told(self) -> Result:
-        return self._result(self.findings(), self.found.stopped)
+            return monitor.telling(lambda: self._result(self.findings(), self.found.stopped))
+        except STOP_EXCEPTIONS as error:
+            return self._result(HitLog(), reason_of(error))
 
     def findings(self) -> HitLog[HitLocation]:
-        """Give what the search saw."""
-        findings: HitLog[HitLocation] = HitLog(raisers=self.witness.raisers)
+        """Return the first hit of each claim and cover."""
+        hits: HitLog[HitLocation] = HitLog(raisers=self.witness.raisers)
         for hit, where in self._said():
-            findings.add(hit, where.depth, where)
-        return findings
+            hits.add(hit, where.depth, where)
+        return hits
 
-    def _result(self, findings: HitLog[HitLocation], stopped: Reason | None) -> Result:
-        found, module, shown = self.found, self.module, self.witness.shown
+    def _result(self, hits: HitLog[HitLocation], stopped: Reason | None) -> Result:
+        search, module, replay_hit = self.found, self.module, self.witness.shown
         claims = module_signature(module).claims
-        counts = zip(module.actions, found.taken, strict=True)
-        properties = findings.properties(claims, self.names, stopped, shown)
+        counts = zip(module.actions, search.taken, strict=True)
+        properties = hits.properties(claims, self.names, stopped, replay_hit)
         return Result(
             method=Method.EXHAUSTIVE,
-            figures=Statistics(found.distinct, found.generated, found.depth),
+            figures=Statistics(search.distinct, search.generated, search.depth),
             complete=stopped is None,
             stopped=stopped,
             properties=properties,
-            covers=findings.covers(claims, self.names, shown),
-            actions=tuple(ActionCount(each.name, taken) for each, taken in counts),
+            covers=hits.covers(claims, self.names, replay_hit),
+            actions=tuple(ActionCount(each.name, count) for each, count in counts),
             assumptions=self.witness.assumptions,
             engine="native",
             symmetry=Symmetry(self.group.names, self.group.order),
             matched=self.witness.matched(),
-            outside=found.store.stored - found.store.distinct,
+            outside=search.store.stored - search.store.distinct,
             untested=self.witness.untested(properties) if stopped is None else (),
         )
 
     def _said(self) -> Iterator[tuple[Hit, HitLocation]]:
-        """Give what each bit says that was seen, and where it was seen first."""
-        found, bits = self.found, self.bits
-        for number, claim in enumerate(bits.states):
-            if number in found.first and claim.kind.is_selectable:
-                yield Hit(claim.name, claim.kind), hit_location(found, found.first[number])
-        for number, claim in enumerate(bits.steps):
-            if number in found.steps and claim.kind.is_selectable:
-                before, after = found.steps[number]
-                yield Hit(claim.name, claim.kind), hit_location(found, before, step_to=after)
-        if DEADLOCK in found.first and (self.names is None or "deadlock" in self.names):
-            where = hit_location(found, found.first[DEADLOCK], is_stuck=True)
+        """Yield the hit of each claim bit that was set, with where it was first set."""
+        search, bits = self.found, self.bits
+        for bit, claim in enumerate(bits.states):
+            if bit in search.first and claim.kind.is_selectable:
+                yield Hit(claim.name, claim.kind), hit_location(search, search.first[bit])
+        for bit, claim in enumerate(bits.steps):
+            if bit in search.steps and claim.kind.is_selectable:
+                before, after = search.steps[bit]
+                yield Hit(claim.name, claim.kind), hit_location(search, before, step_to=after)
+        if DEADLOCK in search.first and (self.names is None or "deadlock" in self.names):
+            where = hit_location(search, search.first[DEADLOCK], is_stuck=True)
             yield Hit("deadlock", ClaimKind.DEADLOCK), where
         yield from self.witness.others()

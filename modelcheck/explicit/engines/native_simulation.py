@@ -29,113 +29,124 @@ if TYPE_CHECKING:
     from modelcheck.explicit.jit.options import NativeOptions
 
 _MAX_SUCCESSORS: Final = 1 << 12
-"""The most steps that a state may have here; the class is asked about those of others."""
+"""A state with more successors is expanded by the Python engine."""
 
 _FIELDS: Final = 0x7F
-"""The bits of a state's last byte beside its mark: see `layout`."""
+"""Masks the excluded bit out of a state's last byte; see `layout`."""
 
 _State: TypeAlias = bytes
-"""A state as the search stores it."""
+"""A packed state."""
 
 
 class NativeStepper:
-    """Takes steps by compiled code, and by the class where that leaves a state alone."""
+    """The `Stepper` that calls compiled code, and the Python engine where that bails out."""
 
     engine = "native"
 
     def __init__(
-        self, machine: TransitionSystem, names: frozenset[str] | None, native: NativeOptions
+        self, system: TransitionSystem, names: frozenset[str] | None, native: NativeOptions
     ) -> None:
-        """Prepare to take steps, and to look for the claims in `names`, for all if it is `None`.
+        """Compile the spec and select the claims in `names`, or all.
 
-        Raises: `Unsupported` when something of the spec has no bits.
+        Raises: `Unsupported` if the spec cannot be compiled.
         """
-        module = machine.program.module
-        most = max_budget_bytes(None)
-        self._code = code = compile_spec(module, TRIVIAL_GROUP, native.cache, most, native.care)
+        module = system.program.module
+        max_bytes = max_budget_bytes(None)
+        self._code = code = compile_spec(
+            module, TRIVIAL_GROUP, native.cache, max_bytes, native.care
+        )
         self._cache = native.cache
-        self._machine, self._by_class = machine, ReferenceStepper(SpecModel(machine), names)
+        self._system, self._python_stepper = system, ReferenceStepper(SpecModel(system), names)
         words = code.layout.words
         self._size = words * 8
         self._out = (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))()
         self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
         self._before, self._after = ((ctypes.c_char * self._size)() for _ in range(2))
         self._expand = self._function("expand", 4)
-        self._judge = self._function("judge", 1)
-        self._judge_step = self._function("judge_step", 2) if code.bits.steps else None
+        self._check_state = self._function("judge", 1)
+        self._check_step = self._function("judge_step", 2) if code.bits.steps else None
         self._states = _decode_hits(code.bits.states, names)
         self._steps = _decode_hits(code.bits.steps, names)
         more = code.bits.more_states, code.bits.more_steps
-        self._unclear = 1 << RAISED | (1 << SHARED_BIT if any(more) else 0)
-        """What only the class can tell more of."""
+        self._slow_path_mask = 1 << RAISED | (1 << SHARED_BIT if any(more) else 0)
+        """The claim bits that only the Python engine can decode."""
         self._outside = code.bits.meaning(names).outside
-        cuts = (n for n, each in enumerate(code.bits.steps) if each.kind is ClaimKind.CONSTRAINT)
-        self._cuts = sum(1 << number for number in cuts)
+        step_constraints = (
+            n for n, each in enumerate(code.bits.steps) if each.kind is ClaimKind.CONSTRAINT
+        )
+        self._step_constraint_mask = sum(1 << bit for bit in step_constraints)
         self._final = code.bits.meaning(names).final
-        is_asked = names is None or "deadlock" in names
-        self._deadlock = [Hit("deadlock", ClaimKind.DEADLOCK)] if is_asked else []
-        self._said: dict[tuple[int, int], list[Hit]] = {}
+        checks_deadlock = names is None or "deadlock" in names
+        self._deadlock = [Hit("deadlock", ClaimKind.DEADLOCK)] if checks_deadlock else []
+        self._hits_by_mask: dict[tuple[int, int], list[Hit]] = {}
 
-    def _function(self, name: str, arguments: int) -> Callable[..., int]:
+    def _function(self, name: str, arity: int) -> Callable[..., int]:
         address = self._code.kernel.engine.get_function_address(name)
-        return ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * arguments)(address)
+        return ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * arity)(address)
 
     def _known(self, state: _State) -> InternedState:
         values = unpack_state(int.from_bytes(state, "little"), self._code.layout)
-        return self._machine.instances.packed(values)
+        return self._system.instances.packed(values)
 
-    def _stored(self, ways: Sequence[Successor]) -> list[Successor]:
-        """Give steps that the class has taken, with states as they are here."""
-        return [(action, None if after is None else self._packed(after)) for action, after in ways]
+    def _stored(self, successors: Sequence[Successor]) -> list[Successor]:
+        return [
+            (action, None if after is None else self._packed(after)) for action, after in successors
+        ]
 
     def _packed(self, state: PyObject) -> _State:
-        values = self._machine.instances.state(state)
+        values = self._system.instances.state(state)
         return pack_state(values, self._code.layout).to_bytes(self._size, "little")
 
     def starts(self) -> Sequence[Successor]:
-        """Give the outcomes of `@init`: see `Walking`."""
-        reference = ReferenceFallback(self._machine, self._code.layout, self._code.bits, None)
+        """Return the initial states."""
+        fallback = ReferenceFallback(self._system, self._code.layout, self._code.bits, None)
         try:
-            initial = enumerate_initial_states(reference, self._cache)
+            initial = enumerate_initial_states(fallback, self._cache)
             return [(INIT_ACTION, state) for state in each_state(initial, self._size)]
-        except Unsupported:  # one is an error: the class shows it
-            return self._stored(self._by_class.starts())
+        except Unsupported:  # # An initial state raises; the Python engine reports it.
+            return self._stored(self._python_stepper.starts())
 
     def steps(self, state: PyObject, /) -> Sequence[Successor]:
-        """Give every step from a state: see `Walking`."""
+        """Return the successors of a state."""
         self._before.raw = state
         count = self._expand(self._before, self._out, self._actions, _MAX_SUCCESSORS)
         if count < 0:
-            return self._stored(self._by_class.steps(self._known(state)))
+            return self._stored(self._python_stepper.steps(self._known(state)))
         size, raw = self._size, ctypes.string_at(self._out, count * self._size)
-        found = [(self._actions[at], raw[at * size : (at + 1) * size]) for at in range(count)]
-        return [(at, _clear_excluded_bit(each)) for at, each in found] if self._cuts else found
+        successors = [
+            (self._actions[index], raw[index * size : (index + 1) * size]) for index in range(count)
+        ]
+        return (
+            [(index, _clear_excluded_bit(each)) for index, each in successors]
+            if self._step_constraint_mask
+            else successors
+        )
 
     def look(self, before: PyObject, after: PyObject, /) -> tuple[Sequence[Hit], bool]:
-        """Give what a step and its state show: see `Walking`."""
+        """Return the hits of a step and its target, and whether a constraint excludes either."""
         self._after.raw = after
-        said, of_step = self._judge(self._after), 0
-        if before is not None and self._judge_step is not None:
+        state_bits, step_bits = self._check_state(self._after), 0
+        if before is not None and self._check_step is not None:
             self._before.raw = before
-            of_step = self._judge_step(self._before, self._after)
-        if (said | of_step) & self._unclear:
-            known = None if before is None else self._known(before)
-            return self._by_class.look(known, self._known(after))
-        hits = self._said.get((of_step, said))
+            step_bits = self._check_step(self._before, self._after)
+        if (state_bits | step_bits) & self._slow_path_mask:
+            interned = None if before is None else self._known(before)
+            return self._python_stepper.look(interned, self._known(after))
+        hits = self._hits_by_mask.get((step_bits, state_bits))
         if hits is None:
-            hits = [hit for n, hit in self._steps if of_step >> n & 1]
-            hits += [hit for n, hit in self._states if said >> n & 1]
-            self._said[of_step, said] = hits
-        is_cut = bool(of_step & self._cuts) and before != after
-        return hits, is_cut or bool(said & self._outside)
+            hits = [hit for n, hit in self._steps if step_bits >> n & 1]
+            hits += [hit for n, hit in self._states if state_bits >> n & 1]
+            self._hits_by_mask[step_bits, state_bits] = hits
+        is_excluded = bool(step_bits & self._step_constraint_mask) and before != after
+        return hits, is_excluded or bool(state_bits & self._outside)
 
     def stuck(self, state: PyObject, /) -> Sequence[Hit]:
-        """Give what a state shows by having no step: see `Walking`."""
+        """Return the hits of a state without successors."""
         self._after.raw = state
-        said = self._judge(self._after)
-        if said >> RAISED & 1:
-            return self._by_class.stuck(self._known(state))
-        return [] if said & self._final else self._deadlock
+        state_bits = self._check_state(self._after)
+        if state_bits >> RAISED & 1:
+            return self._python_stepper.stuck(self._known(state))
+        return [] if state_bits & self._final else self._deadlock
 
 
 def _clear_excluded_bit(state: _State) -> _State:
@@ -145,9 +156,9 @@ def _clear_excluded_bit(state: _State) -> _State:
 def _decode_hits(
     claims: Sequence[CheckedItem], names: frozenset[str] | None
 ) -> list[tuple[int, Hit]]:
-    """Give what each bit says, of those that stand for what is asked for."""
+    """Return the bit and the hit of each selected claim."""
     return [
-        (number, Hit(each.name, each.kind))
-        for number, each in enumerate(claims)
+        (bit, Hit(each.name, each.kind))
+        for bit, each in enumerate(claims)
         if each.kind.is_selectable and (names is None or each.name in names)
     ]

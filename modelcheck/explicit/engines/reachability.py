@@ -13,22 +13,22 @@ from modelcheck.semantics.trace import State
 
 
 def is_reachable(program: Program, state: State, *, most: int, seconds: float) -> bool | None:
-    """Tell whether a run reaches `state`; `None` where `most` states or the time do not tell."""
-    machine = TransitionSystem(program)
+    """Return whether BFS reaches `state`; `None` if it runs out of states or time first."""
+    system = TransitionSystem(program)
     deadline = time.monotonic() + seconds
-    with use_context(machine.run):
-        wanted = machine.instances.packed(state)
+    with use_context(system.run):
+        goal = system.instances.packed(state)
         seen: set[InternedState] = set()
-        waiting: deque[InternedState] = deque()
-        for *_, outcome in machine.initial():
+        queue: deque[InternedState] = deque()
+        for *_, outcome in system.initial():
             if not isinstance(outcome, StepError) and outcome not in seen:
                 seen.add(outcome)
-                waiting.append(outcome)
-        while waiting and wanted not in seen:
+                queue.append(outcome)
+        while queue and goal not in seen:
             if len(seen) > most or time.monotonic() > deadline:
                 return None
-            for *_, outcome in machine.steps(waiting.popleft()):
+            for *_, outcome in system.steps(queue.popleft()):
                 if not isinstance(outcome, StepError) and outcome not in seen:
                     seen.add(outcome)
-                    waiting.append(outcome)
-        return wanted in seen
+                    queue.append(outcome)
+        return goal in seen

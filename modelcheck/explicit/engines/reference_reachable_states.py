@@ -19,24 +19,24 @@ from modelcheck.semantics.results.verdict import Limits
 
 
 def reference_reachable_states(program: Program, limits: Limits) -> PackedStates:
-    """Give the states that runs reach, those that are nearest to the start first."""
-    machine, layout = TransitionSystem(program), layout_fields(program.module.fields)
+    """Return the states that are reachable within the limits, in BFS order."""
+    system, layout = TransitionSystem(program), layout_fields(program.module.fields)
     seen: dict[InternedState, None] = {}
-    waiting: deque[InternedState] = deque()
-    end = time.monotonic() + (math.inf if limits.seconds is None else limits.seconds)
-    most = math.inf if limits.states is None else limits.states
+    queue: deque[InternedState] = deque()
+    deadline = time.monotonic() + (math.inf if limits.seconds is None else limits.seconds)
+    max_states = math.inf if limits.states is None else limits.states
 
-    def note(steps: Iterable[Transition]) -> None:
+    def enqueue(steps: Iterable[Transition]) -> None:
         for *_, state in steps:
             if not isinstance(state, StepError) and state not in seen:
                 seen[state] = None
-                waiting.append(state)
+                queue.append(state)
 
-    with use_context(machine.run):
-        note(machine.initial())
-        while waiting and len(seen) < most and time.monotonic() < end:
-            note(machine.steps(waiting.popleft()))
-        states = [pack_state(machine.instances.state(each), layout) for each in seen]
+    with use_context(system.run):
+        enqueue(system.initial())
+        while queue and len(seen) < max_states and time.monotonic() < deadline:
+            enqueue(system.steps(queue.popleft()))
+        states = [pack_state(system.instances.state(each), layout) for each in seen]
     size = layout.words * WORD_BITS // 8
     packed = b"".join(each.to_bytes(size, "little") for each in states)
-    return PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=not waiting)
+    return PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=not queue)

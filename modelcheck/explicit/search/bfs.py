@@ -1,7 +1,7 @@
 """Deterministic, level-synchronous parallel BFS over packed states: the kernel's driver.
 
-Levels are visited one by one, states in the order in which they were found, as the reference
-engine does: the same numbers, the same first states, whatever the number of workers.
+States are expanded in discovery order, as in the Python engine, so ids and counterexamples do not
+depend on the number of workers.
 """
 
 from __future__ import annotations
@@ -38,16 +38,16 @@ from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_c
 from modelcheck.semantics.results.verdict import Reason
 
 _KERNEL_TIME_SLICE_S: Final = 0.1
-"""How long a call of the kernel should take: between calls, limits are looked at."""
+"""The target duration of a kernel call.  Limits are polled between calls."""
 
 _MAX_WORK_PER_CALL: Final = 1 << 40
 
 _REHASH_BATCH: Final = 1 << 21
 _CHUNK_STEPS: Final = 1024
-"""How many steps a chunk of states should have."""
+"""The target number of transitions in the chunk of states that a worker takes."""
 
 _MEMORY_CHECK_INTERVAL_BYTES: Final = 16 << 20
-"""The bytes taken between two looks at whether the machine has some left."""
+"""The growth of the store between two checks of the machine's free memory."""
 
 _MAPPED_ONLY: Final = 1 << RAISED - UNMATCHED | 1
 
@@ -56,9 +56,7 @@ _NO_LIMIT: Final = (1 << 64) - 1
 _T = TypeVar("_T")
 
 
-class _Stop(Exception):  # ends the search, and is not an error
-    """The search cannot go on, for this reason."""
-
+class _Stop(Exception):
     def __init__(self, reason: Reason) -> None:
         super().__init__(reason)
         self.reason = reason
@@ -66,110 +64,117 @@ class _Stop(Exception):  # ends the search, and is not an error
 
 def search(
     kernel: Kernel,
-    meaning: ClaimMasks,
+    masks: ClaimMasks,
     initial: Iterable[bytes],
     fallback: Fallback,
-    effort: SearchConfig,
-    watch: LimitMonitor | None = None,
+    config: SearchConfig,
+    monitor: LimitMonitor | None = None,
     better: Callable[[], Kernel] | None = None,
-    is_broken: Callable[[], bool] = lambda: False,
+    has_initial_violation: Callable[[], bool] = lambda: False,
 ) -> SearchResult:
-    """Visit the states that can be reached from the initial ones: packed, any number at a time.
+    """Search the states reachable from the `initial` batches of packed states.
 
-    The `watch` has the time since the start of the run; without one, it begins here.
-
-    After some time it goes on with the `better` kernel, if there is one.  An initial state may
-    show what the kernel knows nothing of, which `is_broken` tells.
-    Where the system gives fewer threads than `effort` has workers, fewer work.
-    Raises: `MemoryError` if the memory is not enough to begin.
-    Cost: time in generated states, memory in distinct states.
+    A long search switches to the kernel from `optimised_kernel`, if given.  `has_initial_violation`
+    reports violations in initial states that the kernel cannot see.  Without a `monitor` the clock
+    starts here.  If the system has too few threads, fewer workers run.
+    Raises: `MemoryError` if there is not enough memory to start.
+    Cost: time linear in the generated states, memory linear in the distinct states.
     """
-    looking = watch or LimitMonitor(effort.limits, None)
-    with thread_pool(effort.workers) as crew:
-        staffed = replace(effort, workers=max(1, crew.threads))
-        running = _Search(kernel, better, meaning, fallback, staffed, looking, crew, is_broken)
-        return running.result(running.run(initial))
+    active_monitor = monitor or LimitMonitor(config.limits, None)
+    with thread_pool(config.workers) as pool:
+        actual_config = replace(config, workers=max(1, pool.threads))
+        bfs = _Search(
+            kernel,
+            better,
+            masks,
+            fallback,
+            actual_config,
+            active_monitor,
+            pool,
+            has_initial_violation,
+        )
+        return bfs.result(bfs.run(initial))
 
 
 class _Search:
     def __init__(
         self,
         kernel: Kernel,
-        better: Callable[[], Kernel] | None,
-        meaning: ClaimMasks,
+        optimised_kernel: Callable[[], Kernel] | None,
+        masks: ClaimMasks,
         fallback: Fallback,
-        effort: SearchConfig,
-        watch: LimitMonitor,
-        crew: ThreadPool,
-        is_broken: Callable[[], bool],
+        config: SearchConfig,
+        monitor: LimitMonitor,
+        pool: ThreadPool,
+        has_initial_violation: Callable[[], bool],
     ) -> None:
-        self._kernel, self._better = kernel, better
+        self._kernel, self._optimised_kernel = kernel, optimised_kernel
         self._kernels = [kernel]
-        self._spent = 0.0
-        self._meaning = meaning
+        self._cpu_seconds = 0.0
+        self._masks = masks
         self._fallback = fallback
-        self._effort = effort
-        self._crew = crew
-        self._is_broken = is_broken
-        self._watch = watch
-        words, indexes = kernel.words, kernel.indexes
-        self._desks = self._desks_of(effort.room)
-        self._side = WorkerBuffers(effort.workers, words, indexes, 1)
+        self._config = config
+        self._pool = pool
+        self._has_initial_violation = has_initial_violation
+        self._monitor = monitor
+        words, id_format = kernel.words, kernel.indexes
+        self._buffers = self._desks_of(config.room)
+        self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1)
         self.arrays = ArrayStateStore(
-            words, indexes, effort.actions, effort.buckets, Budget.of(effort.limits.memory_bytes)
+            words, id_format, config.actions, config.buckets, Budget.of(config.limits.memory_bytes)
         )
-        self._numbers = self.arrays.numbers
-        states = effort.limits.states
-        self._numbers[SearchField.LIMIT] = _NO_LIMIT if states is None else min(states, _NO_LIMIT)
-        self._numbers[SearchField.OUTSIDE_MASK] = meaning.outside
-        self._numbers[SearchField.FINAL_MASK] = meaning.final
-        self._numbers[SearchField.ALWAYS] = effort.hiding
-        self._numbers[SearchField.EVERY] = effort.every_state
-        self._work = effort.work
+        self._context = self.arrays.numbers
+        states = config.limits.states
+        self._context[SearchField.LIMIT] = _NO_LIMIT if states is None else min(states, _NO_LIMIT)
+        self._context[SearchField.OUTSIDE_MASK] = masks.outside
+        self._context[SearchField.FINAL_MASK] = masks.final
+        self._context[SearchField.ALWAYS] = config.hiding
+        self._context[SearchField.EVERY] = config.every_state
+        self._work_per_call = config.work
         self._depth = 0
-        """Of the states that are being found."""
-        self._farthest = 0
+        """The depth of the states that are being discovered."""
+        self._max_depth = 0
         self._expanded = 0
-        self._raising: int | None = None
-        self._unclear: int | None = None
-        self._bytes_looked_at = 0
+        self._first_step_error: int | None = None
+        self._first_final_error: int | None = None
+        self._bytes_at_last_check = 0
 
     def run(self, initial: Iterable[bytes]) -> Reason | None:
-        """Visit level after level; give the reason why not all was seen, if there is one."""
+        """Search level by level; return why the search is incomplete, or `None`."""
         try:
-            return self._watch.bounded(lambda: self._levels(initial))
+            return self._monitor.bounded(lambda: self._levels(initial))
         except _Stop as stop:
             return stop.reason
-        except STOP_EXCEPTIONS as end:
-            return reason_of(end)
+        except STOP_EXCEPTIONS as error:
+            return reason_of(error)
 
     def _levels(self, initial: Iterable[bytes]) -> Reason | None:
-        for piece in initial:
-            self._begin(piece)
+        for batch in initial:
+            self._begin(batch)
         distinct = 0
-        most = self._effort.limits.depth
+        max_depth = self._config.limits.depth
         while self.arrays.distinct > distinct:
             distinct = self.arrays.distinct
             self.arrays.begin_level(self._expanded)
-            if self._any_violation and not self._effort.keep_going:
+            if self._any_violation and not self._config.keep_going:
                 return Reason.STOPPED
-            if self._depth == most:
+            if self._depth == max_depth:
                 return Reason.DEPTH
             self._depth += 1
             self._expand_level(self.arrays.stored, distinct)
         self.arrays.begin_level(self._expanded)
-        return Reason.CONSTRAINT if self._numbers[SearchField.OUTSIDE] else None
+        return Reason.CONSTRAINT if self._context[SearchField.OUTSIDE] else None
 
     @property
     def _any_violation(self) -> bool:
-        seen, steps = self._numbers[SearchField.SEEN], self._numbers[SearchField.STEPS_SEEN]
-        meaning = self._meaning
-        said = seen & meaning.violations or steps & meaning.steps
+        seen, steps = self._context[SearchField.SEEN], self._context[SearchField.STEPS_SEEN]
+        masks = self._masks
+        violated = seen & masks.violations or steps & masks.steps
         return (
-            bool(said)
-            or self._is_broken()
-            or self._raising is not None
-            or self._unclear is not None
+            bool(violated)
+            or self._has_initial_violation()
+            or self._first_step_error is not None
+            or self._first_final_error is not None
         )
 
     # Levels
@@ -182,212 +187,211 @@ class _Search:
                 base, skip = self._resume(status, base, skip, until)
             finally:
                 if self.arrays.distinct > distinct:
-                    self._farthest = self._depth
+                    self._max_depth = self._depth
             self._expanded = base
             self._look_up()
 
     def _resume(self, status: Status, base: int, skip: int, until: int) -> tuple[int, int]:
-        """Do what the kernel leaves to be done.
-
-        Gives the state to go on from, and how many of its steps are done.
-        """
-        at = self._numbers[SearchField.AT]
+        """Handle the kernel's status; return the next state to expand and its steps to skip."""
+        state_id = self._context[SearchField.AT]
         match status:
             case Status.DONE:
                 return until, 0
             case Status.PAUSE:
-                return at, 0
+                return state_id, 0
             case Status.FULL:
                 self._grow_table()
-                return at, skip if at == base else 0
+                return state_id, skip if state_id == base else 0
             case Status.ROOM:
                 self._grow_room()
-                return at, 0
+                return state_id, 0
             case Status.SLOW:
-                self._expand_slowly(at)
-                return at + 1, 0
+                self._expand_slowly(state_id)
+                return state_id + 1, 0
             case Status.STUCK:
-                self._judge_stuck(at)
-                return at + 1, 0
+                self._judge_stuck(state_id)
+                return state_id + 1, 0
             case Status.HARD:
-                desk = self._desks[self._numbers[SearchField.WORKER]]
-                position = self._numbers[SearchField.POSITION]
-                self._judge_hard(desk, position)
-                return desk.parents[position], desk.ordinal(position) + 1
+                buffers = self._buffers[self._context[SearchField.WORKER]]
+                position = self._context[SearchField.POSITION]
+                self._judge_hard(buffers, position)
+                return buffers.parents[position], buffers.ordinal(position) + 1
             case Status.LIMIT:
-                raise self._at_limit(self._desks[self._numbers[SearchField.WORKER]])
+                raise self._at_limit(self._buffers[self._context[SearchField.WORKER]])
             case _:
                 assert_never(status)
 
     def _explore(self, base: int, skip: int, until: int) -> Status:
-        """Call the kernel for the states from `base` on, for about a tenth of a second."""
-        numbers = self._numbers
-        generated = numbers[SearchField.GENERATED]
-        for place, value in (
+        """Let the workers expand the states from `base` on, for one time slice."""
+        context = self._context
+        generated = context[SearchField.GENERATED]
+        for field, value in (
             (SearchField.BASE, base),
             (SearchField.SKIP, skip),
             (SearchField.UNTIL, until),
             (SearchField.CHUNK, self._chunk()),
-            (SearchField.PAUSE_AT, generated + self._work),
+            (SearchField.PAUSE_AT, generated + self._work_per_call),
             (SearchField.STATUS, Status.DONE),
             (SearchField.TICKET, 0),
             (SearchField.TURN, 0),
         ):
-            numbers[place] = value
+            context[field] = value
         start = time.perf_counter()
-        count = self._effort.workers if until - base >= self._effort.shared else 1
-        self._spent += self._call(*(partial(self._expand, desk) for desk in self._desks[:count]))[0]
-        spent = time.perf_counter() - start
-        if self._better is not None and self._spent > self._effort.patience:
-            (self._kernel,), self._better = self._call(self._better), None
+        count = self._config.workers if until - base >= self._config.shared else 1
+        self._cpu_seconds += self._call(
+            *(partial(self._expand, buffers) for buffers in self._buffers[:count])
+        )[0]
+        elapsed = time.perf_counter() - start
+        if self._optimised_kernel is not None and self._cpu_seconds > self._config.patience:
+            (self._kernel,), self._optimised_kernel = self._call(self._optimised_kernel), None
             self._kernels.append(self._kernel)
-        status = Status(numbers[SearchField.STATUS])
+        status = Status(context[SearchField.STATUS])
         if status is Status.PAUSE:
-            done = (numbers[SearchField.GENERATED] - generated) * _KERNEL_TIME_SLICE_S / spent
-            self._work = max(1, min(int(done), 4 * self._work, _MAX_WORK_PER_CALL))
+            work_per_slice = (
+                (context[SearchField.GENERATED] - generated) * _KERNEL_TIME_SLICE_S / elapsed
+            )
+            self._work_per_call = max(
+                1, min(int(work_per_slice), 4 * self._work_per_call, _MAX_WORK_PER_CALL)
+            )
         return status
 
     def _chunk(self) -> int:
-        """Give how many states have about the steps of a chunk."""
-        steps = self._numbers[SearchField.GENERATED] // max(1, self._expanded) + 1
+        steps = self._context[SearchField.GENERATED] // max(1, self._expanded) + 1
         return max(1, min(_CHUNK_STEPS // steps, _CHUNK_STEPS // 4))
 
-    # Each call has the search, so that its memory is there as long as the call runs.
+    # # Each call holds a reference to the search, which keeps its memory alive.
 
-    def _expand(self, desk: WorkerBuffers) -> float:
-        """Work at a desk; give the processor time that it takes."""
+    def _expand(self, buffers: WorkerBuffers) -> float:
+        """Run the kernel on this thread; return the CPU seconds that it took."""
         began = time.thread_time()
-        self._kernel.explore(self._numbers.address, desk.numbers.address)
+        self._kernel.explore(self._context.address, buffers.numbers.address)
         return time.thread_time() - began
 
     def _call(self, *calls: Callable[[], _T]) -> list[_T]:
-        """Give what calls of compiled code give, which write into our memory."""
+        """Run native calls on the thread pool, halting them on an interrupt."""
         self.arrays.set_halt(is_halted=False)
-        return self._crew.call(partial(self.arrays.set_halt, is_halted=True), *calls)
+        return self._pool.call(partial(self.arrays.set_halt, is_halted=True), *calls)
 
-    # What the kernel leaves to be done
+    # # The slow path
 
     def _grow_table(self) -> None:
-        if not self.arrays.grow_table(self._numbers[SearchField.WANTED]):
+        if not self.arrays.grow_table(self._context[SearchField.WANTED]):
             raise _Stop(Reason.MEMORY)
         stored = self.arrays.stored
         for start in range(0, stored, _REHASH_BATCH):
-            self._kernel.refill(self._numbers.address, start, min(start + _REHASH_BATCH, stored))
+            self._kernel.refill(self._context.address, start, min(start + _REHASH_BATCH, stored))
             self._look_up()
 
     def _grow_room(self) -> None:
-        room, size = 2 * self._desks[0].room, self.arrays.left // self._effort.workers
-        if room > max_buffer_capacity(self._kernel.words, self._kernel.indexes, size):
+        capacity, size = 2 * self._buffers[0].room, self.arrays.left // self._config.workers
+        if capacity > max_buffer_capacity(self._kernel.words, self._kernel.indexes, size):
             raise _Stop(Reason.MEMORY)
-        self._desks = self._desks_of(room)
+        self._buffers = self._desks_of(capacity)
 
-    def _desks_of(self, room: int) -> list[WorkerBuffers]:
-        words, indexes = self._kernel.words, self._kernel.indexes
-        return [WorkerBuffers(n, words, indexes, room) for n in range(self._effort.workers)]
+    def _desks_of(self, capacity: int) -> list[WorkerBuffers]:
+        words, id_format = self._kernel.words, self._kernel.indexes
+        return [WorkerBuffers(n, words, id_format, capacity) for n in range(self._config.workers)]
 
-    def _expand_slowly(self, at: int) -> None:
-        expansion = self._fallback.expand(self.arrays.state(at))
+    def _expand_slowly(self, state_id: int) -> None:
+        expansion = self._fallback.expand(self.arrays.state(state_id))
         steps, raised = expansion.steps, expansion.raised
-        self._numbers[SearchField.ALWAYS] &= sum(
+        self._context[SearchField.ALWAYS] &= sum(
             {1 << action for action, _ in steps if action < MAX_TRACKED_ACTIONS}
         )
         if raised is None:
-            self._follow(steps, at)
+            self._follow(steps, state_id)
             if not steps:
-                self._judge_stuck(at)
+                self._judge_stuck(state_id)
             return
-        self._follow(steps[:raised], at)  # a limit may end the search here
-        if self._raising is None:
-            self._raising = at
-        self._follow(steps[raised:], at)
+        self._follow(steps[:raised], state_id)  # a limit may end the search here
+        if self._first_step_error is None:
+            self._first_step_error = state_id
+        self._follow(steps[raised:], state_id)
 
-    def _judge_stuck(self, at: int) -> None:
-        said = self._fallback.stuck(self.arrays.state(at))
-        if said >> RAISED and self._unclear is None:
-            self._unclear = at
-        self.arrays.note(said & 1 << DEADLOCK, at)
+    def _judge_stuck(self, state_id: int) -> None:
+        bits = self._fallback.stuck(self.arrays.state(state_id))
+        if bits >> RAISED and self._first_final_error is None:
+            self._first_final_error = state_id
+        self.arrays.note(bits & 1 << DEADLOCK, state_id)
 
-    def _begin(self, piece: bytes) -> None:
-        """Add initial states."""
-        desk = self._desks[0]
-        size = desk.room * desk.words * 8
-        for begin in range(0, len(piece), size):
-            count = desk.put_all(
-                self._effort.actions, self._kernel.indexes.no_parent, piece[begin : begin + size]
+    def _begin(self, batch: bytes) -> None:
+        buffers = self._buffers[0]
+        size = buffers.room * buffers.words * 8
+        for offset in range(0, len(batch), size):
+            count = buffers.put_all(
+                self._config.actions, self._kernel.indexes.no_parent, batch[offset : offset + size]
             )
-            self._add_all(desk, count)
+            self._add_all(buffers, count)
         self._look_up()
 
     def _follow(self, steps: Sequence[tuple[int, int]], parent: int) -> None:
-        """Add what these steps from a state lead to."""
-        desk = self._desks[0]
-        for begin in range(0, len(steps), desk.room):
-            part = steps[begin : begin + desk.room]
-            for position, (action, packed) in enumerate(part):
-                desk.put(position, action, parent, packed)
-            self._add_all(desk, len(part))
+        buffers = self._buffers[0]
+        for offset in range(0, len(steps), buffers.room):
+            chunk = steps[offset : offset + buffers.room]
+            for position, (action, packed) in enumerate(chunk):
+                buffers.put(position, action, parent, packed)
+            self._add_all(buffers, len(chunk))
 
-    def _add_all(self, desk: WorkerBuffers, count: int) -> None:
-        """Add the first so many that are on a desk."""
+    def _add_all(self, buffers: WorkerBuffers, count: int) -> None:
+        """Insert the first `count` successors in the buffers."""
         start = 0
         while start < count:
-            insert = partial(self.arrays.insert_batch, self._kernel, desk, start, count)
+            insert = partial(self.arrays.insert_batch, self._kernel, buffers, start, count)
             ((status, position),) = self._call(insert)
-            start = self._after(status, desk, position, count)
+            start = self._after(status, buffers, position, count)
             self._look_up()
 
-    def _after(self, status: Status, desk: WorkerBuffers, position: int, count: int) -> int:
-        """Do what the kernel leaves to be done; give the position to go on from."""
+    def _after(self, status: Status, buffers: WorkerBuffers, position: int, count: int) -> int:
+        """Handle the status of an insertion; return the position at which to continue."""
         match status:
             case Status.FULL:
                 self._grow_table()
                 return position
             case Status.HARD:
-                self._judge_hard(desk, position)
+                self._judge_hard(buffers, position)
                 return position + 1
             case Status.LIMIT:
-                raise self._at_limit(desk)
+                raise self._at_limit(buffers)
             case _:
                 return count
 
-    def _at_limit(self, desk: WorkerBuffers) -> _Stop:
-        """End in the middle of a state's steps: one more led to one state too many."""
-        parent = desk.parents[self._numbers[SearchField.POSITION]]
+    def _at_limit(self, buffers: WorkerBuffers) -> _Stop:
+        """Mark the parent of the first state beyond the limit as not fully expanded."""
+        parent = buffers.parents[self._context[SearchField.POSITION]]
         if parent != self.arrays.indexes.no_parent:
             self._expanded = parent
         return _Stop(Reason.STATES)
 
-    def _judge_hard(self, desk: WorkerBuffers, position: int) -> None:
-        """Add the state at a position, judged by the fallback."""
-        parent, after = desk.parents[position], desk.state(position)
-        said = desk.step_bits[position]
-        if said >> UNMATCHED == _MAPPED_ONLY:
-            said &= (1 << UNMATCHED) - 1
-            said |= self._fallback.judge_mapped(self.arrays.state(parent), after)
-        elif said >> RAISED:
-            seen = self._numbers[SearchField.STEPS_SEEN]
-            said = self._fallback.judge_step(self.arrays.state(parent), after, seen)
-        side = self._side
-        side.put(0, desk.actions[position], parent, after)
-        bits = desk.bits[position]
+    def _judge_hard(self, buffers: WorkerBuffers, position: int) -> None:
+        """Insert the successor at `position`, with its claims evaluated by the fallback."""
+        parent, after = buffers.parents[position], buffers.state(position)
+        step_bits = buffers.step_bits[position]
+        if step_bits >> UNMATCHED == _MAPPED_ONLY:
+            step_bits &= (1 << UNMATCHED) - 1
+            step_bits |= self._fallback.judge_mapped(self.arrays.state(parent), after)
+        elif step_bits >> RAISED:
+            seen = self._context[SearchField.STEPS_SEEN]
+            step_bits = self._fallback.judge_step(self.arrays.state(parent), after, seen)
+        single = self._slow_path_buffer
+        single.put(0, buffers.actions[position], parent, after)
+        bits = buffers.bits[position]
         if bits >> RAISED:
-            bits = self._fallback.judge(after, self._numbers[SearchField.SEEN])
-        side.bits[0], side.step_bits[0] = bits, said
-        side.numbers[WorkerField.START], side.numbers[WorkerField.COUNT] = 0, 1
+            bits = self._fallback.judge(after, self._context[SearchField.SEEN])
+        single.bits[0], single.step_bits[0] = bits, step_bits
+        single.numbers[WorkerField.START], single.numbers[WorkerField.COUNT] = 0, 1
         done = 0
         while not done:
-            status = self._kernel.admit(self._numbers.address, side.numbers.address)
-            done = self._after(Status(status), side, self._numbers[SearchField.POSITION], 1)
+            status = self._kernel.admit(self._context.address, single.numbers.address)
+            done = self._after(Status(status), single, self._context[SearchField.POSITION], 1)
         if bits >> RAISED:
             self._fallback.keep()
 
     # Progress
 
     def _look_up(self) -> None:
-        """End the search if its time or memory is used up; tell the observer how far it is."""
-        reason = self._watch.reached(self._progress)
-        if self.arrays.used - self._bytes_looked_at > _MEMORY_CHECK_INTERVAL_BYTES:
-            self._bytes_looked_at = self.arrays.used
+        reason = self._monitor.reached(self._progress)
+        if self.arrays.used - self._bytes_at_last_check > _MEMORY_CHECK_INTERVAL_BYTES:
+            self._bytes_at_last_check = self.arrays.used
             if is_memory_low():
                 reason = Reason.MEMORY
         if reason is not None:
@@ -395,25 +399,24 @@ class _Search:
 
     def _progress(self, seconds: float) -> Progress:
         arrays = self.arrays
-        waiting = arrays.stored - self._expanded
-        generated = self._numbers[SearchField.GENERATED]
-        return Progress(arrays.distinct, generated, waiting, self._depth, seconds)
+        frontier = arrays.stored - self._expanded
+        generated = self._context[SearchField.GENERATED]
+        return Progress(arrays.distinct, generated, frontier, self._depth, seconds)
 
     def result(self, stopped: Reason | None) -> SearchResult:
-        """Give what was found."""
         arrays = self.arrays
         return SearchResult(
             distinct=arrays.distinct,
-            generated=self._numbers[SearchField.GENERATED],
-            depth=self._farthest,
+            generated=self._context[SearchField.GENERATED],
+            depth=self._max_depth,
             taken=arrays.taken,
             stopped=stopped,
             expanded=self._expanded,
-            always=self._numbers[SearchField.ALWAYS],
+            always=self._context[SearchField.ALWAYS],
             first=arrays.first(),
             steps=arrays.first_steps(),
-            raising=self._raising,
-            unclear=self._unclear,
+            raising=self._first_step_error,
+            unclear=self._first_final_error,
             bytes=arrays.used,
             arrays=arrays,
             kernels=tuple(self._kernels),

@@ -1,4 +1,4 @@
-"""The slow path: the reference engine handles states on which native code bails out."""
+"""The slow path: the Python engine handles states on which native code bails out."""
 
 from __future__ import annotations
 
@@ -25,8 +25,11 @@ from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.semantics.trace import State
 
 
-class SymmetryUnsound(Exception):  # a fact about a spec, no error of it
-    """A state is left to the class, where what raises first may depend on names."""
+class SymmetryUnsound(Exception):
+    """The slow path is needed under symmetry reduction.
+
+    Which error is raised first may then depend on the identities of symmetric elements.
+    """
 
 
 _T = TypeVar("_T")
@@ -37,15 +40,15 @@ def _identity(state: _T) -> _T:
 
 
 class ReferenceFallback:
-    """The reference engine, asked of packed states.
+    """The `Fallback` that unpacks states and runs the spec's class on them.
 
-    Requires: the machine's run is the current one while it is asked.  One that `is_symmetric`
-    is not to be asked: it raises `SymmetryUnsound`.
+    Requires: the system's context is active.  With `is_symmetric`, expanding a state or evaluating
+    its claims raises `SymmetryUnsound`.
     """
 
     def __init__(
         self,
-        machine: TransitionSystem,
+        system: TransitionSystem,
         layout: Layout,
         bits: ClaimBits,
         names: frozenset[str] | None,
@@ -54,34 +57,34 @@ class ReferenceFallback:
         canonical: Callable[[int], int] = _identity,
         compiled: Typed | None = None,
     ) -> None:
-        """Prepare to answer for the claims in `names`, all if it is `None`.
+        """Select the claims in `names`, or all.
 
-        A state is stored as `canonical` gives it.  What was `compiled` may be
-        another form of the spec.
+        `canonical` maps a state to the one that is stored.  `compiled` is the module that was
+        compiled, if that differs from the program's.
         """
-        self.compiled = compiled or machine.program.module
+        self.compiled = compiled or system.program.module
         self._canonical = canonical
         self.is_symmetric = is_symmetric
-        self.machine = machine
+        self.machine = system
         self.layout = layout
         self.bits = bits
-        self._packed: dict[tuple[int, int], int] = {}
-        """The bits of each value that a field had, by its number: many states share them."""
-        self._numbers: dict[tuple[int, Value], int] = {}
-        """The numbers of members and keys, by the identities of their types: many values do."""
-        self.judge_of = ClaimEvaluator(machine, names)
-        module = machine.program.module
+        self._packed_values: dict[tuple[int, int], int] = {}
+        """The shifted bits of each (field, interned value), which many states share."""
+        self._ranks: dict[tuple[int, Value], int] = {}
+        """The ranks of set members and map keys, by the identity of their type."""
+        self.judge_of = ClaimEvaluator(system, names)
+        module = system.program.module
         self.asking: ClauseCoverage[State] = ClauseCoverage(
             module, instrument_claims(module), names, _identity
         )
-        """The clauses that no state which was left to this engine has asked."""
+        """The clause coverage of the states that took the slow path."""
         self.raisers: set[str] = set()
-        """The claims that raised somewhere."""
+        """The claims that raised in some state."""
         self._raised_last: set[str] = set()
         states = self._all_asked(bits.states, bits.more_states, names)
-        self._states = [(at, each) for at, each in states if not each.claim.over_steps]
-        self._left_out = sum(1 << at for at, each in states if each.claim.over_steps)
-        """What `judge` says of a state that a left out step leads to."""
+        self._states = [(bit, each) for bit, each in states if not each.claim.over_steps]
+        self._excluded_step_mask = sum(1 << bit for bit, each in states if each.claim.over_steps)
+        """The claim bits of a state that an excluded step leads to."""
         self._steps = self._all_asked(bits.steps, bits.more_steps, names)
         numbers = {each.name: number for number, each in enumerate(bits.steps)}
         self._refined = [
@@ -91,11 +94,11 @@ class ReferenceFallback:
     def _all_asked(
         self,
         claims: Sequence[CheckedItem],
-        more: Sequence[CheckedItem],
+        shared: Sequence[CheckedItem],
         names: frozenset[str] | None,
     ) -> list[tuple[int, BoundClaim]]:
-        """Give those that are asked, with their bits."""
-        numbered = (*enumerate(claims), *((SHARED_BIT, each) for each in more))
+        """Return the selected claims, each with its bit."""
+        numbered = (*enumerate(claims), *((SHARED_BIT, each) for each in shared))
         return [
             (number, BoundClaim(each, self.machine.program))
             for number, each in numbered
@@ -103,35 +106,36 @@ class ReferenceFallback:
         ]
 
     def known(self, state: int) -> InternedState:
-        """Give a state of the layout as one of the machine."""
         return self.machine.instances.packed(unpack_state(state, self.layout))
 
     def packed(self, state: InternedState) -> int:
-        """Give a state of the machine as one of the layout."""
-        whole = 0
-        for at, number in enumerate(state):
-            bits = self._packed.get((at, number))
+        result = 0
+        for field, value_id in enumerate(state):
+            bits = self._packed_values.get((field, value_id))
             if bits is None:
-                slot, value = self.layout.slots[at], self.machine.instances.value(at, number)
+                slot, value = (
+                    self.layout.slots[field],
+                    self.machine.instances.value(field, value_id),
+                )
                 packed = pack(value, slot.field.type, self._number_of)
-                bits = self._packed[at, number] = packed << slot.offset
-            whole |= bits
-        return whole
+                bits = self._packed_values[field, value_id] = packed << slot.offset
+            result |= bits
+        return result
 
     def _number_of(self, value: Value, type_: Type) -> int:
-        key = id(type_), value  # the layout keeps its types
-        number = self._numbers.get(key)
-        if number is None:
-            number = self._numbers[key] = rank(value, type_)
-        return number
+        key = id(type_), value  # # the layout keeps its types alive
+        cached = self._ranks.get(key)
+        if cached is None:
+            cached = self._ranks[key] = rank(value, type_)
+        return cached
 
     def after(self, before: InternedState, state: InternedState) -> int:
-        """Give the state that a step leads to, marked if the step is left out."""
-        is_cut = self.layout.is_marked and self.judge_of.cuts(before, state)
-        return self.packed(state) | (self.layout.mark if is_cut else 0)
+        """Pack the target of a step, with the excluded bit if a constraint excludes the step."""
+        is_excluded = self.layout.is_marked and self.judge_of.cuts(before, state)
+        return self.packed(state) | (self.layout.mark if is_excluded else 0)
 
     def expand(self, state: int) -> Successors:
-        """Give the steps from a state, in order."""
+        """Return the successors of a state, in order."""
         self._refuse_symmetry()
         steps: list[tuple[int, int]] = []
         raised: int | None = None
@@ -144,51 +148,51 @@ class ReferenceFallback:
         return Successors(steps, raised)
 
     def judge(self, state: int, seen: int) -> int:
-        """Give the bits of `judge`; a cover that was `seen` is not asked any more."""
+        """Return the claim bits of a state, skipping the covers in `seen`."""
         self._refuse_symmetry()
         self.machine.run.previous = None
         if self.asking.looks_at_states:
             self.asking.look(unpack_state(state, self.layout))
         self._raised_last.clear()
-        said = self._bits(self._states, self.known(state), seen, self._raised_last)
-        return said | (self._left_out if state & self.layout.mark else 0)
+        mask = self._bits(self._states, self.known(state), seen, self._raised_last)
+        return mask | (self._excluded_step_mask if state & self.layout.mark else 0)
 
     def keep(self) -> None:
-        """Take note of what raised in the state judged last."""
+        """Record the claims that raised in the state that was checked last."""
         self.raisers |= self._raised_last
 
     def judge_step(self, before: int, after: int, seen: int) -> int:
-        """Give the bits of `judge_step`; a cover that was `seen` is not asked any more."""
+        """Return the claim bits of a step, skipping the covers in `seen`."""
         self._refuse_symmetry()
         if self.asking.looks_at_steps:
             old = unpack_state(before, self.layout)
             self.asking.look(unpack_state(after, self.layout), old)
         run = self.machine.run
         run.previous = self.machine.instances.over(self.known(before))
-        said = self._bits(self._steps, self.known(after), seen, self.raisers)
+        mask = self._bits(self._steps, self.known(after), seen, self.raisers)
         run.previous = None
-        return said | self._mapped(self.known(before), self.known(after))
+        return mask | self._mapped(self.known(before), self.known(after))
 
     def judge_mapped(self, before: int, after: int) -> int:
-        """Give the bits of the refinements that a step breaks; `after` is what is stored of it."""
-        known, said = self.known(before), 0
-        for _, _, _, state in self.machine.steps(known):
+        """Return the bits of the refinements violated by a step into the orbit of `after`."""
+        source, mask = self.known(before), 0
+        for _, _, _, state in self.machine.steps(source):
             if (
                 not isinstance(state, StepError)
-                and self._canonical(self.after(known, state)) == after
+                and self._canonical(self.after(source, state)) == after
             ):
-                said |= self._mapped(known, state)
-        return said
+                mask |= self._mapped(source, state)
+        return mask
 
     def _mapped(self, before: InternedState, after: InternedState) -> int:
-        said = 0
+        mask = 0
         for number, each in self._refined:
             for hit in each.of_step(before, after):
                 if hit.kind is ClaimKind.EVALUATION:
                     self._refuse_symmetry()
                     self.raisers.add(each.name)
-                said |= 1 << (RAISED if hit.kind is ClaimKind.EVALUATION else number)
-        return said
+                mask |= 1 << (RAISED if hit.kind is ClaimKind.EVALUATION else number)
+        return mask
 
     def _refuse_symmetry(self) -> None:
         if self.is_symmetric:
@@ -201,23 +205,23 @@ class ReferenceFallback:
         seen: int,
         raisers: set[str],
     ) -> int:
-        """Give a bit for each claim that speaks, and add those that raise to `raisers`."""
+        """Return a bit for each claim with a hit, and add those that raise to `raisers`."""
         view = self.machine.instances.over(state)
-        said = 0
-        for number, asked in claims:
-            if asked.claim.kind is ClaimKind.COVER and seen >> number & 1:
+        mask = 0
+        for number, bound in claims:
+            if bound.claim.kind is ClaimKind.COVER and seen >> number & 1:
                 continue
-            truth = asked.claim.kind.is_reachability_goal
-            for answer in asked.answers(view, truth=truth):
-                if answer.raised is None or asked.claim.kind is ClaimKind.CONSTRAINT:
-                    said |= 1 << number  # a state in which a constraint raises is outside of it
-                if answer.raised is not None and asked.claim.kind is not ClaimKind.FINAL:
-                    said |= 1 << RAISED
-                    raisers.add(asked.name)
-        return said
+            truth = bound.claim.kind.is_reachability_goal
+            for outcome in bound.answers(view, truth=truth):
+                if outcome.raised is None or bound.claim.kind is ClaimKind.CONSTRAINT:
+                    mask |= 1 << number  # # a constraint that raises excludes the state
+                if outcome.raised is not None and bound.claim.kind is not ClaimKind.FINAL:
+                    mask |= 1 << RAISED
+                    raisers.add(bound.name)
+        return mask
 
     def stuck(self, state: int) -> int:
-        """Give what is to be said of a state without a step."""
+        """Return the `DEADLOCK` and `RAISED` bits of a state without successors."""
         hits = self.judge_of.of_stuck(self.known(state))
         self.raisers.update(hit.raiser for hit in hits if hit.raiser is not None)
         return sum({_bit_of(hit) for hit in hits})
@@ -228,5 +232,5 @@ def _bit_of(hit: Hit) -> int:
 
 
 def _is_wanted(claim: Claim, names: frozenset[str] | None) -> bool:
-    implied = claim.kind in {ClaimKind.FINAL, ClaimKind.CONSTRAINT}
-    return names is None or claim.name in names or implied
+    is_always_needed = claim.kind in {ClaimKind.FINAL, ClaimKind.CONSTRAINT}
+    return names is None or claim.name in names or is_always_needed

@@ -1,7 +1,7 @@
 """Check that initial states map to initial states of the abstract spec.
 
-Steps are judged by compiled code.  It maps initial states as well, and the class looks at the
-first of those that are mapped to one: the others are as good.
+Compiled code applies the refinement mapping, and the Python engine checks only the first state with
+each image.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 
     _Image = Callable[[bytes], bytes | None]
-    """Gives what a state is mapped to; `None` where the class has to tell."""
+    """Returns the packed image of a state, or `None` if compiled code bails out."""
 
 
 @dataclass(frozen=True, slots=True)
 class InitialStateHit:
-    """An initial state, by its number and as it is stored, and what was seen there."""
+    """A hit in an initial state, with the state's index and canonical form."""
 
     number: int
     state: int
@@ -36,50 +36,48 @@ class InitialStateHit:
 
 
 class InitialRefinementCheck:
-    """What was seen of refinements in initial states: of each, and of what raised, the first."""
+    """Records the first violation of each refinement, and the first error, in initial states."""
 
-    def __init__(self, reference: ReferenceFallback, code: CompiledSpec) -> None:
-        """Prepare to look at the states that `code` is about."""
+    def __init__(self, fallback: ReferenceFallback, code: CompiledSpec) -> None:
+        """Load the compiled refinement mappings from `code`."""
         self.seen: dict[tuple[ClaimKind, str], InitialStateHit] = {}
-        self._reference, self._code = reference, code
-        self._images = [
-            (each, _image(each, reference, code)) for each in reference.judge_of.refined
+        self._fallback, self._code = fallback, code
+        self._mappings = [
+            (each, _image(each, fallback, code)) for each in fallback.judge_of.refined
         ]
-        self._known: set[tuple[str, bytes]] = set()
+        self._checked_images: set[tuple[str, bytes]] = set()
 
-    def look(self, number: int, state: bytes) -> None:
-        """Look at the initial state of this number.
+    def look(self, index: int, state: bytes) -> None:
+        """Check the initial state with this index.
 
-        Raises: `SymmetryUnsound` where a mapping raises, and not every state is looked at.
+        Raises: `SymmetryUnsound` if a mapping raises under symmetry reduction.
         """
-        for refined, image_of_it in self._images:
-            image = image_of_it(state)
+        for checker, mapping in self._mappings:
+            image = mapping(state)
             if image is not None:
-                if (refined.name, image) in self._known:
+                if (checker.name, image) in self._checked_images:
                     continue
-                self._known.add((refined.name, image))
+                self._checked_images.add((checker.name, image))
             packed = int.from_bytes(state, "little")
-            for hit in refined.of_start(self._reference.known(packed)):
+            for hit in checker.of_start(self._fallback.known(packed)):
                 if hit.kind is ClaimKind.EVALUATION:
-                    if self._reference.is_symmetric:
+                    if self._fallback.is_symmetric:
                         raise SymmetryUnsound
-                    self._reference.raisers.add(refined.name)
+                    self._fallback.raisers.add(checker.name)
                 key = hit.kind, hit.name
-                self.seen.setdefault(
-                    key, InitialStateHit(number, self._code.canonical(packed), hit)
-                )
+                self.seen.setdefault(key, InitialStateHit(index, self._code.canonical(packed), hit))
 
     @property
     def has_violation(self) -> bool:
-        """Whether something is wrong."""
+        """Whether some initial state has a violation or an error."""
         return bool(self.seen)
 
 
-def _image(refined: RefinementChecker, reference: ReferenceFallback, code: CompiledSpec) -> _Image:
-    words = layout_fields(reference.compiled.refinement(refined.name).abstract.fields).words
+def _image(checker: RefinementChecker, fallback: ReferenceFallback, code: CompiledSpec) -> _Image:
+    words = layout_fields(fallback.compiled.refinement(checker.name).abstract.fields).words
     out, engine = (ctypes.c_uint64 * words)(), code.kernel.engine
-    kind = ctypes.CFUNCTYPE(ctypes.c_int32, ctypes.c_char_p, ctypes.c_void_p)
-    function = kind(engine.get_function_address(mapping_symbol(refined.name)))
+    prototype = ctypes.CFUNCTYPE(ctypes.c_int32, ctypes.c_char_p, ctypes.c_void_p)
+    function = prototype(engine.get_function_address(mapping_symbol(checker.name)))
 
     def image(state: bytes) -> bytes | None:
         return bytes(out) if function(state, out) == YES else None

@@ -1,7 +1,7 @@
 """Enumerate initial states in batches, in CPython or, if there are many, natively.
 
-A few are made by the class.  Where its body runs often, since it chooses, it is compiled, as an
-action is, if that can be; the class then makes only those that are shown.
+An `@init` with many choices is compiled like an action where possible.  CPython then rebuilds only
+the initial states of reported traces.
 """
 
 from __future__ import annotations
@@ -30,137 +30,139 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
 BAD_START: Final = "an initial state is missing, or an evaluation error"
-"""Why a spec is left to the reference engine that compiled code could take."""
+"""The reason for handing a compilable spec to the Python engine, which reports the error."""
 
 _TOO_MUCH: Final = "a run of it makes more than 62 choices, or what compiled code cannot hold"
 
 JIT_THRESHOLD: Final = 1000
-"""How often the class runs `@init` in less time than it takes to compile it."""
+"""The number of `@init` executions that CPython finishes before the compiler would."""
 
 _BATCH_SIZE: Final = 1024
-"""How many states are given at once."""
+"""The number of states in a batch."""
 
 _TRIES: Final = 1 << 16
-"""How many choices are tried in a call, which nothing interrupts."""
+"""The number of choice sequences tried in one uninterruptible native call."""
 
 
 class InitialStates(Protocol):
-    """The initial states of a spec, as enumerated: one for each sequence of choices."""
+    """A spec's initial states, one for each sequence of choices."""
 
     @property
     def left(self) -> Unsupported | None:
-        """Why the class makes them, where there are many."""
+        """Why CPython enumerates them although there are many."""
         ...
 
     def pieces(self) -> Iterator[bytes]:
-        """Give the states, packed one behind the other, some at a time, which may be none.
+        """Yield batches of concatenated packed states; a batch may be empty.
 
-        Raises: `Unsupported` where one is missing, or an error.
+        Raises: `Unsupported` if there is no initial state, or one is an evaluation error.
         """
         ...
 
-    def taken(self, numbers: Iterable[int]) -> Iterator[Transition]:
-        """Give the states of these numbers, in order, as the class makes them."""
+    def taken(self, indexes: Iterable[int]) -> Iterator[Transition]:
+        """Yield the Python engine's transitions into the states with these ascending indexes."""
         ...
 
 
-def enumerate_initial_states(reference: ReferenceFallback, cache: Cache) -> InitialStates:
-    """Give the initial states of a spec.
+def enumerate_initial_states(fallback: ReferenceFallback, cache: Cache) -> InitialStates:
+    """Return the initial states of a spec.
 
-    Requires: the run of the machine that `reference` asks is the current one.
+    Requires: the context of the fallback's transition system is active.
     """
-    machine = reference.machine
-    few = machine.initial_within(JIT_THRESHOLD)
+    system = fallback.machine
+    few = system.initial_within(JIT_THRESHOLD)
     if few is not None:
-        return _Interpreted(reference, lambda: few)
+        return _Interpreted(fallback, lambda: few)
     try:
-        return _Compiled(reference, _begin(reference.compiled, cache))
-    except Unsupported as left:
-        return _Interpreted(reference, machine.initial, left)
+        return _Compiled(fallback, _begin(fallback.compiled, cache))
+    except Unsupported as unsupported:
+        return _Interpreted(fallback, system.initial, unsupported)
 
 
-def each_state(starts: InitialStates, size: int) -> Iterator[bytes]:
-    """Give the states one by one; each has so many bytes."""
-    for piece in starts.pieces():
-        for begin in range(0, len(piece), size):
-            yield piece[begin : begin + size]
+def each_state(initial_states: InitialStates, size: int) -> Iterator[bytes]:
+    """Yield the packed states, of `size` bytes each, one by one."""
+    for batch in initial_states.pieces():
+        for offset in range(0, len(batch), size):
+            yield batch[offset : offset + size]
 
 
 class _Interpreted:
-    """Initial states that the class makes: see `InitialStates`."""
+    """The `InitialStates` that CPython enumerates."""
 
     def __init__(
         self,
-        reference: ReferenceFallback,
-        each: Callable[[], Iterable[Transition]],
-        left: Unsupported | None = None,
+        fallback: ReferenceFallback,
+        enumerate_all: Callable[[], Iterable[Transition]],
+        fallback_reason: Unsupported | None = None,
     ) -> None:
-        """Prepare to ask for `each` of them, as often as they are looked at."""
-        self._reference, self._each, self.left = reference, each, left
+        """`enumerate_all` starts a new enumeration on each call."""
+        self._fallback, self._enumerate_all, self.left = fallback, enumerate_all, fallback_reason
 
     def pieces(self, first: int = 0) -> Iterator[bytes]:
-        """Give the states from the `first` on."""
-        each = islice(self._each(), first, None)
-        while piece := b"".join(map(self._packed, islice(each, _BATCH_SIZE))):
-            yield piece
+        """Yield the batches, starting with the state of index `first`."""
+        transitions = islice(self._enumerate_all(), first, None)
+        while batch := b"".join(map(self._packed, islice(transitions, _BATCH_SIZE))):
+            yield batch
 
-    def _packed(self, taken: Transition) -> bytes:
-        if isinstance(taken[3], StepError):
+    def _packed(self, transition: Transition) -> bytes:
+        if isinstance(transition[3], StepError):
             raise Unsupported(BAD_START)
-        return self._reference.packed(taken[3]).to_bytes(self._reference.layout.words * 8, "little")
+        return self._fallback.packed(transition[3]).to_bytes(
+            self._fallback.layout.words * 8, "little"
+        )
 
-    def taken(self, numbers: Iterable[int]) -> Iterator[Transition]:
-        each, at = iter(self._each()), 0
-        for number in numbers:
-            yield from islice(each, number - at, number - at + 1)
-            at = number + 1
+    def taken(self, indexes: Iterable[int]) -> Iterator[Transition]:
+        transitions, position = iter(self._enumerate_all()), 0
+        for index in indexes:
+            yield from islice(transitions, index - position, index - position + 1)
+            position = index + 1
 
 
 class _Compiled:
-    """Initial states that compiled code makes, until it leaves one to the class: see `Starts`."""
+    """The `InitialStates` that compiled code enumerates, until it bails out to CPython."""
 
-    def __init__(self, reference: ReferenceFallback, begin: _Begin) -> None:
-        self._machine, self._begin, self._words = reference.machine, begin, reference.layout.words
-        self._by_class = _Interpreted(reference, reference.machine.initial)
+    def __init__(self, fallback: ReferenceFallback, begin: _Begin) -> None:
+        self._system, self._begin, self._words = fallback.machine, begin, fallback.layout.words
+        self._interpreted = _Interpreted(fallback, fallback.machine.initial)
         self.left: Unsupported | None = None
 
     def pieces(self) -> Iterator[bytes]:
-        runs, given = _InitCursor(self._begin, self._words), 0
-        while not runs.are_over:
-            piece = runs.next(_BATCH_SIZE)
-            if piece is None:
+        cursor, yielded = _InitCursor(self._begin, self._words), 0
+        while not cursor.are_over:
+            batch = cursor.next(_BATCH_SIZE)
+            if batch is None:
                 self.left = Unsupported(_TOO_MUCH)
-                yield from self._by_class.pieces(given)
+                yield from self._interpreted.pieces(yielded)
                 return
-            given += len(piece) // (self._words * 8)
-            yield piece
-        if not given:
+            yielded += len(batch) // (self._words * 8)
+            yield batch
+        if not yielded:
             raise Unsupported(BAD_START)
 
-    def taken(self, numbers: Iterable[int]) -> Iterator[Transition]:
+    def taken(self, indexes: Iterable[int]) -> Iterator[Transition]:
         if self.left is not None:
-            yield from self._by_class.taken(numbers)
+            yield from self._interpreted.taken(indexes)
             return
-        runs, at = _InitCursor(self._begin, self._words), 0
-        for number in numbers:
-            while at <= number:
-                piece = runs.next(min(number + 1 - at, _BATCH_SIZE)) or b""
-                at += len(piece) // (self._words * 8)
-            taken = self._machine.start_by(runs.choices)
-            if taken is None:
-                message = "an initial state is not made by the choices that led to it"
+        cursor, position = _InitCursor(self._begin, self._words), 0
+        for index in indexes:
+            while position <= index:
+                batch = cursor.next(min(index + 1 - position, _BATCH_SIZE)) or b""
+                position += len(batch) // (self._words * 8)
+            transition = self._system.start_by(cursor.choices)
+            if transition is None:
+                message = "CPython does not reproduce an initial state from its choices"
                 raise InternalError(message)
-            yield taken
+            yield transition
 
 
 class _Begin(Protocol):
-    """The function `begin`, over addresses and numbers; see `steps.compile_starts`."""
+    """The compiled `@init`; see `entry_points.compile_init`."""
 
-    def __call__(self, choices: int, out: int, room: int, tries: int, /) -> int: ...
+    def __call__(self, choices: int, out: int, capacity: int, tries: int, /) -> int: ...
 
 
 class _InitCursor:
-    """The runs of `@init`, one after the other."""
+    """A position in the enumeration of the choices of `@init`."""
 
     def __init__(self, begin: _Begin, words: int) -> None:
         self._begin, self._size = begin, words * 8
@@ -173,33 +175,33 @@ class _InitCursor:
 
     @property
     def choices(self) -> list[int]:
-        """Which options the last run took."""
+        """The indexes of the options that the last execution chose."""
         return self._choices[SELECTED_OFFSET : SELECTED_OFFSET + self._choices[CHOICE_COUNT]]
 
-    def next(self, most: int) -> bytes | None:
-        """Give the next states, `most` at most; `None` where one is left to the class.
+    def next(self, max_count: int) -> bytes | None:
+        """Return up to `max_count` states, or `None` if compiled code bails out.
 
-        If there are so many, the last run is that of the last of them.
+        After a full batch, `choices` are those of its last state.
         """
         out = ctypes.addressof(self._out)
-        count = self._begin(ctypes.addressof(self._choices), out, most, _TRIES)
+        count = self._begin(ctypes.addressof(self._choices), out, max_count, _TRIES)
         if count < 0:
             return None
         return ctypes.string_at(out, count * self._size)
 
 
 def _begin(module: Module, cache: Cache) -> _Begin:
-    """Compile `@init`.  Raises: `Unsupported` where something of it has no bits."""
+    """Compile `@init`.  Raises: `Unsupported` if that is impossible."""
     from modelcheck.explicit.codegen.entry_points import compile_init
     from modelcheck.explicit.jit.compiler import OptLevel, load_objects
     from modelcheck.explicit.jit.tiered_compilation import object_code
 
     text = str(compile_init(module))
     engine: LLVMObject = load_objects([object_code(text, OptLevel.FULL, cache)])
-    kind = ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * 2, *[ctypes.c_uint64] * 2)
-    function = kind(engine.get_function_address("begin"))
+    prototype = ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * 2, *[ctypes.c_uint64] * 2)
+    function = prototype(engine.get_function_address("begin"))
 
-    def begin(choices: int, out: int, room: int, tries: int, /) -> int:
-        return function(choices, out, room, tries) if engine else 0  # which owns the code
+    def begin(choices: int, out: int, capacity: int, tries: int, /) -> int:
+        return function(choices, out, capacity, tries) if engine else 0  # # keeps `engine` alive
 
     return begin

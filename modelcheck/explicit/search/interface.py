@@ -16,15 +16,14 @@ from modelcheck.ir.module import Module
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 
 NONDETERMINISTIC_STOPS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
-"""What may end a search at one time, and not at another."""
+"""The stop reasons that depend on timing or on the machine."""
 
 
 @dataclass(frozen=True, slots=True)
 class Successors:
-    """The steps from a state: the action's number and the state after, packed, of each.
+    """The action index and packed target of each step from a state.
 
-    `raised` is how many of them come before the first that is an evaluation error, and gives no
-    state; `None` where there is none.
+    `error_position` counts the steps before the first evaluation error, if there is one.
     """
 
     steps: Sequence[tuple[int, int]]
@@ -32,45 +31,45 @@ class Successors:
 
 
 class Fallback(Protocol):
-    """Answers for the states that the compiled spec leaves alone.
+    """The slow path, for the packed states on which compiled code bails out.
 
-    States are packed.  The bit `RAISED` of an answer says that some claim raised.
+    The `RAISED` bit of a result means that some claim raised.
     """
 
     def expand(self, state: int) -> Successors:
-        """Give the steps from a state, in order."""
+        """Return the successors of a state, in order."""
         ...
 
     def judge(self, state: int, seen: int) -> int:
-        """Give the bits of `judge`; of a cover that was `seen` there is nothing to say."""
+        """Return the claim bits of a state; the covers in `seen` may be skipped."""
         ...
 
     def keep(self) -> None:
-        """Take note of what raised in the state judged last: it is one of those visited."""
+        """Record the errors of the state that was checked last, now that it is stored."""
         ...
 
     def judge_step(self, before: int, after: int, seen: int) -> int:
-        """Give the bits of `judge_step`; of a cover that was `seen` there is nothing to say."""
+        """Return the claim bits of a step; the covers in `seen` may be skipped."""
         ...
 
     def judge_mapped(self, before: int, after: int) -> int:
-        """Give the bits of `judge_step` for the refined specs of which this is not a step."""
+        """Return the bits of the refinements that a step violates."""
         ...
 
     def stuck(self, state: int) -> int:
-        """Give what is to be said of a state without a step: `DEADLOCK`, `RAISED`, both, none."""
+        """Return the `DEADLOCK` and `RAISED` bits of a state without successors."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class SearchConfig:
-    """How far to go, and with what.
+    """The limits and tuning parameters of a native BFS.
 
-    `actions` is how many there are, `hiding` has a bit for each that may hide a deadlock.
-    `buckets` and `room` are the sizes to begin with, `work` the generated states of a first call;
-    fewer than `shared` states are not shared by workers.  After `patience` seconds of a worker's
-    processor time a search is worth a better kernel, if there is one.  `every_state` is stored
-    where the code would store one per orbit.
+    `actions` is their number; `masking_actions` has a bit for each that may hide a deadlock.
+    `buckets`, `buffer_capacity` and `initial_work` (transitions per kernel call) are starting
+    sizes.  One worker expands a level of fewer than `parallel_threshold` states.  The optimised
+    kernel is compiled after `tier_up_s` CPU seconds.  `ignores_symmetry` stores every state even if
+    the kernel can canonicalise.
     """
 
     actions: int
@@ -87,12 +86,16 @@ class SearchConfig:
 
 
 def search_config(
-    module: Module, options: Options, native: NativeOptions, code: CompiledSpec, hiding: int
+    module: Module,
+    options: Options,
+    native: NativeOptions,
+    code: CompiledSpec,
+    masking_actions: int,
 ) -> SearchConfig:
-    """Return the configuration of a search of `module`; `hiding` is as in `SearchConfig`."""
+    """Return the configuration for searching `module` with `code`."""
     return SearchConfig(
         actions=len(module.actions),
-        hiding=hiding,
+        hiding=masking_actions,
         limits=options.limits,
         keep_going=options.keep_going,
         workers=native.workers,
@@ -102,14 +105,13 @@ def search_config(
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SearchResult:
-    """What a search found; states are named by their numbers.
+    """The outcome of a native BFS, in state ids and claim bits.
 
-    `first` has for each bit of `judge` that was seen the first state, `steps` for each of
-    `judge_step` the state before and, packed, the one after.  The steps from the first `expanded`
-    states are all known; `levels` has the first state of each level before which all are.
-    `raising` is the first state from which a step raised, `unclear` the first without a step of
-    which a claim raised whether it is final.  `bytes` is what the states and
-    the table take.  `kernels` are those that were called.
+    `first_states` maps each state bit that was set to its first state, and `first_steps` each step
+    bit to the source's id and the packed target.  The first `expanded` states are fully expanded.
+    `first_step_error` is the first state with a step that raised, and `first_final_error` the first
+    without successors in which a `@final` method raised.  `bytes` is the size of the store, and
+    `kernels` are the tiers that ran.
     """
 
     distinct: int
@@ -134,13 +136,13 @@ class SearchResult:
         return self.arrays
 
     def path(self, index: int) -> list[int]:
-        """Give a shortest run to a state, packed states, an initial one first."""
+        """Return the packed states on a shortest path to the state with this id."""
         return [self.store.state(at) for at in self.store.path(index)]
 
     def state(self, index: int) -> int:
-        """Give a state, packed."""
+        """Return the packed state with this id."""
         return self.store.state(index)
 
     def states(self) -> Iterator[int]:
-        """Give the states that count, packed, in the order in which they were found."""
+        """Yield the packed states within the constraints, in discovery order."""
         return self.store.states()

@@ -1,7 +1,7 @@
 """A thread pool for native calls that keeps the main thread interruptible.
 
-Python hears of Ctrl-C, and of a limit, only where it runs Python code.  So the main thread calls
-nothing that may take long.  Futures would do the same, and take longer than most calls do.
+Python delivers Ctrl-C and watchdog exceptions only while it runs Python code, so the main thread
+makes no long native call.  `concurrent.futures` would cost more than most of these calls.
 """
 
 from __future__ import annotations
@@ -18,120 +18,119 @@ from modelcheck.host.watchdog import POLL_INTERVAL_S
 _T = TypeVar("_T")
 
 _JOIN_POLLS: Final = 5
-"""How often is looked whether interrupted calls have ended."""
+"""How many poll intervals to wait for an interrupted call."""
 
 
 class ThreadPool:
-    """As many threads as were asked for, or as could be begun."""
+    """A fixed set of worker threads."""
 
     def __init__(self, threads: int) -> None:
-        """Begin the threads."""
-        self._hands: list[_Worker] = []
-        with suppress(RuntimeError):  # there can be no more
+        """Start the threads, or as many as the system allows."""
+        self._workers: list[_Worker] = []
+        with suppress(RuntimeError):  # # can't start new thread
             for _ in range(threads):
-                self._hands.append(_Worker())
+                self._workers.append(_Worker())
 
     @property
     def threads(self) -> int:
-        """How many there are."""
-        return len(self._hands)
+        """The number of threads that were started."""
+        return len(self._workers)
 
     def call(self, halt: Callable[[], None], *calls: Callable[[], _T]) -> list[_T]:
-        """Give what the calls give, which run side by side.
+        """Run the calls in parallel and return their results.
 
-        Where that is interrupted, `halt` is to end them.  They have a moment to do so; what they
-        refer to lives as long as they run.  Without threads, they run here.
+        On an interrupt, calls `halt` and waits briefly for them to end; a running call keeps what
+        it refers to alive.  With too few threads, the calls run on this one.
         """
-        if len(calls) > len(self._hands):
+        if len(calls) > len(self._workers):
             return [call() for call in calls]
-        at_work = self._hands[: len(calls)]
+        active = self._workers[: len(calls)]
         try:
-            for hand, call in zip(at_work, calls, strict=True):
-                hand.begin(call)
-            for hand in at_work:
-                while not hand.is_done(POLL_INTERVAL_S):
+            for worker, call in zip(active, calls, strict=True):
+                worker.begin(call)
+            for worker in active:
+                while not worker.is_done(POLL_INTERVAL_S):
                     pass
         except STOP_EXCEPTIONS:
             halt()
-            for hand in at_work:
-                _join_with_timeout(hand)
+            for worker in active:
+                _join_with_timeout(worker)
             raise
-        return [hand.result() for hand in at_work]
+        return [worker.result() for worker in active]
 
     def end(self) -> None:
-        """End the threads; a call that still runs goes on to its end."""
-        for hand in self._hands:
-            hand.end()
+        """Stop the threads; a running call is allowed to finish."""
+        for worker in self._workers:
+            worker.end()
 
 
 @contextmanager
 def thread_pool(threads: int) -> Generator[ThreadPool]:
-    """Give a crew, which is there meanwhile."""
-    crew = ThreadPool(threads)
+    """Provide a thread pool, and shut it down on exit."""
+    pool = ThreadPool(threads)
     try:
-        yield crew
+        yield pool
     finally:
-        crew.end()
+        pool.end()
 
 
 class _Worker:
-    """A thread that makes one call after the other."""
+    """A thread that runs one call at a time."""
 
     def __init__(self) -> None:
         self._call: Callable[[], object] | None = None
-        self._result: Any = None  # of the type that the call gives
+        self._result: Any = None
         self._error: BaseException | None = None
         self._is_busy = False
-        """Whether there is a call whose end was not seen."""
-        self._begun, self._done = Lock(), Lock()
-        """Each is released to tell the other thread."""
-        self._begun.acquire()
+        """Whether a call was submitted and not yet seen to finish."""
+        self._submitted, self._done = Lock(), Lock()
+        """Binary semaphores: each is released to signal the other thread."""
+        self._submitted.acquire()
         self._done.acquire()
         start_daemon_thread(self._work())
 
     def _work(self) -> Generator[None]:
         while True:
-            self._begun.acquire()
+            self._submitted.acquire()
             call = self._call
             if call is None:
                 yield
                 return
             try:
                 self._result = call()
-            except BaseException as error:  # noqa: BLE001  # it is raised where it is waited for
+            except BaseException as error:  # noqa: BLE001  # # re-raised by `result`
                 self._error = error
             self._call = call = None
             self._done.release()
 
     def begin(self, call: Callable[[], object]) -> None:
-        """Make a call."""
         self._error = None
         self._call = call
         self._is_busy = True
-        self._begun.release()
+        self._submitted.release()
 
-    def is_done(self, seconds: float) -> bool:
-        """Wait for the end of the call, and tell whether it came."""
-        if self._is_busy and self._done.acquire(timeout=seconds):
+    def is_done(self, timeout_s: float) -> bool:
+        """Wait up to `timeout_s` for the call; return whether it has finished."""
+        if self._is_busy and self._done.acquire(timeout=timeout_s):
             self._is_busy = False
         return not self._is_busy
 
-    def result(self) -> Any:  # noqa: ANN401  # as the call gives it
-        """Give what the call gave.  Raises: what it raised."""
+    def result(self) -> Any:  # noqa: ANN401  # # the call's type
+        """Return the call's result, or raise its exception."""
         if self._error is not None:
             raise self._error
         result, self._result = self._result, None
         return result
 
     def end(self) -> None:
-        """End the thread, once its call has ended."""
-        with suppress(RuntimeError):  # it is about to begin
-            self._begun.release()
+        """Stop the thread after its current call."""
+        with suppress(RuntimeError):  # # a call is already pending
+            self._submitted.release()
 
 
-def _join_with_timeout(hand: _Worker) -> None:
-    """Wait for a call that is to end, however often that is interrupted, but not for ever."""
+def _join_with_timeout(worker: _Worker) -> None:
+    """Wait a bounded time for a halted call, ignoring further interrupts."""
     for _ in range(_JOIN_POLLS):
         with suppress(*STOP_EXCEPTIONS):
-            if hand.is_done(POLL_INTERVAL_S):
+            if worker.is_done(POLL_INTERVAL_S):
                 return

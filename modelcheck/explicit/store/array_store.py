@@ -25,27 +25,27 @@ from modelcheck.explicit.store.worker_buffers import (
 )
 
 _SLACK = 64 << 20
-"""The bytes of address space that are left to everything else in the process."""
+"""The address space that is left to the rest of the process."""
 
 _SCAN_CHUNK_BYTES = 1 << 20
-"""The bytes that are copied at once to be looked at."""
+"""How many flags are copied at a time to be scanned."""
 
 _LEAST = 1 << 16
-"""A budget that is not worth halving."""
+"""A budget this small is not halved again."""
 
 
 class ArrayStateStore(StateStore):
-    """States by their number, in the order in which they were found; `numbers` are `Place`s."""
+    """Stores states in memory, in discovery order.  `context` is indexed by `SearchField`."""
 
     def __init__(
         self, words: int, indexes: StateIdFormat, actions: int, buckets: int, budget: Budget
     ) -> None:
-        """Take address space for as many states as the budget has memory for.
+        """Reserve address space for as many states as fit in the budget.
 
-        Raises: `MemoryError` if there is not enough for a few.
+        Raises: `MemoryError` if not even a few fit.
         """
         self.words, self.indexes = words, indexes
-        self._each = words * WORD_BYTES + indexes.bytes
+        self._bytes_per_state = words * WORD_BYTES + indexes.bytes
         self._claim(budget)
         self._first = U64Array(BITS)
         self._step_before = U64Array(BITS)
@@ -54,67 +54,66 @@ class ArrayStateStore(StateStore):
         self._actions = actions
         self._level_starts: list[int] = []
         self.numbers = U64Array(SEARCH_CONTEXT_WORDS)
-        for place, address in (
-            (SearchField.STORE, self._store.address),
+        for field, address in (
+            (SearchField.STORE, self._states.address),
             (SearchField.PARENTS, self._parents.address),
-            (SearchField.RESTING, self._resting.address),
+            (SearchField.RESTING, self._deadlock_flags.address),
             (SearchField.FIRST, self._first.address),
             (SearchField.STEP_BEFORE, self._step_before.address),
             (SearchField.STEP_AFTER, self._step_after.address),
             (SearchField.TAKEN, self._taken.address),
         ):
-            self.numbers[place] = address
+            self.numbers[field] = address
         self._set_table(min(buckets, self._most_buckets()))
 
     def _claim(self, budget: Budget) -> None:
-        """Take address space for the budget or, where there is less, for half of it, or less."""
-        most = min(budget.bytes // self._each + 1, self.indexes.no_parent)
-        self._budget, self._most = budget, most
+        """Map the arrays, halving the budget until the address space suffices."""
+        max_states = min(budget.bytes // self._bytes_per_state + 1, self.indexes.no_parent)
+        self._budget, self._max_states = budget, max_states
         try:
-            self._store = Region(most * self.words * WORD_BYTES)
-            self._parents = Region(most * self.indexes.bytes)
-            self._resting = Region(most)
-            Region(
-                self._most_buckets() * BUCKET_BYTES + _SLACK
-            )  # given back: the table comes later
+            self._states = Region(max_states * self.words * WORD_BYTES)
+            self._parents = Region(max_states * self.indexes.bytes)
+            self._deadlock_flags = Region(max_states)
+            # Check that the largest table will fit too; this mapping is dropped at once.
+            Region(self._most_buckets() * BUCKET_BYTES + _SLACK)
         except MemoryError:
             if budget.bytes <= _LEAST:
                 raise
-            # Nothing of the larger claim may be left.
-            self._store = self._parents = self._resting = Region(0)
+            # # Unmap the larger arrays first.
+            self._states = self._parents = self._deadlock_flags = Region(0)
             self._claim(Budget(budget.bytes // 2))
 
     # Size
 
     @property
     def stored(self) -> int:
-        """How many states there are, those outside of a constraint among them."""
+        """The number of states, including the excluded ones."""
         return self.numbers[SearchField.STORED]
 
     @property
     def distinct(self) -> int:
-        """How many states there are that count."""
+        """The number of states within the constraints."""
         return self.stored - self.numbers[SearchField.OUTSIDE]
 
     @property
     def used(self) -> int:
-        """How many bytes are in use."""
-        return self.stored * self._each + self._table.size
+        """The bytes taken by the states, their parents and the table."""
+        return self.stored * self._bytes_per_state + self._table.size
 
     @property
     def left(self) -> int:
-        """How many bytes of the budget are not in use."""
+        """The unused part of the budget."""
         return max(0, self._budget.bytes - self.used)
 
     def _most_buckets(self) -> int:
-        """Give the size of the table where it and the states that it is for fill the budget."""
+        """Return the table size at which the table and its states fill the budget."""
         states = self.indexes.most_states(self.words, self._budget.bytes)
-        return max(1, min(states, self._most) // self.indexes.filled)
+        return max(1, min(states, self._max_states) // self.indexes.filled)
 
     def grow_table(self, wanted: int) -> bool:
-        """Make the table larger, and empty, so that it is for `wanted` states at least.
+        """Replace the table by an empty, larger one for at least `wanted` states.
 
-        Gives whether the budget allows it; if not, nothing is changed.
+        Returns `False`, changing nothing, if the budget does not allow it.
         """
         buckets = self.numbers[SearchField.BUCKETS]
         larger = max(2 * buckets, -(-wanted // self.indexes.filled))
@@ -125,7 +124,7 @@ class ArrayStateStore(StateStore):
         return True
 
     def _set_table(self, buckets: int) -> None:
-        # The old table goes before the new one comes: states are put into it from the store.
+        # # Free the old table first; the caller rehashes from the array of states.
         self._table = Region(0)
         self._table = Region(buckets * BUCKET_BYTES)
         self.numbers[SearchField.TABLE] = self._table.address
@@ -133,9 +132,11 @@ class ArrayStateStore(StateStore):
         self.numbers[SearchField.CAPACITY] = self._capacity(buckets)
 
     def _capacity(self, buckets: int) -> int:
-        """Give how many states there may be beside a table of that many buckets."""
-        left = self._budget.bytes - round_up_to_pages(buckets * BUCKET_BYTES)
-        return max(0, min(buckets * self.indexes.filled, left // self._each, self._most))
+        """Return how many states fit in the budget and in a table of this size."""
+        free = self._budget.bytes - round_up_to_pages(buckets * BUCKET_BYTES)
+        return max(
+            0, min(buckets * self.indexes.filled, free // self._bytes_per_state, self._max_states)
+        )
 
     # Access for compiled code
 
@@ -147,7 +148,7 @@ class ArrayStateStore(StateStore):
     @property
     def states_address(self) -> int:
         """The address of the array of packed states."""
-        return self._store.address
+        return self._states.address
 
     def set_halt(self, *, is_halted: bool) -> None:
         """Ask running kernel calls to return early, or let them run again."""
@@ -172,59 +173,59 @@ class ArrayStateStore(StateStore):
         """The first id of each level."""
         return tuple(self._level_starts)
 
-    def state(self, index: int) -> int:
-        """Give a state, packed."""
-        return read_state(self._store.address, index, self.words)
+    def state(self, state_id: int) -> int:
+        """Return a packed state."""
+        return read_state(self._states.address, state_id, self.words)
 
-    def is_outside(self, index: int) -> bool:
-        """Tell whether a state is outside of a constraint."""
-        return self._parent(index) >= self.indexes.outside
+    def is_outside(self, state_id: int) -> bool:
+        """Return whether a constraint excludes the state."""
+        return self._parent(state_id) >= self.indexes.outside
 
-    def predecessor(self, index: int) -> int | None:
+    def predecessor(self, state_id: int) -> int | None:
         """Return the id of the state's parent, or `None` for an initial state."""
-        parent = self._parent(index) % self.indexes.outside
+        parent = self._parent(state_id) % self.indexes.outside
         return None if parent == self.indexes.no_parent else parent
 
-    def _parent(self, index: int) -> int:
-        address = self._parents.address + index * self.indexes.bytes
+    def _parent(self, state_id: int) -> int:
+        address = self._parents.address + state_id * self.indexes.bytes
         return UNSIGNED_TYPES[self.indexes.bits].from_address(address).value
 
     def packed(self) -> bytes:
-        """Give the states that count, packed one behind the other, in the same order."""
+        """Return the concatenated states that are within the constraints."""
         size = self.words * WORD_BYTES
         if self.distinct == self.stored:
-            return ctypes.string_at(self._store.address, self.stored * size)
+            return ctypes.string_at(self._states.address, self.stored * size)
         return b"".join(state.to_bytes(size, "little") for state in self.states())
 
-    # Findings
+    # # Hits and counters that the kernel records
 
     def resting(self) -> Iterator[int]:
-        """Give the numbers of the states that were noted as such, in order."""
-        for begin in range(0, self.stored, _SCAN_CHUNK_BYTES):
-            size = min(_SCAN_CHUNK_BYTES, self.stored - begin)
-            noted = ctypes.string_at(self._resting.address + begin, size)
-            at = noted.find(1)
-            while at >= 0:
-                yield begin + at
-                at = noted.find(1, at + 1)
+        """Yield the ids of the states flagged as candidates for a hidden deadlock."""
+        for start in range(0, self.stored, _SCAN_CHUNK_BYTES):
+            size = min(_SCAN_CHUNK_BYTES, self.stored - start)
+            flags = ctypes.string_at(self._deadlock_flags.address + start, size)
+            offset = flags.find(1)
+            while offset >= 0:
+                yield start + offset
+                offset = flags.find(1, offset + 1)
 
     @property
     def taken(self) -> tuple[int, ...]:
         """How often each action was taken."""
         return tuple(self._taken[action] for action in range(self._actions))
 
-    def note(self, bits: int, index: int) -> None:
-        """Write down the state for each bit that is seen for the first time."""
+    def note(self, bits: int, state_id: int) -> None:
+        """Record the state for each of the claim bits that was not set before."""
         for bit in _ones(bits & ~self.numbers[SearchField.SEEN]):
-            self._first[bit] = index
+            self._first[bit] = state_id
         self.numbers[SearchField.SEEN] |= bits
 
     def first(self) -> dict[int, int]:
-        """Give for each bit that was seen the state in which it was seen first."""
+        """Return the id of the first state for each state bit that was set."""
         return {bit: self._first[bit] for bit in _ones(self.numbers[SearchField.SEEN])}
 
     def first_steps(self) -> dict[int, tuple[int, int]]:
-        """Give for each bit of claims over steps the state before, and the one after, packed."""
+        """Return the source's id and the packed target for each step bit that was set."""
         return {
             bit: (self._step_before[bit], read_state(self._step_after.address, bit, self.words))
             for bit in _ones(self.numbers[SearchField.STEPS_SEEN])

@@ -13,30 +13,30 @@ from modelcheck.host.resources import available_bytes, resident_bytes, total_byt
 
 _PAGE: Final = mmap.PAGESIZE
 _MAP_NORESERVE: Final = 0x4000 if sys.platform == "linux" else 0
-"""Linux's `MAP_NORESERVE`: the address space needs no memory behind it yet."""
+"""Linux's `MAP_NORESERVE`: reserve no swap space for the mapping."""
 
 _PRIVATE: Final = (
     mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | _MAP_NORESERVE
     if hasattr(mmap, "MAP_PRIVATE") and hasattr(mmap, "MAP_ANONYMOUS")
     else None
 )
-"""The flags for memory that only this process has; Windows knows no other, and no flags."""
+"""The flags of a private anonymous mapping; `None` on Windows, which takes no flags."""
 
 _HUGE_PAGE: Final = 2 << 20
-"""Where a region may have pages of this size, far fewer are to be given and looked up."""
+"""Regions of this size ask for huge pages, which save page faults and TLB misses."""
 
 _RESERVE_DIVISOR: Final = 16
-"""One part in so many of the memory that is free is left to others."""
+"""One part in this many of the free memory is left to other processes."""
 
 
 class Region:
-    """Zeroed bytes at a fixed address, for as long as the region is referred to.
+    """Zeroed memory at a fixed address, unmapped when the region is collected.
 
-    A page takes no memory before it is written to.
+    A page takes no physical memory until it is written.
     """
 
     def __init__(self, size: int) -> None:
-        """Take the address space.  Raises: `MemoryError` if there is none of that size."""
+        """Map the region.  Raises: `MemoryError` if the address space is exhausted."""
         self.size = round_up_to_pages(size)
         try:
             self._bytes = _mapped(self.size)
@@ -52,30 +52,27 @@ def _mapped(size: int) -> mmap.mmap:
 
 
 def round_up_to_pages(size: int) -> int:
-    """Give how many bytes a region of `size` takes."""
+    """Return the number of bytes that a region of `size` occupies."""
     return -(-max(size, 1) // _PAGE) * _PAGE
 
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """How many bytes a search may take, beside those that the process has already."""
+    """The memory that a search may allocate, beyond what the process already uses."""
 
     bytes: int
 
     @staticmethod
-    def of(most_bytes: int | None) -> Budget:
-        """Give what is left of a limit for the process or, without one, what can be spared."""
+    def of(limit_bytes: int | None) -> Budget:
+        """Return the memory that the machine can spare, within a limit for the whole process."""
         available = available_bytes()
         spare = available - max(available // _RESERVE_DIVISOR, RESERVED_BYTES)
-        if most_bytes is not None:
-            spare = min(spare, most_bytes - resident_bytes())
+        if limit_bytes is not None:
+            spare = min(spare, limit_bytes - resident_bytes())
         return Budget(max(spare, 0))
 
 
 def max_budget_bytes(limit: int | None) -> int:
-    """Give what no budget under a limit for the process can be above.
-
-    Unlike a budget, it does not depend on what else the machine does.
-    """
+    """Return an upper bound on any budget under `limit`, independent of the machine's load."""
     total = total_bytes()
     return total if limit is None else min(total, limit)

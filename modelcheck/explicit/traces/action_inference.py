@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
 
 PartialState: TypeAlias = "Mapping[str, Value]"
-"""The fields of a state that are known."""
+"""The observed fields of a state."""
 
 MAX_LOOP_ROUNDS: Final = 1000
 """How often a loop is unrolled: an omitted counter may never repeat in practice."""
@@ -33,11 +33,11 @@ MAX_LOOP_ROUNDS: Final = 1000
 
 @dataclass(frozen=True, slots=True)
 class NoMatchingStep:
-    """No step leads to the state of this number; `before` is the run to the one before it.
+    """No step leads to the observation with this index; `before` is the trace up to it.
 
-    `nearest` is the step that comes nearest to it, if there is any, with the fields in which it
-    differs: as they were told, and as they are.  `rounds` counts the returns to the start of the
-    loop, including this step if it is one.
+    `nearest` is the closest step, if there is any, and `differing` its mismatched fields with their
+    observed and actual values.  `rounds` counts the returns to the start of the loop, including
+    this step if it is one.
     """
 
     number: int
@@ -63,9 +63,9 @@ class _Path:
     __slots__ = ("is_stuttering", "parent", "taken")
 
     def __init__(
-        self, taken: Transition, parent: _Path | None, *, is_stuttering: bool = False
+        self, transition: Transition, parent: _Path | None, *, is_stuttering: bool = False
     ) -> None:
-        self.taken = taken
+        self.taken = transition
         self.parent = parent
         self.is_stuttering = is_stuttering
 
@@ -90,99 +90,97 @@ def infer_actions(
     `states[loop:]` repeats forever. Fairness is not checked.
     Requires: `states` is not empty, and `loop` is one of its indexes.
     """
-    numbers = chain(range(len(states)), () if loop is None else cycle(range(loop, len(states))))
-    machine = TransitionSystem(program)
-    with use_context(machine.run):
+    indexes = chain(range(len(states)), () if loop is None else cycle(range(loop, len(states))))
+    system = TransitionSystem(program)
+    with use_context(system.run):
         candidates: list[_Path] = []
         loop_entries: dict[Outcome, set[_Path]] = {}
         rounds = 0
-        for position, number in enumerate(numbers):
-            rounds += number == loop and position > number
+        for position, index in enumerate(indexes):
+            rounds += index == loop and position > index
             if rounds > MAX_LOOP_ROUNDS:
                 return Undecided(MAX_LOOP_ROUNDS)
-            matching = _advance(machine, candidates, states[number])
+            matching = _advance(system, candidates, states[index])
             if not matching:
-                return _mismatch(machine, candidates, states[number], number, rounds)
+                return _mismatch(system, candidates, states[index], index, rounds)
             candidates = matching
-            if number == loop:
+            if index == loop:
                 for path in candidates:
                     entries = loop_entries.setdefault(path.outcome, set())
                     for entry in path.prefixes() if entries else ():
                         if entry in entries:
-                            return _lasso(machine, path, _trace(machine, entry).depth)
+                            return _lasso(system, path, _trace(system, entry).depth)
                     entries.add(path)
-        return Accepted(_trace(machine, candidates[0]))
+        return Accepted(_trace(system, candidates[0]))
 
 
 def _advance(
-    machine: TransitionSystem, candidates: Sequence[_Path], state: PartialState
+    system: TransitionSystem, candidates: Sequence[_Path], state: PartialState
 ) -> list[_Path]:
     """Return one path to each state that matches `state`, one step or none after a candidate."""
     matching: dict[Outcome, _Path] = {}
-    is_complete = len(state) == len(machine.program.module.fields)
+    is_complete = len(state) == len(system.program.module.fields)
     stuttering = (_Path(path.taken, path, is_stuttering=True) for path in candidates)
-    for path in chain(_extensions(machine, candidates), stuttering):
-        if path.outcome not in matching and _matches(machine, path.taken, state):
+    for path in chain(_extensions(system, candidates), stuttering):
+        if path.outcome not in matching and _matches(system, path.taken, state):
             matching[path.outcome] = path
             if is_complete:
                 break
     return list(matching.values())
 
 
-def _extensions(machine: TransitionSystem, candidates: Sequence[_Path]) -> Iterator[_Path]:
+def _extensions(system: TransitionSystem, candidates: Sequence[_Path]) -> Iterator[_Path]:
     """Yield each candidate extended by each step; without candidates, the initial states."""
     if not candidates:
-        yield from (_Path(taken, None) for taken in machine.initial())
+        yield from (_Path(transition, None) for transition in system.initial())
     for path in candidates:
-        packed = path.outcome
-        if not isinstance(packed, StepError):
-            yield from [_Path(taken, path) for taken in machine.steps(packed)]
+        source = path.outcome
+        if not isinstance(source, StepError):
+            yield from [_Path(transition, path) for transition in system.steps(source)]
 
 
-def _matches(machine: TransitionSystem, taken: Transition, state: PartialState) -> bool:
+def _matches(system: TransitionSystem, transition: Transition, state: PartialState) -> bool:
     """Check a step against an observation. One that leaves a bound must be seen to leave it."""
-    if _mismatched_fields(machine, taken, state) != ():
+    if _mismatched_fields(system, transition, state) != ():
         return False
-    return not isinstance(taken[3], StepError) or any(
+    return not isinstance(transition[3], StepError) or any(
         bounds_violation(state[field.name], field.type, field.name) is not None
-        for field in machine.program.module.fields
+        for field in system.program.module.fields
         if field.name in state
     )
 
 
 def _mismatch(
-    machine: TransitionSystem,
+    system: TransitionSystem,
     candidates: Sequence[_Path],
     state: PartialState,
-    number: int,
+    index: int,
     rounds: int,
 ) -> NoMatchingStep:
     """Return the rejection, with the step from any candidate that differs in the fewest fields."""
     misses = (
         (path, differing)
-        for path in _extensions(machine, candidates)
-        if (differing := _mismatched_fields(machine, path.taken, state)) is not None
+        for path in _extensions(system, candidates)
+        if (differing := _mismatched_fields(system, path.taken, state)) is not None
     )
     nearest = min(misses, key=lambda miss: len(miss[1]), default=None)
     if nearest is None:
-        return NoMatchingStep(
-            number, _trace(machine, next(iter(candidates), None)), None, (), rounds
-        )
+        return NoMatchingStep(index, _trace(system, next(iter(candidates), None)), None, (), rounds)
     path, differing = nearest
-    before = _trace(machine, path.parent)
-    return NoMatchingStep(number, before, machine.step(path.taken), differing, rounds)
+    before = _trace(system, path.parent)
+    return NoMatchingStep(index, before, system.step(path.taken), differing, rounds)
 
 
-def _trace(machine: TransitionSystem, path: _Path | None) -> Trace:
+def _trace(system: TransitionSystem, path: _Path | None) -> Trace:
     if path is None:
         return Trace(())
-    steps = [machine.step(each.taken) for each in path.prefixes() if not each.is_stuttering]
+    steps = [system.step(each.taken) for each in path.prefixes() if not each.is_stuttering]
     return Trace(tuple(reversed(steps)))
 
 
-def _lasso(machine: TransitionSystem, path: _Path, loop: int) -> Accepted:
+def _lasso(system: TransitionSystem, path: _Path, loop: int) -> Accepted:
     """Return `path`, which ends in the state after step `loop`, with its stem made shortest."""
-    steps = [*_trace(machine, path).steps]
+    steps = [*_trace(system, path).steps]
     while 0 < loop < len(steps) - 1 and steps[loop - 1].state == steps[-2].state:
         steps.pop()
         loop -= 1
@@ -190,14 +188,14 @@ def _lasso(machine: TransitionSystem, path: _Path, loop: int) -> Accepted:
 
 
 def _mismatched_fields(
-    machine: TransitionSystem, taken: Transition, state: PartialState
+    system: TransitionSystem, transition: Transition, state: PartialState
 ) -> tuple[tuple[str, Value, Value], ...] | None:
-    """Give the fields in which a step leads to another state; `None` if it leads to none."""
-    outcome = taken[3]
-    reached = outcome.state if isinstance(outcome, StepError) else machine.instances.state(outcome)
+    """Return the observed fields that a transition contradicts; `None` if it has no state."""
+    outcome = transition[3]
+    reached = outcome.state if isinstance(outcome, StepError) else system.instances.state(outcome)
     if reached is None:
         return None
-    names = [each.name for each in machine.program.module.fields]
+    names = [each.name for each in system.program.module.fields]
     return tuple(
         (name, state[name], value)
         for name, value in zip(names, reached, strict=True)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Divergence:
-    """After this step some fields have other values: their names, those given, and these."""
+    """The fields that differ after this step, with their recorded and actual values."""
 
     step: int
     fields: tuple[tuple[str, Value, Value], ...]
@@ -38,10 +38,10 @@ class Divergence:
 
 @dataclass(frozen=True, slots=True)
 class CrossReplayResult:
-    """What a class makes of the run of another one.
+    """How far a spec follows the trace of another.
 
-    `trace` has the steps that it takes, up to the one that is `refused`, if one is.  `apart` is the
-    first step that it takes and that leads elsewhere.
+    `trace` has the steps that it takes before the `refused` one, if any.  `divergence` is the first
+    step that it takes to a different state.
     """
 
     trace: Trace
@@ -50,87 +50,96 @@ class CrossReplayResult:
 
 
 def cross_replay(program: Program, attempts: Sequence[ProjectedStep]) -> CrossReplayResult:
-    """Take the steps of another class, one by one, as long as the spec allows them.
+    """Replay the steps of another spec for as long as `program` allows them.
 
-    Where a step may lead to several states, those are followed that are nearest to what was given.
+    Where a step has several outcomes, those closest to the recorded state are followed.
     """
-    machine = TransitionSystem(program)
-    with use_context(machine.run):
-        runs: list[tuple[Transition, ...]] = [()]
-        apart: Divergence | None = None
+    system = TransitionSystem(program)
+    with use_context(system.run):
+        paths: list[tuple[Transition, ...]] = [()]
+        divergence: Divergence | None = None
         refused: Refused | None = None
-        for number, each in enumerate(attempts):
-            found = [(run, _candidate_steps(machine, run, each)) for run in runs]
-            ways = [(run, way) for run, to in found if isinstance(to, list) for way in to]
-            if not ways:
-                why = next(to for _, to in found if not isinstance(to, list))
-                refused = Refused(number, each.action, why)
+        for index, attempt in enumerate(attempts):
+            matches = [(path, _candidate_steps(system, path, attempt)) for path in paths]
+            extensions = [
+                (path, transition)
+                for path, match in matches
+                if isinstance(match, list)
+                for transition in match
+            ]
+            if not extensions:
+                reason = next(match for _, match in matches if not isinstance(match, list))
+                refused = Refused(index, attempt.action, reason)
                 break
-            differences = [_differences(machine, way, each) for _, way in ways]
+            differences = [
+                _differences(system, transition, attempt) for _, transition in extensions
+            ]
             fewest = min(map(len, differences))
-            nearest = [at for at, fields in enumerate(differences) if len(fields) == fewest]
-            if fewest and apart is None:
-                apart = Divergence(number, differences[nearest[0]])
-            longer: dict[Outcome, tuple[Transition, ...]] = {}
-            for run, way in (ways[at] for at in nearest):
-                longer.setdefault(way[3], (*run, way))
-            runs = list(longer.values())
-        return CrossReplayResult(Trace(tuple(map(machine.step, runs[0]))), apart, refused)
+            nearest = [
+                position for position, fields in enumerate(differences) if len(fields) == fewest
+            ]
+            if fewest and divergence is None:
+                divergence = Divergence(index, differences[nearest[0]])
+            extended: dict[Outcome, tuple[Transition, ...]] = {}
+            for path, transition in (extensions[position] for position in nearest):
+                extended.setdefault(transition[3], (*path, transition))
+            paths = list(extended.values())
+        return CrossReplayResult(Trace(tuple(map(system.step, paths[0]))), divergence, refused)
 
 
 def _candidate_steps(
-    machine: TransitionSystem, run: tuple[Transition, ...], attempt: ProjectedStep
+    system: TransitionSystem, path: tuple[Transition, ...], attempt: ProjectedStep
 ) -> list[Transition] | RejectionReason:
-    """Give the ways to take a step at the end of `run`, at least one, or why there is none."""
-    taken = _by_arguments(machine, run, attempt)
-    if not isinstance(taken, list):
-        return taken
-    chosen = [each for each in taken if tuple(map(to_value, each[2])) == attempt.choices]
-    found = chosen or taken
-    done = [each for each in found if not isinstance(each[3], StepError)]
-    if done or attempt.is_error:
-        return done or found
+    """Return the transitions that match a step after `path`, at least one, or why none does."""
+    transitions = _by_arguments(system, path, attempt)
+    if not isinstance(transitions, list):
+        return transitions
+    chosen = [each for each in transitions if tuple(map(to_value, each[2])) == attempt.choices]
+    candidates = chosen or transitions
+    completed = [each for each in candidates if not isinstance(each[3], StepError)]
+    if completed or attempt.is_error:
+        return completed or candidates
     return next(
-        UnexpectedError(each[3].message) for each in found if isinstance(each[3], StepError)
+        UnexpectedError(each[3].message) for each in candidates if isinstance(each[3], StepError)
     )
 
 
 def _by_arguments(
-    machine: TransitionSystem, run: tuple[Transition, ...], attempt: ProjectedStep
+    system: TransitionSystem, path: tuple[Transition, ...], attempt: ProjectedStep
 ) -> list[Transition] | RejectionReason:
-    """Give the steps by the action that has these arguments; parameters of its own are free."""
-    if (attempt.action is None) is not (not run):
+    """Return the action's transitions with these arguments; extra parameters are free."""
+    if (attempt.action is None) is not (not path):
         return Misplaced("a run has one initial state, before its first step")
     if attempt.action is None:
-        return list(machine.initial())
-    actions = machine.program.module.actions
-    at = next((n for n, each in enumerate(actions) if each.name == attempt.action), INIT_ACTION)
-    if at == INIT_ACTION:
+        return list(system.initial())
+    actions = system.program.module.actions
+    action = next((n for n, each in enumerate(actions) if each.name == attempt.action), INIT_ACTION)
+    if action == INIT_ACTION:
         return UnknownAction(attempt.action, tuple(each.name for each in actions))
-    parameters = tuple(each.name for each in actions[at].function.parameters)
+    parameters = tuple(each.name for each in actions[action].function.parameters)
     given = tuple(name for name, _ in attempt.arguments)
     if not set(given) <= set(parameters):
         return WrongArguments(attempt.action, given, parameters)
-    packed = run[-1][3]
-    if isinstance(packed, StepError):
+    state = path[-1][3]
+    if isinstance(state, StepError):
         return Misplaced("the step before it does not complete")
-    ways = machine.steps_by(at, packed)
-    found = [each for each in ways if _has(each, parameters, attempt.arguments)]
-    return found or ActionDisabled(attempt.action, attempt.arguments)
+    transitions = system.steps_by(action, state)
+    matches = [each for each in transitions if _has(each, parameters, attempt.arguments)]
+    return matches or ActionDisabled(attempt.action, attempt.arguments)
 
 
-def _has(taken: Transition, parameters: Sequence[str], wanted: Binding) -> bool:
-    made = dict(zip(parameters, map(to_value, taken[1]), strict=False))
-    return all(made.get(name) == value for name, value in wanted)
+def _has(transition: Transition, parameters: Sequence[str], arguments: Binding) -> bool:
+    actual = dict(zip(parameters, map(to_value, transition[1]), strict=False))
+    return all(actual.get(name) == value for name, value in arguments)
 
 
 def _differences(
-    machine: TransitionSystem, taken: Transition, attempt: ProjectedStep
+    system: TransitionSystem, transition: Transition, attempt: ProjectedStep
 ) -> tuple[tuple[str, Value, Value], ...]:
-    """Give the fields that are not as they were given, with both values."""
-    if isinstance(taken[3], StepError):
+    """Return the fields that differ from the recorded state, with both values."""
+    if isinstance(transition[3], StepError):
         return ()
-    names = (each.name for each in machine.program.module.fields)
-    actual = dict(zip(names, machine.instances.state(taken[3]), strict=True))
+    names = (each.name for each in system.program.module.fields)
+    actual = dict(zip(names, system.instances.state(transition[3]), strict=True))
     pairs = ((name, given, actual[name]) for name, given in attempt.fields)
     return tuple(each for each in pairs if each[1] != each[2])

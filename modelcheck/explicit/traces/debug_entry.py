@@ -22,12 +22,12 @@ from modelcheck.semantics.trace import Binding, State, Trace
 
 @dataclass(frozen=True)
 class DebugCall:
-    """A body about to run: `context.run(method, *arguments)` runs it once.
+    """A method that is ready to be called as `context.run(method, *arguments)`.
 
-    `instance`, whose `method` it is, is over the state before the step, or over the state that
-    a claim is asked of, all its fields thawed; before the initial state it has no field yet.
-    In `context` every `oneof` takes what the trace has, and the first option where the trace
-    has none; `old(...)` gives the state before the step.
+    `instance`, to which `method` is bound, has all its fields thawed from the state before the
+    step, or from the state in which a claim is evaluated; for `@init` it has none yet.  In
+    `context`, `oneof` repeats the trace's choices and then takes first options, and `old(...)`
+    reads the state before the step.
     """
 
     instance: PyObject
@@ -35,13 +35,12 @@ class DebugCall:
     arguments: tuple[PyObject, ...]
     context: Context
     state: Callable[[], State | None]
-    """Gives the state that `instance` is in by now; `None` while a field has no value."""
+    """Returns the current state of `instance`, or `None` while a field has no value."""
 
 
 def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | Refused:
-    """Make step `number` of `trace` ready to be run, 0 being the initial state.
+    """Replay `trace` up to step `number`, 0 being `@init`, and prepare to run that step.
 
-    The trace up to there is replayed: `Refused` if that fails.
     Requires: 0 <= `number` <= the depth of the trace.
     """
     replayed = replay(spec_model(program), replace(trace, steps=trace.steps[: number + 1]))
@@ -57,11 +56,10 @@ def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | Ref
 def prepare_claim(
     program: Program, trace: Trace, name: str, binding: Binding
 ) -> DebugCall | Refused:
-    """Make the claim `name` ready to be asked of the last state of `trace`, or of its last step.
+    """Replay `trace`, and prepare to evaluate the claim `name` on its last state or step.
 
-    A mapping is made ready to map that state, to an abstract one that has no field yet.
-    The trace is replayed: `Refused` if that fails.
-    Requires: the last step of the trace completes.
+    A refinement mapping is given a blank abstract instance to fill.
+    Requires: the last step of the trace is not an evaluation error.
     """
     replayed = replay(spec_model(program), trace)
     if isinstance(replayed, Refused):
@@ -70,24 +68,28 @@ def prepare_claim(
     before = steps[-2].state if replayed.trace.depth else None
     abstract = program.abstract.get(name)
     if abstract is not None:
-        run = _ReplayContext((), None)
+        replay_context = _ReplayContext((), None)
         mapping = program.module.refinement(name).function
-        entry = _entry(program, mapping, (), steps[-1].state, run)
-        return replace(entry, arguments=(InstanceFactory(abstract).blank(),))
+        call = _entry(program, mapping, (), steps[-1].state, replay_context)
+        return replace(call, arguments=(InstanceFactory(abstract).blank(),))
     claim = next(each for each in program.module.claims if each.name == name)
     return _entry(program, claim.function, binding, steps[-1].state, _ReplayContext((), before))
 
 
 def _entry(
-    program: Program, function: Function, binding: Binding, state: State | None, run: _ReplayContext
+    program: Program,
+    function: Function,
+    binding: Binding,
+    state: State | None,
+    replay_context: _ReplayContext,
 ) -> DebugCall:
     instances = InstanceFactory(program)
     instance = instances.blank() if state is None else _thawed(program, instances, state)
-    if run.before_it is not None:
-        run.previous = _thawed(program, instances, run.before_it)
-    run.ways = ActionPredicates(program, instances)
+    if replay_context.before_it is not None:
+        replay_context.previous = _thawed(program, instances, replay_context.before_it)
+    replay_context.ways = ActionPredicates(program, instances)
     context = copy_context()
-    context.run(current_run.set, run)
+    context.run(current_run.set, replay_context)
     pairs = zip(binding, function.parameters, strict=False)
     return DebugCall(
         instance,
@@ -108,21 +110,21 @@ def _thawed(program: Program, instances: InstanceFactory, state: State) -> PyObj
 
 
 class _ReplayContext:
-    """A run that makes the choices of a trace; `previous` is what `old(...)` gives."""
+    """An execution context that repeats a trace's choices; `old(...)` returns `previous`."""
 
-    def __init__(self, choices: tuple[Value, ...], before_it: State | None) -> None:
+    def __init__(self, choices: tuple[Value, ...], previous_state: State | None) -> None:
         self._choices = list(choices)
-        self.before_it = before_it
+        self.before_it = previous_state
         self.previous: PyObject = None
         self.ways: ActionPredicates | None = None
-        """What actions lead to; there from when the run is entered."""
+        """Set by `_prepare_call`."""
 
     def choose(self, options: Sequence[PyObject]) -> PyObject:
         recorded = self._choices.pop(0) if self._choices else None
         ordered = sorted(options, key=place_of)
         return next((each for each in ordered if to_value(each) == recorded), ordered[0])
 
-    def before(self, state: PyObject) -> PyObject:  # there is one spec in a run
+    def before(self, state: PyObject) -> PyObject:  # # a context serves one spec
         if self.previous is None:
             message = "old(...) speaks of a step, and there is none before the initial state"
             raise OutsideRunError(message)

@@ -18,55 +18,55 @@ if TYPE_CHECKING:
 
 
 class SafetyMonitor:
-    """Asks the claim `name`, which is not about whole runs.
+    """Evaluates one safety claim or cover, with memoisation.
 
-    Requires: the machine's run is the current one, here and below.
+    Requires: the transition system's context is active.
     """
 
-    def __init__(self, machine: TransitionSystem, name: str) -> None:
-        """Prepare to ask; of `evaluation`, every claim may be the one that raises."""
-        self._machine = machine
+    def __init__(self, system: TransitionSystem, name: str) -> None:
+        """Monitor the claim `name`; for `evaluation`, monitor every claim for exceptions."""
+        self._system = system
         self._name = name
-        self._raises = name == ClaimKind.EVALUATION.value
-        self._judge = ClaimEvaluator(machine, None if self._raises else frozenset({name}))
-        self._known: dict[tuple[InternedState | None, InternedState], Hit | None] = {}
+        self._monitors_errors = name == ClaimKind.EVALUATION.value
+        self._claims = ClaimEvaluator(system, None if self._monitors_errors else frozenset({name}))
+        self._cache: dict[tuple[InternedState | None, InternedState], Hit | None] = {}
 
     def after(self, before: InternedState | None, outcome: Outcome) -> Hit | None:
-        """Give what a step shows that led here from `before`, `None` for a start."""
+        """Return the claim's hit on a step, if any; `before` is `None` for an initial state."""
         if isinstance(outcome, StepError):
             kind = ClaimKind.EVALUATION
-            return Hit(self._name, kind, message=outcome.message) if self._raises else None
-        key = before if self._judge.looks_at_steps or self._raises else None, outcome
-        if key not in self._known:
-            self._known[key] = self._asked(before, outcome)
-        return self._known[key]
+            return Hit(self._name, kind, message=outcome.message) if self._monitors_errors else None
+        key = before if self._claims.looks_at_steps or self._monitors_errors else None, outcome
+        if key not in self._cache:
+            self._cache[key] = self._asked(before, outcome)
+        return self._cache[key]
 
     def _asked(self, before: InternedState | None, after: InternedState) -> Hit | None:
-        judge = self._judge
-        hits = judge.of_state(after) + judge.outside(after)[1]
+        claims = self._claims
+        hits = claims.of_state(after) + claims.outside(after)[1]
         if before is None:
-            hits += judge.of_start(after)
-        elif judge.looks_at_steps:
-            hits += judge.of_step(before, after)
-        if self._name in IMPLICIT_CLAIMS and not any(True for _ in self._machine.steps(after)):
-            hits += judge.of_stuck(after)
+            hits += claims.of_start(after)
+        elif claims.looks_at_steps:
+            hits += claims.of_step(before, after)
+        if self._name in IMPLICIT_CLAIMS and not any(True for _ in self._system.steps(after)):
+            hits += claims.of_stuck(after)
         return next((each for each in hits if each.name == self._name), None)
 
     def leaves(self, before: InternedState | None, state: InternedState) -> bool:
-        """Tell whether a step leaves the constraints, so that nothing is said of what follows."""
-        return self._judge.leaves(before, state)
+        """Return whether a constraint excludes the step or the state that it leads to."""
+        return self._claims.leaves(before, state)
 
     def along(self, trace: Trace) -> int | None:
-        """Give the number of the first step that shows it, `None` if none does.
+        """Return the index of the first step with a hit, if any.
 
-        Requires: `trace` is a run of the machine's program.
+        Requires: `trace` is a behaviour of the program.
         """
-        if trace.steps[-1].error is not None and self._raises:
+        if trace.steps[-1].error is not None and self._monitors_errors:
             return trace.depth
-        pack = self._machine.instances.packed
-        done = [each.state for each in trace.steps if each.error is None]
-        states = [None, *(pack(each) for each in done if each is not None)]
-        for number, (before, after) in enumerate(pairwise(states)):
+        intern = self._system.instances.packed
+        completed = [each.state for each in trace.steps if each.error is None]
+        states = [None, *(intern(each) for each in completed if each is not None)]
+        for index, (before, after) in enumerate(pairwise(states)):
             if after is not None and self.after(before, after) is not None:
-                return number
+                return index
         return None

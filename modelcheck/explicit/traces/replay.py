@@ -12,20 +12,20 @@ from modelcheck.semantics.trace import Binding, Step, Trace, state_diff
 
 @dataclass(frozen=True, slots=True)
 class UnknownAction:
-    """The spec has no such action."""
+    """The model has no action of this name."""
 
     action: str
     known: tuple[str, ...]
 
     @property
     def message(self) -> str:
-        """Say so, with the actions that there are."""
+        """The reason, for a report."""
         return f"there is no action {self.action}; there are {', '.join(self.known)}"
 
 
 @dataclass(frozen=True, slots=True)
 class WrongArguments:
-    """The action has other parameters."""
+    """The step's argument names do not match the action's parameters."""
 
     action: str
     given: tuple[str, ...]
@@ -33,80 +33,80 @@ class WrongArguments:
 
     @property
     def message(self) -> str:
-        """Say which parameters there are."""
-        given, wanted = ", ".join(self.given), ", ".join(self.parameters)
-        return f"{self.action} takes ({wanted}), not ({given})"
+        """The reason, for a report."""
+        given, expected = ", ".join(self.given), ", ".join(self.parameters)
+        return f"{self.action} takes ({expected}), not ({given})"
 
 
 @dataclass(frozen=True, slots=True)
 class ActionDisabled:
-    """The step does not exist in this state: a guard of the action is false for the arguments."""
+    """A guard of the action is false for these arguments in this state."""
 
     action: str
     arguments: Binding
 
     @property
     def message(self) -> str:
-        """Say so."""
+        """The reason, for a report."""
         inner = ", ".join(format_value(value) for _, value in self.arguments)
         return f"{self.action}({inner}) is disabled here"
 
 
 @dataclass(frozen=True, slots=True)
 class InvalidChoice:
-    """The step exists, but with other choices."""
+    """The action is enabled, but does not offer these choices."""
 
     choices: tuple[Value, ...]
     offered: tuple[tuple[Value, ...], ...]
 
     @property
     def message(self) -> str:
-        """Say which choices there are."""
+        """The reason, for a report."""
         given = ", ".join(map(format_value, self.choices))
-        ways = " or ".join(f"({', '.join(map(format_value, each))})" for each in self.offered)
-        return f"the choices ({given}) are not offered; there are {ways}"
+        offered = " or ".join(f"({', '.join(map(format_value, each))})" for each in self.offered)
+        return f"the choices ({given}) are not offered; there are {offered}"
 
 
 @dataclass(frozen=True, slots=True)
 class StateMismatch:
-    """The step leads to another state: the fields, what was given, and what they are."""
+    """The step leads to a different state; each field has its recorded and its actual value."""
 
     fields: tuple[tuple[str, Value, Value], ...]
 
     @property
     def message(self) -> str:
-        """Name the first field that differs."""
+        """The reason, naming the first field that differs."""
         name, given, actual = self.fields[0]
         return f"{name} is {format_value(actual)} after it, not {format_value(given)}"
 
 
 @dataclass(frozen=True, slots=True)
 class UnexpectedError:
-    """The step is an evaluation error, and the trace does not say so."""
+    """The step is an evaluation error, but the trace records none."""
 
     error: str
 
     @property
     def message(self) -> str:
-        """Say what was raised."""
+        """The reason, for a report."""
         return f"it does not complete: {self.error}"
 
 
 @dataclass(frozen=True, slots=True)
 class MissingError:
-    """The trace says that the step is an evaluation error, and it is none."""
+    """The trace records an evaluation error, but the step completes."""
 
     error: str
 
     @property
     def message(self) -> str:
-        """Say what was to be raised."""
+        """The reason, for a report."""
         return f"it completes, where this was to be raised: {self.error}"
 
 
 @dataclass(frozen=True, slots=True)
 class Misplaced:
-    """An initial state stands after a step, a step before any state, or one after an error."""
+    """An initial state after a step, a step before any state, or a step after an error."""
 
     message: str
 
@@ -125,7 +125,7 @@ RejectionReason: TypeAlias = (
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """Every step is allowed; `trace` is the run with all choices and states filled in.
+    """The model allows every step; `trace` has all choices and states filled in.
 
     `loop` is set for an inferred lasso: the step to whose state the last step returns.
     """
@@ -136,7 +136,7 @@ class Accepted:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """The step of this number, 0 being the initial state, is the first not allowed."""
+    """The first step that the model rejects, 0 being the initial state."""
 
     step: int
     action: str | None

@@ -1,8 +1,7 @@
 """Beam search among shortest traces for the fewest faults, then fewest context switches.
 
-Of those that are equal in this it is the first in order: by the choices of `@init`, then step by
-step, actions as in the source, arguments and choices as ever.  So it depends on the spec alone.
-Where the shortest runs lead, a `PathOracle` knows; the runs themselves are steps of the class.
+Ties are broken by the model's order of transitions, so the result depends on the spec alone.  A
+`PathOracle` says which steps lie on a shortest path; the steps themselves come from the model.
 """
 
 from __future__ import annotations
@@ -24,33 +23,33 @@ if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
 
 BEAM_WIDTH: Final = 1024
-"""How many ways are followed for a run, at the most: of a long one, fewer at a time."""
+"""The budget of partial traces; a deeper trace has a narrower beam."""
 
 _REMEMBERED: Final = 4 * BEAM_WIDTH
-"""Of how many states the steps are remembered."""
+"""The number of states whose successors are cached."""
 
 _W = TypeVar("_W")
 
 Key: TypeAlias = tuple[ClaimKind, str]
-"""What a run shows: a kind, and the name of a claim or cover."""
+"""The kind and name of a claim or cover."""
 
 
 StepsOf: TypeAlias = "Callable[[ModelState], Sequence[Transition]]"
-"""Gives the steps out of a state."""
+"""Returns the transitions from a state."""
 
 
 def memoised_successors(model: Model) -> StepsOf:
-    """Give the steps of a model, and remember them: ways to several targets share most states."""
+    """Return a cached successor function; the paths to several targets share most states."""
 
     @lru_cache(_REMEMBERED)
-    def steps_of(state: ModelState) -> Sequence[Transition]:
+    def successors(state: ModelState) -> Sequence[Transition]:
         return tuple(model.successors(state))
 
-    return steps_of
+    return successors
 
 
 class Target:
-    """What a run is to show after so many steps, as the class tells it."""
+    """A hit that a trace must reach in exactly `depth` steps."""
 
     def __init__(
         self,
@@ -61,19 +60,19 @@ class Target:
         *,
         is_over: bool,
     ) -> None:
-        """Prepare to ask the claims in `names`.
+        """Evaluate the claims in `names`.
 
-        Where the run `is_over`, it is shown by its last state having no step.
+        With `is_terminal`, the hit comes from the last state having no successor.
         """
         self.key, self.depth, self.is_over = key, depth, is_over
-        self._model, self._judge = model, model.claims(names)
-        self.cuts = self._judge.cuts
-        self._end = cache(self._of_end)
+        self._model, self._claims = model, model.claims(names)
+        self.cuts = self._claims.cuts
+        self._cached_stuck_hits = cache(self._of_end)
 
     def shown(self, before: ModelState | None, after: ModelState) -> Hit | None:
-        """Give what the last step of a run shows, or the state that it leads to.
+        """Return the target's hit on a last step or its state, if any.
 
-        Where the run is over, what was `before` says nothing.
+        `before` is ignored for a terminal target.
         """
         return next((each for each in self._hits(before, after) if self._is_it(each)), None)
 
@@ -81,51 +80,50 @@ class Target:
         return (hit.kind, hit.name) == self.key
 
     def _hits(self, before: ModelState | None, after: ModelState) -> Iterator[Hit]:
-        judge = self._judge
+        claims = self._claims
         if isinstance(after, StepError):
             yield Hit("evaluation", ClaimKind.EVALUATION, (), after.message)
         elif self.is_over:
-            yield from self._end(after)
+            yield from self._cached_stuck_hits(after)
         else:
             if before is not None:
-                yield from judge.of_step(before, after)
-            yield from judge.outside(after)[1]
-            yield from judge.of_state(after)
+                yield from claims.of_step(before, after)
+            yield from claims.outside(after)[1]
+            yield from claims.of_state(after)
 
     def _of_end(self, state: ModelState) -> Sequence[Hit]:
-        """Give what a state shows by having no step."""
-        return [] if list(self._model.successors(state)) else self._judge.of_stuck(state)
+        return [] if list(self._model.successors(state)) else self._claims.of_stuck(state)
 
 
 def targets(
-    model: Model, findings: HitLog[_W], options: Options, is_over: Callable[[_W], bool]
+    model: Model, hits: HitLog[_W], options: Options, is_terminal: Callable[[_W], bool]
 ) -> Iterator[Target]:
-    """Give what runs are to show of which somebody looks at the best; `is_over` as in `Target`.
+    """Yield a target for each displayed hit, except those in initial states.
 
-    Of those without a step the first is the best.
-    What raises may be any claim that the search has asked: a cover, until it is reached.
+    An evaluation error may come from any claim that the search evaluated at its depth, which
+    excludes the covers reached earlier.
     """
-    found, every = findings.by_name, {each.name for each in model.signature.claims}
-    for key in findings.looked_at(options):
-        finding, asked = found[key], {key[1]}
-        if finding.depth == 0:
+    located_hits, all_names = hits.by_name, {each.name for each in model.signature.claims}
+    for key in hits.looked_at(options):
+        located, names = located_hits[key], {key[1]}
+        if located.depth == 0:
             continue
         if key[0] is ClaimKind.EVALUATION:
-            asked = every if options.properties is None else {*options.properties}
-            asked -= {
+            names = all_names if options.properties is None else {*options.properties}
+            names -= {
                 name
-                for (kind, name), each in found.items()
-                if kind is ClaimKind.COVER and each.depth < finding.depth
+                for (kind, name), each in located_hits.items()
+                if kind is ClaimKind.COVER and each.depth < located.depth
             }
-        over = is_over(finding.where)
-        yield Target(model, key, finding.depth, frozenset(asked), is_over=over)
+        ends_stuck = is_terminal(located.where)
+        yield Target(model, key, located.depth, frozenset(names), is_over=ends_stuck)
 
 
 @dataclass(frozen=True, slots=True)
 class NextStep:
-    """A step with which a shortest run goes on, as which of the steps from where it stands.
+    """A step on a shortest path, with its index among the steps from its source.
 
-    After it the run stands `at` a place from which `left` faults are still to come, at the least.
+    It leads to `node`, from which at least `faults_ahead` more faults are needed.
     """
 
     place: int
@@ -135,45 +133,42 @@ class NextStep:
 
 
 class PathOracle(Protocol):
-    """Knows the shortest ways to a target."""
+    """Knows which steps lie on a shortest path to a target."""
 
-    def on(self, number: int, at: ModelState, /) -> Sequence[NextStep]:
-        """Give the steps of this number with which a shortest run may go on from a place.
+    def on(self, depth: int, node: ModelState, /) -> Sequence[NextStep]:
+        """Return the steps from `node` that can be step number `depth` of a shortest path.
 
-        Step 0 is that of `@init`, from `None`; those that come after many others may be missing.
+        Step 0 is that of `@init`, from `None`.  A long list may be truncated.
         """
         ...
 
 
 def steps_on(
-    steps: Iterable[Transition], left: Callable[[ModelState], int | None]
+    steps: Iterable[Transition], faults_after: Callable[[ModelState], int | None]
 ) -> tuple[NextStep, ...]:
-    """Give those of some steps after which a shortest run can go on, as `left` tells.
-
-    A run stands at its state.
-    """
-    found: list[NextStep] = []
-    known: dict[ModelState, int | None] = {}
-    for place, taken in enumerate(list(steps)):
-        after = taken[3]
+    """Return the transitions for whose target `faults_after` is not `None`."""
+    viable: list[NextStep] = []
+    cache: dict[ModelState, int | None] = {}
+    for index, transition in enumerate(list(steps)):
+        after = transition[3]
         if isinstance(after, StepError):
-            faults = left(after)
-        elif after in known:
-            faults = known[after]
+            faults = faults_after(after)
+        elif after in cache:
+            faults = cache[after]
         else:
-            faults = known[after] = left(after)
+            faults = cache[after] = faults_after(after)
         if faults is not None:
-            found.append(
-                NextStep(place, taken, None if isinstance(after, StepError) else after, faults)
+            viable.append(
+                NextStep(index, transition, None if isinstance(after, StepError) else after, faults)
             )
-    return tuple(found)
+    return tuple(viable)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Way:
-    """The last step of a run so far, and where the run stands among others of its length.
+    """A partial trace in the beam, linked from its last step.
 
-    `order` orders the runs by their steps.
+    `order` is its lexicographic rank among those of the same length.
     """
 
     taken: Transition
@@ -185,107 +180,105 @@ class _Way:
 
 
 _Candidate: TypeAlias = tuple[tuple[int, int], NextStep, "_Way | None", "object", int]
-"""What orders runs, the last step, the run before it, and `who` and `changes`."""
+"""The lexicographic key, the last step, the prefix, the actor and the context switches."""
 
 
-def best_trace(model: Model, depth: int, nearing: PathOracle) -> tuple[Transition, ...] | None:
-    """Give the best of the shortest runs, which have `depth` steps.
+def best_trace(model: Model, depth: int, oracle: PathOracle) -> tuple[Transition, ...] | None:
+    """Return the best trace of `depth` steps, or `None` if the model does not repeat its steps.
 
-    It has the fewest faults.  Where more ways lead on at a time than are followed, those are that
-    have the fewest changes so far, then the first in order.  `None` where the class does not
-    take the same steps again.
-    Requires: the model's run is the current one.
-    Cost: so many states are asked for their steps as are followed, or one for each step.
+    It has the fewest faults.  The beam keeps the prefixes with the fewest context switches, then
+    the first in order.
+    Requires: the model is active.
+    Cost: at most `max(BEAM_WIDTH, depth)` states are expanded.
     """
-    most = max(1, BEAM_WIDTH // max(1, depth))
-    ways: list[_Way | None] = [None]
-    for number in range(depth + 1):
-        found: list[_Candidate] = []
+    width = max(1, BEAM_WIDTH // max(1, depth))
+    beam: list[_Way | None] = [None]
+    for position in range(depth + 1):
+        candidates: list[_Candidate] = []
         steps: dict[Hashable, Sequence[NextStep]] = {}
-        for way in ways:
-            at, order = (None, 0) if way is None else (way.at, way.order)
-            if at not in steps:
-                steps[at] = _fewest(model, nearing.on(number, at))
-            for each in steps[at]:
-                who = model.actor(each.taken)
-                is_other = way is not None and number > 1 and who != way.who
-                changes = is_other + (0 if way is None else way.changes)
-                found.append(((order, each.place), each, way, who, changes))
-        ways = [*_best(found, most)]
-    return _steps(ways[0]) if ways else None
+        for entry in beam:
+            node, order = (None, 0) if entry is None else (entry.at, entry.order)
+            if node not in steps:
+                steps[node] = _fewest(model, oracle.on(position, node))
+            for each in steps[node]:
+                actor = model.actor(each.taken)
+                is_switch = entry is not None and position > 1 and actor != entry.who
+                switches = is_switch + (0 if entry is None else entry.changes)
+                candidates.append(((order, each.place), each, entry, actor, switches))
+        beam = [*_best(candidates, width)]
+    return _steps(beam[0]) if beam else None
 
 
 def _fewest(model: Model, steps: Sequence[NextStep]) -> Sequence[NextStep]:
-    """Give the steps with which the fewest faults are taken from here on."""
     faults = [each.left + model.is_fault(each.taken) for each in steps]
-    return [each for each, here in zip(steps, faults, strict=True) if here == min(faults)]
+    return [each for each, total in zip(steps, faults, strict=True) if total == min(faults)]
 
 
-def _best(candidates: Iterable[_Candidate], most: int) -> list[_Way]:
-    """Give the best ways, one to each place for each who acted last."""
+def _best(candidates: Iterable[_Candidate], width: int) -> list[_Way]:
+    """Return the best `width` entries, at most one for each node and last actor."""
     orders = count()
-    found: dict[tuple[Hashable, object], _Way] = {}
-    for _, on, before, who, changes in sorted(candidates, key=lambda each: each[0]):
-        key = on.at, who
-        known = found.get(key)
-        if known is None or changes < known.changes:
-            found[key] = _Way(on.taken, before, on.at, who, changes, next(orders))
-    return sorted(found.values(), key=lambda each: (each.changes, each.order))[:most]
+    entries: dict[tuple[Hashable, object], _Way] = {}
+    for _, step, prefix, actor, switches in sorted(candidates, key=lambda each: each[0]):
+        key = step.at, actor
+        rival = entries.get(key)
+        if rival is None or switches < rival.changes:
+            entries[key] = _Way(step.taken, prefix, step.at, actor, switches, next(orders))
+    return sorted(entries.values(), key=lambda each: (each.changes, each.order))[:width]
 
 
-def _steps(way: _Way | None) -> tuple[Transition, ...]:
+def _steps(entry: _Way | None) -> tuple[Transition, ...]:
     steps: list[Transition] = []
-    while way is not None:
-        steps.append(way.taken)
-        way = way.before
+    while entry is not None:
+        steps.append(entry.taken)
+        entry = entry.before
     return tuple(reversed(steps))
 
 
-def best_shown(model: Model, target: Target, nearing: PathOracle) -> tuple[Trace, Hit] | None:
-    """Give the best of the shortest runs to a target, and what it shows; `None` as `best_trace`."""
-    run = best_trace(model, target.depth, nearing)
-    if run is None:
+def best_shown(model: Model, target: Target, oracle: PathOracle) -> tuple[Trace, Hit] | None:
+    """Return the best shortest trace to `target` and its hit, or `None` as `best_trace`."""
+    path = best_trace(model, target.depth, oracle)
+    if path is None:
         return None
-    before, after = run[-2][3], run[-1][3]
+    before, after = path[-2][3], path[-1][3]
     hit = None if isinstance(before, StepError) else target.shown(before, after)
-    return None if hit is None else (Trace(tuple(map(model.to_step, run))), hit)
+    return None if hit is None else (Trace(tuple(map(model.to_step, path))), hit)
 
 
 class ReferencePathOracle:
-    """Knows the shortest ways by taking each step again: see `PathOracle`."""
+    """The `PathOracle` that re-expands the BFS levels in Python."""
 
     def __init__(
         self,
         model: Model,
-        steps_of: StepsOf,
+        successors: StepsOf,
         target: Target,
         levels: Sequence[Sequence[ModelState]],
     ) -> None:
-        """Look back from a target; `levels` has the states by their distance from a start."""
+        """Sweep backward from `target`; `levels` holds the states by their BFS depth."""
         self._model, self._target = model, target
-        self._ways: list[dict[ModelState, tuple[NextStep, ...]]] = [
+        self._next_steps: list[dict[ModelState, tuple[NextStep, ...]]] = [
             {} for _ in range(target.depth + 1)
         ]
-        for number in reversed(range(1, target.depth + 1)):
-            for state in levels[number - 1]:
-                ways = steps_on(steps_of(state), partial(self._left, number, state))
-                if ways:
-                    self._ways[number][state] = ways
+        for depth in reversed(range(1, target.depth + 1)):
+            for state in levels[depth - 1]:
+                steps = steps_on(successors(state), partial(self._left, depth, state))
+                if steps:
+                    self._next_steps[depth][state] = steps
 
-    def _left(self, number: int, before: ModelState | None, after: ModelState) -> int | None:
-        """Give the fewest faults still to come after the step of this number."""
-        if number == self._target.depth:
+    def _left(self, depth: int, before: ModelState | None, after: ModelState) -> int | None:
+        """Return the fewest faults ahead of step number `depth`, if it is on a shortest path."""
+        if depth == self._target.depth:
             return None if self._target.shown(before, after) is None else 0
         if isinstance(after, StepError) or (
             before is not None and self._target.cuts(before, after)
         ):
             return None
-        ways = self._ways[number + 1].get(after, ())
+        steps = self._next_steps[depth + 1].get(after, ())
         is_fault = self._model.is_fault
-        return min((each.left + is_fault(each.taken) for each in ways), default=None)
+        return min((each.left + is_fault(each.taken) for each in steps), default=None)
 
-    def on(self, number: int, at: ModelState) -> Sequence[NextStep]:
-        """Give the steps that go on: see `PathOracle`."""
-        if number == 0:
+    def on(self, depth: int, node: ModelState) -> Sequence[NextStep]:
+        """Return the steps that continue a shortest path."""
+        if depth == 0:
             return steps_on(self._model.initial_transitions(), partial(self._left, 0, None))
-        return self._ways[number].get(at, ())
+        return self._next_steps[depth].get(node, ())
