@@ -50,15 +50,17 @@ if TYPE_CHECKING:
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
 
 EVERY_STATE: Final = (
-    "every state is visited, not one per orbit: in some state a step or a claim raises, has no "
-    "option for a choice inside of `any`, `all` or `in`, or leaves what compiled code can hold, "
-    "and which one does may depend on names"
+    "symmetry reduction is off: in some state a step or a claim raises, has an empty choice inside "
+    "`any`, `all` or `in`, or exceeds the limits of compiled code, and which does so first may "
+    "depend on the elements' names"
 )
 
 LARGE_SETS: Final = (
-    "every state is visited, not one per orbit: a set has so many possible members that only those "
-    "are kept that are there, in order"
+    "symmetry reduction is off: a set has so many possible members that it is stored as a sorted "
+    "array"
 )
+
+_SLOW_INITIAL_STATES_NOTE: Final = "the Python engine enumerates the initial states, which is slow"
 
 
 def explore(
@@ -156,7 +158,7 @@ class _NativeCheck:
         if liveness is not None:
             result = merge_results(result, liveness)
         if (unsupported := safety.initial_states.left) is not None:
-            note = f"{self.module.name}: the class makes the initial states, which takes long"
+            note = f"{self.module.name}: {_SLOW_INITIAL_STATES_NOTE}"
             result = replace(result, note=result.note or f"{note}: {unsupported.advised}")
         if _is_shared_bit_set(safety) and result.stopped not in NONDETERMINISTIC_STOPS:
             return self._resolve_shared_bit(code, result)

@@ -82,7 +82,7 @@ class _LassoPathOracle:
         self._loop = lasso.loop
         self._states = [graph.state(each) for each in (*lasso.states, lasso.states[lasso.loop])]
 
-    def on(self, number: int, at: PyObject) -> Sequence[NextStep]:
+    def next_steps(self, number: int, at: PyObject) -> Sequence[NextStep]:
         if number > self._loop:
             before, after = self._states[number - 1 : number + 1]
             steps = enumerate(list(self._machine.steps(before)))

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 BAD_START: Final = "an initial state is missing, or an evaluation error"
 """The reason for handing a compilable spec to the Python engine, which reports the error."""
 
-_TOO_MUCH: Final = "a run of it makes more than 62 choices, or what compiled code cannot hold"
+_TOO_MUCH: Final = "`@init` makes more than 62 choices, or a value that compiled code cannot hold"
 
 JIT_THRESHOLD: Final = 1000
 """The number of `@init` executions that CPython finishes before the compiler would."""

@@ -109,7 +109,7 @@ def _by_arguments(
 ) -> list[Transition] | RejectionReason:
     """Return the action's transitions with these arguments; extra parameters are free."""
     if (attempt.action is None) is not (not path):
-        return Misplaced("a run has one initial state, before its first step")
+        return Misplaced("a trace has one initial state, before its first step")
     if attempt.action is None:
         return list(system.initial())
     actions = system.program.module.actions
@@ -122,7 +122,7 @@ def _by_arguments(
         return WrongArguments(attempt.action, given, parameters)
     state = path[-1][3]
     if isinstance(state, StepError):
-        return Misplaced("the step before it does not complete")
+        return Misplaced("the previous step is an evaluation error")
     transitions = system.steps_by(action, state)
     matches = [each for each in transitions if _has(each, parameters, attempt.arguments)]
     return matches or ActionDisabled(attempt.action, attempt.arguments)

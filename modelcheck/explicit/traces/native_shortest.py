@@ -174,10 +174,10 @@ class NativePathOracle:
 
     def _fewest(self, depth: int, state: InternedState) -> int | None:
         is_fault = self._system.is_fault
-        steps = self.on(depth, state)
+        steps = self.next_steps(depth, state)
         return min((each.left + is_fault(each.taken) for each in steps), default=None)
 
-    def on(self, depth: int, state: PyObject) -> Sequence[NextStep]:
+    def next_steps(self, depth: int, state: PyObject) -> Sequence[NextStep]:
         """Return the steps that continue a shortest path."""
         if depth == 0:
             return self._starts()

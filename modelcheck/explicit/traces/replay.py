@@ -89,7 +89,7 @@ class UnexpectedError:
     @property
     def message(self) -> str:
         """The reason, for a report."""
-        return f"it does not complete: {self.error}"
+        return f"it is an evaluation error: {self.error}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ class MissingError:
     @property
     def message(self) -> str:
         """The reason, for a report."""
-        return f"it completes, where this was to be raised: {self.error}"
+        return f"it succeeds, but the trace records this error: {self.error}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,7 +227,7 @@ def _match_action_and_arguments(
 ) -> list[Transition] | RejectionReason:
     if step.action is None:
         if before is not None:
-            return Misplaced("the trace begins anew in its middle")
+            return Misplaced("the trace has a second initial state")
         return list(model.initial_transitions())
     actions = model.signature.actions
     action = _action_index(model, step.action)
@@ -240,7 +240,7 @@ def _match_action_and_arguments(
     if before is None:
         return Misplaced("the trace begins with a step, not with an initial state")
     if isinstance(before, StepError):
-        return Misplaced("the trace goes on after a step that did not complete")
+        return Misplaced("the trace continues after an evaluation error")
     # A transition lacks the arguments from the first one whose domain raised.
     transitions = [
         each

@@ -135,7 +135,7 @@ class NextStep:
 class PathOracle(Protocol):
     """Knows which steps lie on a shortest path to a target."""
 
-    def on(self, depth: int, node: ModelState, /) -> Sequence[NextStep]:
+    def next_steps(self, depth: int, node: ModelState, /) -> Sequence[NextStep]:
         """Return the steps from `node` that can be step number `depth` of a shortest path.
 
         Step 0 is that of `@init`, from `None`.  A long list may be truncated.
@@ -199,7 +199,7 @@ def best_trace(model: Model, depth: int, oracle: PathOracle) -> tuple[Transition
         for entry in beam:
             node, order = (None, 0) if entry is None else (entry.at, entry.order)
             if node not in steps:
-                steps[node] = _fewest(model, oracle.on(position, node))
+                steps[node] = _fewest(model, oracle.next_steps(position, node))
             for each in steps[node]:
                 actor = model.actor(each.taken)
                 is_switch = entry is not None and position > 1 and actor != entry.who
@@ -277,7 +277,7 @@ class ReferencePathOracle:
         is_fault = self._model.is_fault
         return min((each.left + is_fault(each.taken) for each in steps), default=None)
 
-    def on(self, depth: int, node: ModelState) -> Sequence[NextStep]:
+    def next_steps(self, depth: int, node: ModelState) -> Sequence[NextStep]:
         """Return the steps that continue a shortest path."""
         if depth == 0:
             return steps_on(self._model.initial_transitions(), partial(self._left, 0, None))

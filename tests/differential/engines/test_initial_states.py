@@ -163,7 +163,9 @@ def test_that_the_class_makes_many_starts_is_said(tmp_path: Path) -> None:
     program, options = lock(tmp_path, body), Options()
     found = explore(program, options, means(is_symmetric=False))
     assert found.note is not None
-    assert found.note.startswith("Lock: the class makes the initial states, which takes long: a `")
+    assert found.note.startswith(
+        "Lock: the Python engine enumerates the initial states, which is slow: a `"
+    )
     assert found.note.endswith(", in line 26; use tighter integer bounds")
     assert replace(found, engine="python", note=None) == explore_in_python(program, options)
 

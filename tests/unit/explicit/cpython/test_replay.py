@@ -147,19 +147,19 @@ def test_every_counterexample_is_accepted(program: Program) -> None:
         (
             (START, SEND, KEEP, keep(ONE, 2, 3, 0)),
             3,
-            "it does not complete: kept[Node1] is 4, outside 0..3",
+            "it is an evaluation error: kept[Node1] is 4, outside 0..3",
         ),
         (
             (START, SEND, replace(KEEP, error="KeyError")),
             2,
-            "it completes, where this was to be raised: KeyError",
+            "it succeeds, but the trace records this error: KeyError",
         ),
-        ((START, START), 1, "the trace begins anew in its middle"),
+        ((START, START), 1, "the trace has a second initial state"),
         ((SEND,), 0, "the trace begins with a step, not with an initial state"),
         (
             (START, SEND, KEEP, replace(keep(ONE, 2, 3, 0), error="out"), SEND),
             4,
-            "the trace goes on after a step that did not complete",
+            "the trace continues after an evaluation error",
         ),
     ],
 )
