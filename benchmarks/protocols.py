@@ -1,10 +1,11 @@
-"""The table of protocols in README.md: what each promises, how many states, from what it is proved.
+"""Generate the table of protocols in docs/protocols.md.
 
-python benchmarks/protocols.py --write          times what is new or proved otherwise, and writes it
-python benchmarks/protocols.py --write --all    times every proof again
+python benchmarks/protocols.py --write          time new and changed proofs, and write the table
+python benchmarks/protocols.py --write --all    time every proof again
 
-What is proved stands in the manifests, and `mc gate` proves it again; here it is timed.  Where a
-manifest has no proof, one is searched for.  Seconds are of the processor, from reading the spec on.
+The manifests declare what is proved, and `mc gate` verifies it; this script times those proofs.
+For a spec whose manifest declares no proof, it runs lemma inference.  Times are CPU seconds and
+include loading the spec.
 """
 
 from __future__ import annotations
@@ -25,14 +26,14 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.module import Module
 from modelcheck.manifests.discovery import find_specs
-from modelcheck.manifests.manifest import Expectation
+from modelcheck.manifests.manifest import Expectation, Manifest
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, manifest_path, read_manifest
 from modelcheck.report.descriptions import first_paragraph
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds
 
 ROOT: Final = Path(__file__).parents[1]
-README: Final = ROOT / "README.md"
+PAGE: Final = ROOT / "docs" / "protocols.md"
 SPECS: Final = ROOT / "specs"
 GROUPS: Final = {
     "links, failure detection": ("perfect_links", "perfect_failure_detector"),
@@ -45,7 +46,7 @@ GROUPS: Final = {
         "flooding_multicast",
         "gossip",
     ),
-    "order": (
+    "ordered broadcast": (
         "fifo_broadcast",
         "causal_broadcast",
         "sequencer_total_order",
@@ -53,8 +54,8 @@ GROUPS: Final = {
         "isis",
     ),
     "replicated data": ("g_counter", "g_set", "two_phase_set", "election_voter"),
-    "agreement": ("consensus_vote", "two_phase_commit", "paxos", "raft"),
-    "agreement with traitors": (
+    "consensus, commit": ("consensus_vote", "two_phase_commit", "paxos", "raft"),
+    "Byzantine agreement": (
         "byzantine_generals_oral",
         "byzantine_generals_signed",
         "srikanth_toueg_broadcast",
@@ -62,137 +63,154 @@ GROUPS: Final = {
     ),
     "election, membership": ("chang_roberts", "virtual_synchrony"),
     "services, caches": ("leases", "outbox", "german"),
-    "global states": ("chandy_lamport",),
+    "snapshots": ("chandy_lamport",),
 }
-"""What the protocols are about; those of `specs/all_n` are the last ones."""
-EVERY_SIZE: Final = "written for proofs of every size"
+"""The specs by topic, in table order.  The specs of `specs/all_n` follow them."""
+PARAMETERISED_GROUP: Final = "written for parameterised proofs"
 
-_HEAD: Final = "| of | protocol | what it promises | states | proved |\n|---|---|---|---|---|\n"
+_HEADER: Final = "| topic | protocol | guarantee | states | proved |\n|---|---|---|---|---|\n"
 _ROW: Final = re.compile(r"\| \[`([\w/]+)`\]\([^)]*\) \|[^|]*\|[^|]*\| ([^|]*) \|\n")
 _SECONDS: Final = re.compile(r"[\d.]+ s$")
-_MOST: Final = 600.0
-_SEARCHED: Final = 120.0
-"""How many seconds a proof has, and a search for lemmas."""
+_PROOF_TIMEOUT_S: Final = 600.0
+_INFERENCE_TIMEOUT_S: Final = 120.0
 
 
-def ordered() -> Iterator[tuple[str, str]]:
-    """Give each group with each spec in it that has a manifest, by its way from `specs/`.
+def specs_by_group() -> Iterator[tuple[str, str]]:
+    """Yield the group and the name, relative to `specs/`, of each spec that has a manifest.
 
-    Raises: `KeyError` where a spec is in no group.
+    Raises: `KeyError` if a spec is in no group.
     """
-    declared = [path for path in find_specs(SPECS) if manifest_path(path).exists()]
-    found = {path.relative_to(SPECS).with_suffix("").as_posix() for path in declared}
+    paths = [path for path in find_specs(SPECS) if manifest_path(path).exists()]
+    remaining = {path.relative_to(SPECS).with_suffix("").as_posix() for path in paths}
     for group, names in GROUPS.items():
         for name in names:
-            found.remove(name)
+            remaining.remove(name)
             yield group, name
-    for name in sorted(found):
+    for name in sorted(remaining):
         if not name.startswith("all_n/"):
             message = f"{name} is in no group of {Path(__file__).name}"
             raise KeyError(message)
-        yield EVERY_SIZE, name
+        yield PARAMETERISED_GROUP, name
 
 
-def kept(text: str) -> dict[str, str]:
-    """Give what depends on time in a table that is there, of what is proved as it says."""
-    cells, timed = dict(_ROW.findall(text)), known(text)
-    found: dict[str, str] = {}
-    for _, name in ordered():
+def reusable_timings(page: str) -> dict[str, str]:
+    """Return the timings in `page` of the proofs that have not changed since it was written."""
+    cells, timings = dict(_ROW.findall(page)), parse_timings(page)
+    reusable: dict[str, str] = {}
+    for _, name in specs_by_group():
         path = SPECS / f"{name}.py"
-        expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
-        if name in cells and cells[name] == f"{_proof(module_of(path), expected)}{timed[name]}":
-            found[name] = timed[name]
-    return found
+        proof = _describe_proofs(lower_main_spec(path), read_manifest(path))
+        if name in cells and cells[name] == f"{proof}{timings[name]}":
+            reusable[name] = timings[name]
+    return reusable
 
 
-def module_of(path: Path) -> Module:
-    """Read the spec of a file."""
+def lower_main_spec(path: Path) -> Module:
+    """Return the IR of the file's main spec."""
     file = load_spec_file(path, {})
     return lower(file, file.main().name).module
 
 
-def table(timed: Mapping[str, str], read: Callable[[Path], Module] = module_of) -> str:
-    """Give the table; `timed` has for each spec what depends on time: see `measured`."""
-    text, last = _HEAD, ""
-    for group, name in ordered():
+def format_table(
+    timings: Mapping[str, str], load: Callable[[Path], Module] = lower_main_spec
+) -> str:
+    """Return the table as Markdown; `timings` has the result of `time_proof` for each spec."""
+    text, previous_group = _HEADER, ""
+    for group, name in specs_by_group():
         path = SPECS / f"{name}.py"
-        module = read(path)
-        expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
-        says, page = first_paragraph(module.doc), f"docs/protocols/{path.stem}.md"
+        module, manifest = load(path), read_manifest(path)
+        expected = get_model(manifest, DEFAULT_MODEL).expected
+        states = expected.distinct if expected.orbits is None else expected.orbits
         cells = [
-            "" if group == last else group,
-            f"[`{name}`]({page})",
-            says,
-            f"{expected.distinct:,}",
-            f"{_proof(module, expected)}{timed[name]}",
+            "" if group == previous_group else group,
+            f"[`{name}`](protocols/{path.stem}.md)",
+            first_paragraph(module.doc),
+            f"{states:,}",
+            f"{_describe_proofs(module, manifest)}{timings[name]}",
         ]
-        text, last = f"{text}| {' | '.join(cells)} |\n", group
+        text, previous_group = f"{text}| {' | '.join(cells)} |\n", group
     return text
 
 
-def _proof(module: Module, expected: Expectation) -> str:
-    """Say what the manifest says of a proof, up to its seconds."""
-    if not expected.proved:
+def _describe_proofs(module: Module, manifest: Manifest) -> str:
+    """Return the `proved` cell up to its timing, which is that of the default model's proof."""
+    default = get_model(manifest, DEFAULT_MODEL).expected
+    if not default.proved:
         return ""
+    lemmas = sum(claim.lemma for claim in module.claims)
+    text = f"{lemmas} {'lemma' if lemmas == 1 else 'lemmas'}, "
+    proved, total = _count_proved_claims(module, default)
+    if proved < total:
+        text = f"{proved} of {total} claims, {text}"
+    if default.for_all:
+        return f"for every {', '.join(default.for_all)}: {text}"
+    for model in manifest.models:
+        if model.expected.for_all:
+            proved, total = _count_proved_claims(module, model.expected)
+            parameters = ", ".join(model.expected.for_all)
+            return (
+                f"for every {parameters}: {proved} of {total} claims; at the default size: {text}"
+            )
+    return text
+
+
+def _count_proved_claims(module: Module, expected: Expectation) -> tuple[int, int]:
+    """Return how many safety claims are proved and how many there are, not counting lemmas."""
     claims = [each for each in module.claims if each.kind.has_counterexamples and not each.lemma]
-    missing = [each.name for each in claims if each.name not in expected.proved]
-    lemmas = sum(each.lemma for each in module.claims)
-    sizes = f"for every {', '.join(expected.for_all)}: " if expected.for_all else ""
-    part = f"{len(claims) - len(missing)} of {len(claims)} claims, " if missing else ""
-    return f"{sizes}{part}{lemmas} {'lemma' if lemmas == 1 else 'lemmas'}, "
+    return sum(claim.name in expected.proved for claim in claims), len(claims)
 
 
-def known(text: str) -> dict[str, str]:
-    """Give what depends on time in a table that is there."""
-    cells = dict(_ROW.findall(text))
+def parse_timings(page: str) -> dict[str, str]:
+    """Return, for each row of the table in `page`, the text that `time_proof` produced."""
+    cells = dict(_ROW.findall(page))
     return {
-        name: cell if "found" in cell or not (found := _SECONDS.search(cell)) else found[0]
+        name: cell if "found" in cell or not (seconds := _SECONDS.search(cell)) else seconds[0]
         for name, cell in cells.items()
     }
 
 
-def measured(name: str) -> str:
-    """Prove a spec as its manifest says, or search for a proof; give what depends on time."""
+def time_proof(name: str) -> str:
+    """Run the manifest's proof, or lemma inference if it has none, and format the time taken."""
     path = SPECS / f"{name}.py"
     expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
     start = time.process_time()
     if expected.proved:
         names, for_all = expected.proved, expected.for_all
-        if {*names} - reprove_claims(Target(path, None), (), names, _MOST, for_all):
+        if {*names} - reprove_claims(Target(path, None), (), names, _PROOF_TIMEOUT_S, for_all):
             message = f"{name} is not proved, though its manifest says so"
             raise ValueError(message)
         return f"{time.process_time() - start:.1f} s"
-    (outcome,) = prove_all(ProveRequest(str(path), seconds=_SEARCHED, find=True))
+    (outcome,) = prove_all(ProveRequest(str(path), seconds=_INFERENCE_TIMEOUT_S, find=True))
     if not isinstance(outcome, Outcome):
         raise outcome.error
     result = outcome.result
     if not all(isinstance(each.verdict, Holds) for each in result.properties):
         return "no"
-    found = "1 lemma" if len(result.lemmas) == 1 else f"{len(result.lemmas)} lemmas"
-    return f"{found} found, {time.process_time() - start:.1f} s"
+    lemmas = "1 lemma" if len(result.lemmas) == 1 else f"{len(result.lemmas)} lemmas"
+    return f"{lemmas} found, {time.process_time() - start:.1f} s"
 
 
-def replaced(text: str, new: str) -> str:
-    """Give the text of README.md with another table."""
-    start = text.index(_HEAD)
-    return text[:start] + new + text[text.index("\n\n", start) + 1 :]
+def replace_table(text: str, table: str) -> str:
+    """Return the page `text` with its table replaced."""
+    start = text.index(_HEADER)
+    return text[:start] + table + text[text.index("\n\n", start) + 1 :]
 
 
 def main() -> None:
     """Print the table, or write it."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--write", action="store_true", help="write it into README.md")
+    parser.add_argument("--write", action="store_true", help="write it into docs/protocols.md")
     parser.add_argument("--all", action="store_true", help="time every proof again")
-    given = parser.parse_args()
-    before = README.read_text(encoding="utf-8")
-    timed = {} if given.all else kept(before)
-    for _, name in ordered():
-        if name not in timed:
-            timed[name] = measured(name)
-            sys.stderr.write(f"{name}: {timed[name]}\n")
-    text = table(timed)
-    if given.write:
-        README.write_text(replaced(before, text), encoding="utf-8")
+    args = parser.parse_args()
+    before = PAGE.read_text(encoding="utf-8")
+    timings = {} if args.all else reusable_timings(before)
+    for _, name in specs_by_group():
+        if name not in timings:
+            timings[name] = time_proof(name)
+            sys.stderr.write(f"{name}: {timings[name]}\n")
+    text = format_table(timings)
+    if args.write:
+        PAGE.write_text(replace_table(before, text), encoding="utf-8")
     else:
         sys.stdout.write(text)
 

@@ -1,17 +1,17 @@
-"""Best-effort broadcast: the sender sends a copy to everyone, and that is all.
+"""Best-effort broadcast: the sender sends the message to every process, without relaying.
 
-If the sender stays up, every process that stays up delivers.  If it crashes in the middle, some
-may deliver and others not: nobody else does anything about it.
+If the sender is correct, every correct process delivers. If it crashes during the broadcast, some
+processes may deliver and others not.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 3.1, "Basic Broadcast" (fail-silent).
 
-Assumptions: up to `F` processes crash and stay down; links are perfect between processes that
-stay up, and may reorder; of the copies that a process sent before its crash any may be lost.
+Assumptions: up to `F` crash-stop failures; links between correct processes are perfect and may
+reorder; any message that a process sent before crashing may be lost.
 
-The lecture notes say that best-effort broadcast "is sufficient if every process is reliable": it
-is, and one crash, of the sender, is enough to make it insufficient.  `ExpectingAgreement` claims
-what only reliable broadcast promises: it holds with `F` = 0, and fails with one crash.
+The lecture notes say that best-effort broadcast "is sufficient if every process is reliable". That
+is true, and a single crash of the sender makes it insufficient. `ExpectingAgreement` claims the
+agreement property of reliable broadcast: it holds with `F` = 0 and fails with one crash.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ from modelcheck.lang import (
 )
 
 F: Final[int] = 1
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 
 class Process(Symmetric, size=3):
@@ -55,13 +55,13 @@ SENDER: Final = one(Process)
 
 
 class Message(Enum):
-    """What is broadcast."""
+    """The broadcast message."""
 
     M = "m"
 
 
 class BestEffortBroadcast(Spec):
-    """If the sender stays up, every process that stays up delivers."""
+    """If the sender is correct, every correct process delivers."""
 
     broadcasted: bool
     deliveries: dict[Process, Annotated[int, Interval(ge=0, le=2)]]
@@ -70,7 +70,7 @@ class BestEffortBroadcast(Spec):
 
     @init
     def start(self) -> None:
-        """Everybody is up, and nothing is sent."""
+        """No process has crashed, and no message has been sent."""
         self.broadcasted = False
         self.deliveries = {p: 0 for p in Process}
         self.links = PerfectLinks(Process, deliver=self.receive)
@@ -78,13 +78,13 @@ class BestEffortBroadcast(Spec):
 
     @action
     def broadcast(self) -> None:
-        """The sender sends a copy to everyone, itself included."""
+        """The sender sends the message to every process, including itself."""
         require(not self.broadcasted and self.faults.is_up(SENDER))
         self.broadcasted = True
         self.links.send_to_all(SENDER, Message.M)
 
     def receive(self, p: Process, source: Process, m: Message) -> None:  # any copy
-        """A process delivers what it gets; twice or more often counts as twice."""
+        """A process delivers the message it receives; the count saturates at two."""
         require(self.faults.is_up(p))
         self.deliveries[p] = min(2, self.deliveries[p] + 1)
 
@@ -94,16 +94,16 @@ class BestEffortBroadcast(Spec):
 
     @assume
     def somebody_stays_up(self) -> bool:
-        """At least one process does not crash."""
+        """At least one process is correct."""
         return len(Process) > F
 
     @final
     def quiet(self) -> bool:
-        """No copy is on its way to a process that is up."""
+        """Quiescence: no message is in transit to a correct process."""
         return self.links.pending() <= self.faults.crashed
 
     def is_over(self) -> bool:
-        """Whether the message was broadcast, and nothing is left to do."""
+        """Whether the message was broadcast and the system is quiescent."""
         return self.quiet() and self.broadcasted
 
     @invariant
@@ -113,12 +113,12 @@ class BestEffortBroadcast(Spec):
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is delivered that was not broadcast."""
+        """A message is delivered only if it was broadcast."""
         return not self.delivered(p) or self.broadcasted
 
     @invariant
     def validity_when_quiet(self, p: Process) -> bool:
-        """In the end, if the sender broadcast and stays up, all that are up have delivered."""
+        """At quiescence, a correct sender's broadcast is delivered by all correct processes."""
         return (
             not self.is_over()
             or SENDER in self.faults.crashed
@@ -127,17 +127,17 @@ class BestEffortBroadcast(Spec):
 
     @invariant(lemma=True)
     def only_the_sender_sends(self, p: Process, q: Process) -> bool:
-        """Whatever is on its way comes from the sender, after its broadcast."""
+        """Every message in transit comes from the sender's broadcast."""
         return Message.M not in self.links.net[p][q] or (p == SENDER and self.broadcasted)
 
     @invariant(lemma=True)
     def one_copy_each(self, p: Process) -> bool:
-        """No copy is on its way to a process that has delivered."""
+        """No message is in transit to a process that has delivered."""
         return self.deliveries[p] == 0 or Message.M not in self.links.net[SENDER][p]
 
     @invariant(lemma=True)
     def no_copy_of_a_correct_sender_is_lost(self, p: Process) -> bool:
-        """As long as the sender is up, everybody has delivered its message, or will."""
+        """While the sender is up, its message is delivered or in transit to every process."""
         return (
             not self.broadcasted
             or SENDER in self.faults.crashed
@@ -147,7 +147,7 @@ class BestEffortBroadcast(Spec):
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed delivers nothing, and sends nothing."""
+        """A crashed process neither delivers nor sends."""
         return p not in old(self).faults.crashed or (
             self.deliveries[p] == old(self).deliveries[p]
             and all(self.links.net[p][q] <= old(self).links.net[p][q] for q in Process)
@@ -171,29 +171,29 @@ class BestEffortBroadcast(Spec):
 
     @cover
     def sender_crashed_midway(self, p: Process) -> bool:
-        """The sender crashes after its broadcast, and still another process delivers in the end."""
+        """The sender crashes after broadcasting, and another process still delivers."""
         return (
             self.is_over() and SENDER in self.faults.crashed and p != SENDER and self.delivered(p)
         )
 
     @cover
     def delivered_by_nobody_after_broadcast(self) -> bool:
-        """The message is broadcast, and nobody ever delivers it."""
+        """The message is broadcast but never delivered."""
         return self.is_over() and not any(self.delivered(p) for p in Process)
 
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class ExpectingAgreement(BestEffortBroadcast):
-    """Claim agreement, too: it fails when the sender crashes and some of its copies are lost."""
+    """Also claim agreement, which fails when the sender crashes and some messages are lost."""
 
     @invariant
     def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, of two processes that are up both have delivered, or neither."""
+        """At quiescence, either all correct processes have delivered or none has."""
         return not self.quiet() or agree(self.deliveries, self.faults.crashed, p, q)
 
     @temporal
     def agreement(self, p: Process, q: Process) -> Formula:
-        """If a process delivers, any other one does in the end, unless one of them crashes."""
+        """If one process delivers, every other eventually does, unless either crashes."""
         return leads_to(
             lambda: self.delivered(p),
             lambda: agree(self.deliveries, self.faults.crashed, p, q),
@@ -202,10 +202,10 @@ class ExpectingAgreement(BestEffortBroadcast):
 
 @variant(breaks="no_duplication")
 class DuplicatingNetwork(BestEffortBroadcast):
-    """A copy that was received is on its way again."""
+    """The network duplicates messages."""
 
     def receive(self, p: Process, source: Process, m: Message) -> None:
-        """A process delivers what it gets, and will get it again."""
+        """A process delivers the message it receives, and the message is sent again."""
         super().receive(p, source, m)
         self.links.send(source, p, m)
 
@@ -216,7 +216,7 @@ class WithoutOwnCopy(BestEffortBroadcast):
 
     @action
     def broadcast(self) -> None:
-        """The sender sends a copy to everyone else."""
+        """The sender sends the message to every other process."""
         require(not self.broadcasted and self.faults.is_up(SENDER))
         self.broadcasted = True
         self.links.multicast(SENDER, {q for q in Process if q != SENDER}, Message.M)

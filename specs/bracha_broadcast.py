@@ -1,21 +1,21 @@
-"""Bracha's reliable broadcast: one value for all, even from a sender that lies.
+"""Bracha's Byzantine reliable broadcast: agreement on one value even if the sender is faulty.
 
-The sender tells everyone its value, and who hears one echoes it to all.  Echoes of one value from
-so many that no other value can have as many make a process ready for it, which it tells all as
-well; so do ready messages from so many that a correct process is among them.  Ready messages
-from yet more make a process deliver: then so many of them are from correct processes that all
-others will be ready, too.
+The sender broadcasts its value, and each process echoes the first value it receives. A process
+broadcasts READY for a value after a quorum of echoes (so large that no other value can have one),
+or after enough READY messages to include a correct process (amplification). It delivers after a
+larger number of READY messages: enough of these come from correct processes that all other correct
+processes will send READY too.
 
-Source: G. Bracha, "Asynchronous Byzantine agreement protocols", Information and Computation
-75(2), 1987.  There, ready messages also make a process send an echo if it has sent none; that is
-left out here, and all claims hold without.
+Source: G. Bracha, "Asynchronous Byzantine agreement protocols", Information and Computation 75(2),
+1987. In the paper, READY messages also make a process echo if it has not yet; that rule is omitted
+here, and all claims hold without it.
 
-Assumptions: `N` processes, built for up to `T` faulty ones, where N > 3 T; `F` of them are
-faulty and tell anybody what they like, but in nobody else's name.  Links lose nothing and may
-take as long as they like.  Only the correct processes are modelled: as a message goes to all and
-is never taken back, whoever has sent one counts for everyone, and what the faulty ones send
-counts for at most `F` more, as it suits them.  The sender is correct, and its value is ONE, or it
-is faulty, and may move anybody to echo anything.
+Assumptions: `N` processes tolerate up to `T` Byzantine faults, where N > 3 T; `F` are faulty and
+send arbitrary messages, but cannot impersonate others. Links are reliable and asynchronous. Only
+correct processes are modelled: messages are broadcast and never retracted, so a sent message
+counts for every receiver, and faulty processes add up to `F` messages nondeterministically. Either
+the sender is correct and its value is ONE, or it is faulty and can make any process echo any
+value.
 """
 
 from __future__ import annotations
@@ -43,13 +43,13 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 4
-"""How many processes there are, faulty ones included."""
+"""The number of processes, including faulty ones."""
 
 T: Final[int] = 1
-"""How many faulty processes the protocol is built for."""
+"""The number of faulty processes that the protocol is configured to tolerate."""
 
 F: Final[int] = 1
-"""How many processes are faulty."""
+"""The actual number of faulty processes."""
 
 
 class Process(Symmetric, size=N - F):
@@ -57,7 +57,7 @@ class Process(Symmetric, size=N - F):
 
 
 class BrachaBroadcast(Spec):
-    """All correct processes deliver one and the same value, or none delivers any."""
+    """Either all correct processes deliver the same value, or none delivers."""
 
     sender_is_correct: bool
     echoed: dict[Process, Value]
@@ -66,7 +66,7 @@ class BrachaBroadcast(Spec):
 
     @init
     def start(self) -> None:
-        """The sender is correct, or one of the faulty processes if there are any."""
+        """The sender is correct or, if F > 0, may be faulty."""
         self.sender_is_correct = oneof((True, False))
         require(self.sender_is_correct or F > 0)
         self.echoed = {}
@@ -75,93 +75,93 @@ class BrachaBroadcast(Spec):
 
     @action(fair="weak")
     def echo(self, p: Process) -> None:
-        """A process hears a correct sender, and echoes its value."""
+        """A process receives the value of a correct sender and echoes it."""
         require(self.sender_is_correct and p not in self.echoed)
         self.echoed[p] = Value.ONE
 
     @action(fault=True, hears="a traitor")
     def echo_faulty_sender(self, p: Process, value: Value) -> None:
-        """A process hears anything from a faulty sender, and echoes that."""
+        """A process receives an arbitrary value from a faulty sender and echoes it."""
         require(not self.sender_is_correct and p not in self.echoed)
         self.echoed[p] = value
 
     @action(fair="weak")
     def get_ready(self, p: Process, value: Value) -> None:
-        """A process that has heard enough correct ones gets ready for their value."""
+        """A process sends READY after reaching a threshold with correct processes alone."""
         require(p not in self.ready and self.is_vouched_for(value, helpers=0))
         self.ready[p] = value
 
     @action(fault=True, hears="a traitor")
     def get_ready_with_faulty_help(self, p: Process, value: Value) -> None:
-        """A process gets ready after it has heard faulty processes among others."""
+        """A process sends READY after reaching a threshold only with faulty processes."""
         require(p not in self.ready and not self.is_vouched_for(value, helpers=0))
         require(self.is_vouched_for(value, helpers=F))
         self.ready[p] = value
 
     @action(fair="weak")
     def deliver(self, p: Process, value: Value) -> None:
-        """A process delivers the value for which enough correct ones are ready."""
+        """A process delivers a value for which enough correct processes have sent READY."""
         require(p not in self.delivered and self.is_settled(value, helpers=0))
         self.delivered[p] = value
 
     @action(fault=True, hears="a traitor")
     def deliver_with_faulty_help(self, p: Process, value: Value) -> None:
-        """A process delivers after it has heard faulty processes among others."""
+        """A process delivers after reaching the threshold only with faulty processes."""
         require(p not in self.delivered and not self.is_settled(value, helpers=0))
         require(self.is_settled(value, helpers=F))
         self.delivered[p] = value
 
     def is_vouched_for(self, value: Value, helpers: int) -> bool:
-        """Whether so many faulty processes are enough for a process to be ready for `value`."""
+        """Whether a process may send READY for `value`, given `helpers` faulty messages."""
         return (
             self.echoes(value) + helpers >= self.echo_threshold()
             or self.ready_for(value) + helpers >= self.amplification_threshold()
         )
 
     def is_settled(self, value: Value, helpers: int) -> bool:
-        """Whether so many faulty processes are enough for a process to deliver `value`."""
+        """Whether a process may deliver `value`, given `helpers` faulty READY messages."""
         return self.ready_for(value) + helpers >= self.delivery_threshold()
 
     def echo_threshold(self) -> int:
-        """So many echoes that two values cannot both have them: two such sets share a correct one.
+        """The echo quorum: any two quorums intersect in a correct process.
 
         That is, more than (N + T) / 2.
         """
         return (N + T) // 2 + 1
 
     def amplification_threshold(self) -> int:
-        """So many ready messages that one is from a correct process."""
+        """Enough READY messages to include one from a correct process."""
         return T + 1
 
     def delivery_threshold(self) -> int:
-        """So many ready messages that everyone hears T + 1 from correct processes."""
+        """Enough READY messages to include T + 1 from correct processes."""
         return 2 * T + 1
 
     def echoes(self, value: Value) -> int:
-        """How many correct processes have echoed `value`."""
+        """Return the number of correct processes that have echoed `value`."""
         return sum(1 for p in Process if self.echoed.get(p) == value)
 
     def ready_for(self, value: Value) -> int:
-        """How many correct processes are ready for `value`."""
+        """Return the number of correct processes that have sent READY for `value`."""
         return sum(1 for p in Process if self.ready.get(p) == value)
 
     def deliveries(self, value: Value) -> int:
-        """How many correct processes have delivered `value`."""
+        """Return the number of correct processes that have delivered `value`."""
         return sum(1 for p in Process if self.delivered.get(p) == value)
 
     @assume
     def enough_processes(self) -> bool:
-        """More than two thirds of the processes are correct."""
+        """The resilience condition: fewer than a third of the processes may be faulty."""
         return N > 3 * T
 
     @assume
     def no_more_faults_than_tolerated(self) -> bool:
-        """The protocol is built for as many faulty processes as there are."""
+        """There are no more faulty processes than the protocol tolerates."""
         return F <= T
 
     @final
     def quiet(self) -> bool:
-        """No process is to do anything, unless a faulty one helps."""
+        """Quiescence: no action is enabled without messages from faulty processes."""
         echo_is_due = self.sender_is_correct and len(self.echoed) < len(Process)
         ready_is_due = len(self.ready) < len(Process) and any(
             self.is_vouched_for(value, helpers=0) for value in Value
@@ -182,27 +182,27 @@ class BrachaBroadcast(Spec):
 
     @invariant
     def totality_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, if one correct process has delivered then all have."""
+        """At quiescence, if one correct process has delivered, all have."""
         return not self.quiet() or p not in self.delivered or q in self.delivered
 
     @invariant
     def validity_when_quiet(self, p: Process) -> bool:
-        """In the end, every correct process has delivered the value of a correct sender."""
+        """At quiescence, every correct process has delivered a correct sender's value."""
         return not self.quiet() or not self.sender_is_correct or self.delivered.get(p) == Value.ONE
 
     @invariant
     def integrity(self, p: Process) -> bool:
-        """Of a correct sender, nothing is delivered that it has not sent."""
+        """If the sender is correct, only its value is delivered."""
         return not self.sender_is_correct or self.delivered.get(p) != Value.ZERO
 
     @invariant(lemma=True)
     def ready_after_enough_echoes(self, p: Process, value: Value) -> bool:
-        """Where a correct process is ready for a value, there are enough echoes of it."""
+        """A correct process sends READY only for a value that has an echo quorum."""
         return self.ready.get(p) != value or self.echoes(value) + F >= self.echo_threshold()
 
     @invariant(lemma=True)
     def delivered_after_enough_ready(self, p: Process, value: Value) -> bool:
-        """Where a value is delivered, so many are ready for it that the others will be."""
+        """A delivered value has enough correct READY messages for amplification."""
         return (
             self.delivered.get(p) != value
             or self.ready_for(value) >= self.amplification_threshold()
@@ -210,22 +210,22 @@ class BrachaBroadcast(Spec):
 
     @invariant(lemma=True)
     def correct_sender_is_echoed(self, p: Process) -> bool:
-        """Nobody echoes anything else than a correct sender has sent."""
+        """If the sender is correct, only its value is echoed."""
         return not self.sender_is_correct or self.echoed.get(p) != Value.ZERO
 
     @temporal
     def totality(self, p: Process, q: Process) -> Formula:
-        """If one correct process delivers, any other one does in the end."""
+        """If one correct process delivers, every other eventually does."""
         return leads_to(lambda: p in self.delivered, lambda: q in self.delivered)
 
     @temporal
     def validity(self, p: Process) -> Formula:
-        """Every correct process delivers the value of a correct sender in the end."""
+        """Every correct process eventually delivers a correct sender's value."""
         return leads_to(lambda: self.sender_is_correct, lambda: self.delivered.get(p) == Value.ONE)
 
     @refines(BrachaCounters)
     def counted(self, abstract: BrachaCounters) -> None:
-        """Count those who have echoed, are ready, have delivered: which they are, nobody asks."""
+        """Refinement mapping: count the processes that have echoed, sent READY and delivered."""
         abstract.sender_is_correct = self.sender_is_correct
         abstract.echoed = {value: self.echoes(value) for value in Value}
         abstract.ready = {value: self.ready_for(value) for value in Value}
@@ -238,44 +238,44 @@ class BrachaBroadcast(Spec):
 
     @cover
     def amplified(self, p: Process) -> bool:
-        """A process that echoed ZERO is moved by others to be ready for ONE."""
+        """A process that echoed ZERO sends READY for ONE."""
         return self.echoed.get(p) == Value.ZERO and self.ready.get(p) == Value.ONE
 
 
 @variant(breaks=("totality_when_quiet", "totality"))
 class EchoesOfTwo(BrachaBroadcast):
-    """Get ready on two echoes: some get ready for one value, and some for the other."""
+    """Send READY after two echoes: processes can send READY for different values."""
 
     def echo_threshold(self) -> int:
-        """So few echoes that both values can have them."""
+        """Too low: both values can reach it."""
         return 2
 
 
 @variant(breaks=("totality_when_quiet", "validity_when_quiet", "integrity", "totality", "validity"))
 class AmplificationOfOne(BrachaBroadcast):
-    """Get ready on a single ready message: a faulty process makes up a value."""
+    """Send READY after a single READY message: a faulty process can forge a value."""
 
     def amplification_threshold(self) -> int:
-        """As many ready messages as a faulty process can send."""
+        """Too low: one faulty process can reach it."""
         return 1
 
 
 @variant(breaks=("totality_when_quiet", "totality"))
 class DeliveryOfTwo(BrachaBroadcast):
-    """Deliver on two ready messages: one delivers by faulty help, and the others never hear it."""
+    """Deliver after two READY messages: with a faulty one, only some processes deliver."""
 
     def delivery_threshold(self) -> int:
-        """So few ready messages that a single one may be from a correct process."""
+        """Too low: it may include only one correct process."""
         return 2
 
 
 @variant(breaks="counted")
 class EchoesForgotten(BrachaBroadcast):
-    """Count the echoes of those only that are not ready yet: nobody takes an echo back."""
+    """A wrong refinement mapping: a process's echo is no longer counted once it sends READY."""
 
     @refines(BrachaCounters)
     def counted(self, abstract: BrachaCounters) -> None:
-        """Count everybody once, as what it has done last."""
+        """Count each process only under its latest message."""
         abstract.sender_is_correct = self.sender_is_correct
         abstract.echoed = {
             value: sum(1 for p in Process if self.echoed.get(p) == value and p not in self.ready)
@@ -290,7 +290,7 @@ class EchoesForgotten(BrachaBroadcast):
     parameters={"N": 3},
 )
 class ThreeProcesses(BrachaBroadcast):
-    """Tolerate a fault among three, N = 3 T: too few are correct to go on without the faulty one.
+    """One fault among three, N = 3 T: the correct processes cannot make progress alone.
 
-    What is delivered is still one value: agreement needs only that F <= T.
+    Agreement still holds, since it needs only F <= T.
     """

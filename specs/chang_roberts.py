@@ -179,10 +179,10 @@ class ChangRoberts(Spec):
 
 @variant(breaks="largest_leads")
 class PassingOnEverything(ChangRoberts):
-    """A process passes on smaller numbers, too: each comes back to its process."""
+    """Processes also forward smaller numbers, so every number returns to its owner."""
 
     def passes_on(self, p: Process, candidate: Process) -> bool:
-        """Pass on all."""
+        """Forward every number."""
         return True
 
 

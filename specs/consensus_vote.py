@@ -60,7 +60,7 @@ UNANIMOUS: Final[bool] = False
 """Whether to decide by the rule of unanimity, not by that of the majority."""
 
 F: Final[int] = 1
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 
 class Copy(NamedTuple):
@@ -131,7 +131,7 @@ class ConsensusVote(Spec):
 
     @assume
     def somebody_stays_up(self) -> bool:
-        """At least one process does not crash."""
+        """At least one process is correct."""
         return len(Process) > F
 
     @final

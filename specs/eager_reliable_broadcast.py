@@ -41,7 +41,7 @@ from modelcheck.lang import (
 )
 
 F: Final[int] = 1
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 
 class Process(Symmetric, size=3):
@@ -53,7 +53,7 @@ SENDER: Final = one(Process)
 
 
 class Message(Enum):
-    """What is broadcast."""
+    """The broadcast message."""
 
     M = "m"
 
@@ -68,7 +68,7 @@ class EagerReliableBroadcast(Spec):
 
     @init
     def start(self) -> None:
-        """Everybody is up, and nothing is sent."""
+        """No process has crashed, and no message has been sent."""
         self.broadcasted = False
         self.deliveries = {p: 0 for p in Process}
         self.links = PerfectLinks(Process, deliver=self.receive)
@@ -76,7 +76,7 @@ class EagerReliableBroadcast(Spec):
 
     @action
     def broadcast(self) -> None:
-        """The sender sends a copy to everyone, itself included."""
+        """The sender sends the message to every process, including itself."""
         require(not self.broadcasted and self.faults.is_up(SENDER))
         self.broadcasted = True
         self.links.send_to_all(SENDER, Message.M)
@@ -102,16 +102,16 @@ class EagerReliableBroadcast(Spec):
 
     @assume
     def somebody_stays_up(self) -> bool:
-        """At least one process does not crash."""
+        """At least one process is correct."""
         return len(Process) > F
 
     @final
     def quiet(self) -> bool:
-        """No copy is on its way to a process that is up."""
+        """Quiescence: no message is in transit to a correct process."""
         return self.links.pending() <= self.faults.crashed
 
     def is_over(self) -> bool:
-        """Whether the message was broadcast, and nothing is left to do."""
+        """Whether the message was broadcast and the system is quiescent."""
         return self.quiet() and self.broadcasted
 
     @invariant
@@ -121,7 +121,7 @@ class EagerReliableBroadcast(Spec):
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is delivered that was not broadcast."""
+        """A message is delivered only if it was broadcast."""
         return not self.delivered(p) or self.broadcasted
 
     @invariant
@@ -131,7 +131,7 @@ class EagerReliableBroadcast(Spec):
 
     @invariant
     def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, of two processes that are up both have delivered, or neither."""
+        """At quiescence, either all correct processes have delivered or none has."""
         return not self.quiet() or agree(self.deliveries, self.faults.crashed, p, q)
 
     @invariant(lemma=True)
@@ -161,7 +161,7 @@ class EagerReliableBroadcast(Spec):
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed delivers nothing, and sends nothing."""
+        """A crashed process neither delivers nor sends."""
         return p not in old(self).faults.crashed or (
             self.deliveries[p] == old(self).deliveries[p]
             and all(self.links.net[p][q] <= old(self).links.net[p][q] for q in Process)
@@ -177,7 +177,7 @@ class EagerReliableBroadcast(Spec):
 
     @temporal
     def agreement(self, p: Process, q: Process) -> Formula:
-        """If a process delivers, any other one does in the end, unless one of them crashes."""
+        """If one process delivers, every other eventually does, unless either crashes."""
         return leads_to(
             lambda: self.delivered(p),
             lambda: agree(self.deliveries, self.faults.crashed, p, q),
@@ -190,14 +190,14 @@ class EagerReliableBroadcast(Spec):
 
     @cover
     def sender_crashed_midway(self, p: Process) -> bool:
-        """The sender crashes after its broadcast, and still another process delivers in the end."""
+        """The sender crashes after broadcasting, and another process still delivers."""
         return (
             self.is_over() and SENDER in self.faults.crashed and p != SENDER and self.delivered(p)
         )
 
     @cover
     def delivered_by_nobody_after_broadcast(self) -> bool:
-        """The message is broadcast, and nobody ever delivers it."""
+        """The message is broadcast but never delivered."""
         return self.is_over() and not any(self.delivered(p) for p in Process)
 
 

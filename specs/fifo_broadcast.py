@@ -153,7 +153,7 @@ class FifoBroadcast(Spec):
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is delivered that was not broadcast."""
+        """A message is delivered only if it was broadcast."""
         return all(m.ordinal <= self.broadcasts[m.source] for m in self.log[p])
 
     @invariant

@@ -50,7 +50,7 @@ from modelcheck.lang import (
 )
 
 F: Final[int] = 1
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 
 class Process(Symmetric, size=3):
@@ -65,7 +65,7 @@ MOST_COPIES: Final[int] = (len(Process) - 1) * (len(Process) - 1)
 
 
 class Message(Enum):
-    """What is broadcast."""
+    """The broadcast message."""
 
     M = "m"
 
@@ -81,7 +81,7 @@ class FloodingMulticast(Spec):
 
     @init
     def start(self) -> None:
-        """Everybody is up, and nothing is sent."""
+        """No process has crashed, and no message has been sent."""
         self.broadcasted = False
         self.deliveries = {p: 0 for p in Process}
         self.copies_sent = 0
@@ -122,16 +122,16 @@ class FloodingMulticast(Spec):
 
     @assume
     def somebody_stays_up(self) -> bool:
-        """At least one process does not crash."""
+        """At least one process is correct."""
         return len(Process) > F
 
     @final
     def quiet(self) -> bool:
-        """No copy is on its way to a process that is up."""
+        """Quiescence: no message is in transit to a correct process."""
         return self.links.pending() <= self.faults.crashed
 
     def is_over(self) -> bool:
-        """Whether the message was broadcast, and nothing is left to do."""
+        """Whether the message was broadcast and the system is quiescent."""
         return self.quiet() and self.broadcasted
 
     @invariant
@@ -141,7 +141,7 @@ class FloodingMulticast(Spec):
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is delivered that was not broadcast."""
+        """A message is delivered only if it was broadcast."""
         return not self.delivered(p) or self.broadcasted
 
     @invariant
@@ -151,7 +151,7 @@ class FloodingMulticast(Spec):
 
     @invariant
     def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, of two processes that are up both have delivered, or neither."""
+        """At quiescence, either all correct processes have delivered or none has."""
         return not self.quiet() or agree(self.deliveries, self.faults.crashed, p, q)
 
     @invariant
@@ -190,7 +190,7 @@ class FloodingMulticast(Spec):
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed delivers nothing, and sends nothing."""
+        """A crashed process neither delivers nor sends."""
         return p not in old(self).faults.crashed or (
             self.deliveries[p] == old(self).deliveries[p]
             and all(self.links.net[p][q] <= old(self).links.net[p][q] for q in Process)
@@ -206,7 +206,7 @@ class FloodingMulticast(Spec):
 
     @temporal
     def agreement(self, p: Process, q: Process) -> Formula:
-        """If a process delivers, any other one does in the end, unless one of them crashes."""
+        """If one process delivers, every other eventually does, unless either crashes."""
         return leads_to(
             lambda: self.delivered(p),
             lambda: agree(self.deliveries, self.faults.crashed, p, q),
@@ -219,7 +219,7 @@ class FloodingMulticast(Spec):
 
     @cover
     def sender_crashed_midway(self, p: Process) -> bool:
-        """The sender crashes after its broadcast, and still another process delivers in the end."""
+        """The sender crashes after broadcasting, and another process still delivers."""
         return (
             self.is_over() and SENDER in self.faults.crashed and p != SENDER and self.delivered(p)
         )

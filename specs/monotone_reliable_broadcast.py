@@ -39,7 +39,7 @@ from modelcheck.lang import (
 )
 
 F: Final[int] = 1
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 
 class Process(Symmetric, size=3):
@@ -60,14 +60,14 @@ class MonotoneReliableBroadcast(Spec):
 
     @init
     def start(self) -> None:
-        """Everybody is up, and nothing is sent."""
+        """No process has crashed, and no message has been sent."""
         self.crashed = set()
         self.sent_to = {p: set() for p in Process}
         self.delivered = set()
 
     @action
     def broadcast(self) -> None:
-        """The sender sends a copy to everyone, itself included."""
+        """The sender sends the message to every process, including itself."""
         require(self.may_broadcast())
         self.sent_to[SENDER] = set(Process)
 
@@ -134,7 +134,7 @@ class MonotoneReliableBroadcast(Spec):
 
     @assume
     def somebody_stays_up(self) -> bool:
-        """At least one process does not crash."""
+        """At least one process is correct."""
         return len(Process) > F
 
     @final
@@ -149,7 +149,7 @@ class MonotoneReliableBroadcast(Spec):
 
     @invariant
     def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, of two processes that are up both have delivered, or neither."""
+        """At quiescence, either all correct processes have delivered or none has."""
         return (
             not self.quiet()
             or p in self.crashed
@@ -183,7 +183,7 @@ class MonotoneReliableBroadcast(Spec):
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed delivers nothing, and sends nothing."""
+        """A crashed process neither delivers nor sends."""
         return p not in old(self).crashed or (
             self.sent_to[p] == old(self).sent_to[p]
             and (p in self.delivered) == (p in old(self).delivered)
@@ -191,7 +191,7 @@ class MonotoneReliableBroadcast(Spec):
 
     @temporal
     def agreement(self, p: Process, q: Process) -> Formula:
-        """If a process delivers, any other one does in the end, unless one of them crashes."""
+        """If one process delivers, every other eventually does, unless either crashes."""
         return leads_to(
             lambda: p in self.delivered,
             lambda: p in self.crashed or q in self.crashed or q in self.delivered,

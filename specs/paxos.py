@@ -48,7 +48,7 @@ class Learner(Symmetric, size=1):
 
 
 class Value(Symmetric, size=2):
-    """Something to choose."""
+    """A value that can be chosen."""
 
 
 class Number(Ordered, size=2):
@@ -151,7 +151,7 @@ class Paxos(Spec):
         self.learned[r] = v
 
     def majority(self) -> int:
-        """So many acceptors are enough."""
+        """The size of a quorum."""
         return MAJORITY
 
     def value_for(self, n: Number, told: set[Proposal]) -> Value:

@@ -42,13 +42,13 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 4
-"""How many processes there are, faulty ones included."""
+"""The number of processes, including faulty ones."""
 
 T: Final[int] = 1
-"""How many faulty processes the protocol is built for."""
+"""The number of faulty processes that the protocol is configured to tolerate."""
 
 F: Final[int] = 1
-"""How many processes are faulty."""
+"""The actual number of faulty processes."""
 
 
 class Process(Symmetric, size=N - F):
@@ -56,7 +56,7 @@ class Process(Symmetric, size=N - F):
 
 
 class SrikanthTouegBroadcast(Spec):
-    """All correct processes accept, or none; all of them if all begin, none if none does."""
+    """All correct processes accept or none does: all if all initiate, none if none does."""
 
     place: dict[Process, Place]
     initiators: Ghost[Annotated[int, Interval(ge=0, le=len(Process))]]
@@ -75,19 +75,19 @@ class SrikanthTouegBroadcast(Spec):
 
     @action(fault=True, hears="a traitor")
     def echo_with_faulty_help(self, p: Process) -> None:
-        """A process sends an echo after it has heard faulty processes among others."""
+        """A process echoes after reaching the threshold only with faulty processes."""
         require(self.may_echo(p) and not self.must_echo(p))
         self.place[p] = Place.ECHOED
 
     @action(fair="weak")
     def accept(self, p: Process) -> None:
-        """A process that has heard enough correct ones accepts."""
+        """A process accepts after receiving enough echoes from correct processes."""
         require(self.must_accept(p))
         self.place[p] = Place.ACCEPTED
 
     @action(fault=True, hears="a traitor")
     def accept_with_faulty_help(self, p: Process) -> None:
-        """A process accepts after it has heard faulty processes among others."""
+        """A process accepts after reaching the threshold only with faulty processes."""
         require(self.may_accept(p) and not self.must_accept(p))
         self.place[p] = Place.ACCEPTED
 
@@ -110,11 +110,11 @@ class SrikanthTouegBroadcast(Spec):
         return self.place[p] == Place.ECHOED and self.hears_with_faulty(self.accept_threshold())
 
     def echo_threshold(self) -> int:
-        """So many echoes that a correct process has sent one."""
+        """Enough echoes to include one from a correct process."""
         return T + 1
 
     def accept_threshold(self) -> int:
-        """As many echoes as all correct processes send."""
+        """The number of echoes that the correct processes can supply alone."""
         return N - T
 
     def hears_without_faulty(self, threshold: int) -> bool:
@@ -126,7 +126,7 @@ class SrikanthTouegBroadcast(Spec):
         return self.echoes() + F >= threshold
 
     def echoes(self) -> int:
-        """How many correct processes have sent an echo."""
+        """Return the number of correct processes that have echoed."""
         return sum(1 for p in Process if self.place[p] in {Place.ECHOED, Place.ACCEPTED})
 
     def accepted(self, p: Process) -> bool:
@@ -135,32 +135,32 @@ class SrikanthTouegBroadcast(Spec):
 
     @assume
     def enough_processes(self) -> bool:
-        """More than two thirds of the processes are correct."""
+        """The resilience condition: fewer than a third of the processes may be faulty."""
         return N > 3 * T
 
     @assume
     def no_more_faults_than_tolerated(self) -> bool:
-        """The protocol is built for as many faulty processes as there are."""
+        """There are no more faulty processes than the protocol tolerates."""
         return F <= T
 
     @final
     def quiet(self) -> bool:
-        """No process is to do anything, unless a faulty one helps."""
+        """Quiescence: no action is enabled without messages from faulty processes."""
         return not any(self.must_echo(p) or self.must_accept(p) for p in Process)
 
     @invariant
     def unforgeability(self, p: Process) -> bool:
-        """If no correct process has the message to begin with then none accepts it."""
+        """If no correct process initially has the message, none accepts it."""
         return self.initiators > 0 or not self.accepted(p)
 
     @invariant
     def correctness_when_quiet(self, p: Process) -> bool:
-        """If all correct processes have the message to begin with then all accept it in the end."""
+        """At quiescence, if all correct processes initially had the message, all accept."""
         return not self.quiet() or self.initiators < len(Process) or self.accepted(p)
 
     @invariant
     def relay_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, if one correct process has accepted then all have."""
+        """At quiescence, if one correct process has accepted, all have."""
         return not self.quiet() or not self.accepted(p) or self.accepted(q)
 
     @invariant(lemma=True)
@@ -195,13 +195,13 @@ class SrikanthTouegBroadcast(Spec):
 
     @cover
     def accepted_without_having_it(self, p: Process) -> bool:
-        """A process accepts although not all have had the message to begin with."""
+        """A process accepts although not all processes initially had the message."""
         return self.accepted(p) and self.initiators < len(Process)
 
 
 @variant(breaks="unforgeability")
 class EchoOfOne(SrikanthTouegBroadcast):
-    """Send an echo on hearing a single one: a faulty process makes up a message."""
+    """Echo after a single echo: a faulty process can forge a message."""
 
     def echo_threshold(self) -> int:
         """As many echoes as a faulty process can send."""
@@ -210,10 +210,10 @@ class EchoOfOne(SrikanthTouegBroadcast):
 
 @variant(breaks=("relay_when_quiet", "relay"))
 class AcceptanceOfTwo(SrikanthTouegBroadcast):
-    """Accept on hearing two: one accepts on a faulty echo that the others never hear."""
+    """Accept after two echoes: one process accepts on a faulty echo that others never get."""
 
     def accept_threshold(self) -> int:
-        """Fewer echoes than all correct processes send."""
+        """Too low: fewer echoes than there are correct processes."""
         return 2
 
 
@@ -232,7 +232,7 @@ class InitiatorsForgotten(SrikanthTouegBroadcast):
 
 @variant(breaks=("relay_when_quiet", "relay"), parameters={"N": 3})
 class ThreeProcesses(SrikanthTouegBroadcast):
-    """Tolerate a fault among three, N = 3 T: the faulty one helps one to accept, and no other."""
+    """One fault among three, N = 3 T: the faulty process makes only one process accept."""
 
 
 @variant(
@@ -246,4 +246,4 @@ class ThreeProcesses(SrikanthTouegBroadcast):
     parameters={"F": 2},
 )
 class MoreFaultsThanTolerated(SrikanthTouegBroadcast):
-    """Let two of four processes be faulty, where the protocol is built for one."""
+    """Two of four processes are faulty, but the protocol tolerates only one."""

@@ -44,7 +44,7 @@ from modelcheck.lang import (
 )
 
 F: Final[int] = 1
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 
 class Process(Symmetric, size=3):
@@ -56,7 +56,7 @@ SENDER: Final = one(Process)
 
 
 class Message(Enum):
-    """What is broadcast."""
+    """The broadcast message."""
 
     M = "m"
 
@@ -72,7 +72,7 @@ class UniformReliableBroadcast(Spec):
 
     @init
     def start(self) -> None:
-        """Everybody is up, and nothing is sent."""
+        """No process has crashed, and no message has been sent."""
         self.broadcasted = False
         self.acknowledged = {p: set() for p in Process}
         self.deliveries = {p: 0 for p in Process}
@@ -81,7 +81,7 @@ class UniformReliableBroadcast(Spec):
 
     @action
     def broadcast(self) -> None:
-        """The sender sends a copy to everyone, itself included."""
+        """The sender sends the message to every process, including itself."""
         require(not self.broadcasted and self.faults.is_up(SENDER))
         self.broadcasted = True
         self.links.send_to_all(SENDER, Message.M)
@@ -117,11 +117,11 @@ class UniformReliableBroadcast(Spec):
 
     @final
     def quiet(self) -> bool:
-        """No copy is on its way to a process that is up."""
+        """Quiescence: no message is in transit to a correct process."""
         return self.links.pending() <= self.faults.crashed
 
     def is_over(self) -> bool:
-        """Whether the message was broadcast, and nothing is left to do."""
+        """Whether the message was broadcast and the system is quiescent."""
         return self.quiet() and self.broadcasted
 
     @invariant
@@ -131,7 +131,7 @@ class UniformReliableBroadcast(Spec):
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is delivered that was not broadcast."""
+        """A message is delivered only if it was broadcast."""
         return not self.delivered(p) or self.broadcasted
 
     @invariant
@@ -141,7 +141,7 @@ class UniformReliableBroadcast(Spec):
 
     @invariant
     def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, of two processes that are up both have delivered, or neither."""
+        """At quiescence, either all correct processes have delivered or none has."""
         return not self.quiet() or agree(self.deliveries, self.faults.crashed, p, q)
 
     @invariant
@@ -184,7 +184,7 @@ class UniformReliableBroadcast(Spec):
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed delivers nothing, and sends nothing."""
+        """A crashed process neither delivers nor sends."""
         return p not in old(self).faults.crashed or (
             self.deliveries[p] == old(self).deliveries[p]
             and all(self.links.net[p][q] <= old(self).links.net[p][q] for q in Process)
@@ -200,7 +200,7 @@ class UniformReliableBroadcast(Spec):
 
     @temporal
     def agreement(self, p: Process, q: Process) -> Formula:
-        """If a process delivers, any other one does in the end, unless one of them crashes."""
+        """If one process delivers, every other eventually does, unless either crashes."""
         return leads_to(
             lambda: self.delivered(p),
             lambda: agree(self.deliveries, self.faults.crashed, p, q),
@@ -221,14 +221,14 @@ class UniformReliableBroadcast(Spec):
 
     @cover
     def sender_crashed_midway(self, p: Process) -> bool:
-        """The sender crashes after its broadcast, and still another process delivers in the end."""
+        """The sender crashes after broadcasting, and another process still delivers."""
         return (
             self.is_over() and SENDER in self.faults.crashed and p != SENDER and self.delivered(p)
         )
 
     @cover
     def delivered_by_nobody_after_broadcast(self) -> bool:
-        """The message is broadcast, and nobody ever delivers it."""
+        """The message is broadcast but never delivered."""
         return self.is_over() and not any(self.delivered(p) for p in Process)
 
     @cover

@@ -1,1 +1,1 @@
-"""Protocols in the form in which they are proved for every number of processes."""
+"""Protocols written for parameterised verification: proofs for any number of processes."""

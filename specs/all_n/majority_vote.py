@@ -1,13 +1,13 @@
-"""Consensus by a majority of votes, counted: how many processes have voted what, not which.
+"""Counter abstraction of consensus by majority vote.
 
-Every process casts a vote for or against, and decides what more than half of all processes have
-voted for.  Some crash before they vote.  All that a process looks at is how many votes it has
-heard, so it is enough to count.  This is the form in which the protocol is proved for every number
-of processes, with the lemmas.  That no two decisions differ asks nothing of the number of crashes:
-two majorities have a process in common.  That there is a decision does.
+Every process votes for or against, and decides the value that has a majority of all processes.
+Some crash before voting. Guards depend only on the number of votes received, so counters
+suffice, and the lemmas prove the protocol for any number of processes. Agreement holds for any
+number of crashes, because two majorities intersect. Reaching a decision requires a bound on
+crashes.
 
-Source: J. Gray, "Notes on data base operating systems", 1978, for the unanimous vote that this
-one weakens; see `consensus_vote.py` for the processes one by one.
+Source: J. Gray, "Notes on data base operating systems", 1978, for the unanimous vote that this one
+weakens; `consensus_vote.py` models the individual processes.
 
 Assumptions: asynchronous processes, of which at most F crash before they vote; reliable links.  A
 process votes before it decides.
@@ -35,36 +35,36 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 5
-"""How many processes there are."""
+"""The number of processes."""
 
 F: Final[int] = 2
-"""How many processes may crash."""
+"""The maximum number of crashes."""
 
 Count: TypeAlias = Annotated[int, Interval(ge=0, le=N)]
 """A number of processes."""
 
 
 class Vote(Enum):
-    """What a process may vote, and decide."""
+    """A vote, or a decision."""
 
     FOR = "for"
     AGAINST = "against"
 
 
 class MajorityVote(Spec):
-    """All processes that decide do so alike, on what more than half of all are for."""
+    """All processes that decide choose the same value, and a majority supports it."""
 
     waiting: dict[Vote, Count]
-    """How many have yet to vote, by what they will vote."""
+    """The number of processes that have yet to vote, by intended vote."""
     cast: dict[Vote, Count]
     crashed: Annotated[int, Interval(ge=0, le=F)]
     decided: dict[Vote, Count]
     electorate: Ghost[dict[Vote, Count]]
-    """How many are of which opinion, those that crash included."""
+    """The number of supporters of each vote, including crashed processes."""
 
     @init
     def start(self) -> None:
-        """Any number of processes are for it."""
+        """Any number of processes are in favour."""
         supporters = oneof(range(N + 1))
         self.electorate = {Vote.FOR: supporters, Vote.AGAINST: N - supporters}
         self.waiting = {Vote.FOR: supporters, Vote.AGAINST: N - supporters}
@@ -74,54 +74,54 @@ class MajorityVote(Spec):
 
     @action(fair="weak")
     def vote(self, vote: Vote) -> None:
-        """A process sends its vote to all."""
+        """A process broadcasts its vote."""
         require(self.waiting[vote] > 0)
         self.waiting[vote] -= 1
         self.cast[vote] += 1
 
     @action(fault=True)
     def crash(self, vote: Vote) -> None:
-        """A process stops before it votes: nobody will know how."""
+        """A process crashes before voting."""
         require(self.waiting[vote] > 0 and self.crashed < F)
         self.waiting[vote] -= 1
         self.crashed += 1
 
     @action(fair="weak")
     def decide(self, vote: Vote) -> None:
-        """A process that has voted hears enough votes that are alike."""
+        """A process that has voted receives a majority of equal votes and decides."""
         require(self.may_decide(vote))
         self.decided[vote] += 1
 
     def may_decide(self, vote: Vote) -> bool:
-        """Whether a process that has not decided yet may decide this."""
+        """Whether an undecided process may decide `vote`."""
         return self.is_enough(self.cast[vote]) and self.deciders() < sum(self.cast.values())
 
     def is_enough(self, votes: int) -> bool:
-        """So many votes that no other decision has as many."""
+        """Whether `votes` is a strict majority."""
         return 2 * votes > N
 
     def deciders(self) -> int:
-        """How many processes have decided."""
+        """Return the number of processes that have decided."""
         return sum(self.decided.values())
 
     @assume
     def some_process(self) -> bool:
-        """There is a process at all."""
+        """There is at least one process."""
         return N >= 1
 
     @assume
     def no_negative_number_of_crashes(self) -> bool:
-        """At least no process crashes."""
+        """The bound on crashes is not negative."""
         return F >= 0
 
     @assume
     def most_do_not_crash(self) -> bool:
-        """More than half of the processes live."""
+        """A majority of the processes is correct."""
         return 2 * F < N
 
     @final
     def quiet(self) -> bool:
-        """All have voted or crashed, and nobody can decide any more."""
+        """Every process has voted or crashed, and no further decision is possible."""
         return sum(self.waiting.values()) == 0 and not any(self.may_decide(vote) for vote in Vote)
 
     @invariant
@@ -131,12 +131,12 @@ class MajorityVote(Spec):
 
     @invariant
     def majority_validity(self, vote: Vote) -> bool:
-        """What is decided, more than half of all processes are for."""
+        """A decided value has the support of a majority of all processes."""
         return self.decided[vote] == 0 or 2 * self.electorate[vote] > N
 
     @invariant
     def unanimity_when_quiet(self, vote: Vote) -> bool:
-        """If all processes are for the same then all that live decide it in the end."""
+        """At quiescence, if the processes are unanimous, all correct ones have decided so."""
         return (
             not self.quiet() or self.electorate[vote] < N or self.decided[vote] == N - self.crashed
         )
@@ -152,19 +152,19 @@ class MajorityVote(Spec):
 
     @invariant(lemma=True)
     def only_voters_decide(self) -> bool:
-        """Each process that decides has voted, and decides once."""
+        """A process decides only after voting, and at most once."""
         return all(self.decided[vote] >= 0 for vote in Vote) and self.deciders() <= sum(
             self.cast.values()
         )
 
     @invariant(lemma=True)
     def decided_after_enough_votes(self, vote: Vote) -> bool:
-        """Where a process has decided, there are enough votes alike."""
+        """A value is decided only if it has a majority of votes."""
         return self.decided[vote] == 0 or self.is_enough(self.cast[vote])
 
     @invariant(lemma=True)
     def nobody_votes_against_itself(self) -> bool:
-        """Those that vote for something are among those that are for it."""
+        """Every process votes according to its initial preference."""
         return (
             all(self.waiting[vote] + self.cast[vote] <= self.electorate[vote] for vote in Vote)
             and sum(self.electorate.values()) == N
@@ -172,29 +172,29 @@ class MajorityVote(Spec):
 
     @cover
     def decided_although_divided(self) -> bool:
-        """All decide on something that not all have voted for."""
+        """All processes decide although the vote is not unanimous."""
         return self.deciders() == N and all(self.cast[vote] > 0 for vote in Vote)
 
     @cover
     def decided_despite_crashes(self) -> bool:
-        """All that live decide, although as many as may have crashed."""
+        """All correct processes decide despite the maximum number of crashes."""
         return F > 0 and self.crashed == F and self.deciders() == N - F
 
     @cover
     def tied(self) -> bool:
-        """No decision is ever made, since neither side has more than half of all processes."""
+        """No decision is reached, because neither value has a majority."""
         return self.quiet() and self.deciders() == 0
 
 
 @variant(breaks=("agreement", "majority_validity"), parameters={"N": 4, "F": 1})
 class HalfIsEnough(MajorityVote):
-    """Decide on half of the votes: of four processes, two and two decide differently."""
+    """Decide with half of the votes: four processes can split two against two."""
 
     def is_enough(self, votes: int) -> bool:
-        """So many votes that another decision may have as many, if N is even."""
+        """Too weak: if N is even, both values can reach it."""
         return 2 * votes >= N
 
 
 @variant(breaks="unanimity_when_quiet", parameters={"N": 4, "F": 2})
 class HalfMayCrash(MajorityVote):
-    """Let half of the processes crash: those that are left wait for ever, though all are alike."""
+    """Half of the processes may crash: the rest wait forever, even if unanimous."""

@@ -1,9 +1,9 @@
-"""Paxos for any number of acceptors, values and ballots: who has voted, not who was told what.
+"""Paxos without messages, for any number of acceptors, values and ballots.
 
-An acceptor that joins a ballot votes in no lower one any more.  So its votes in these are final,
-and a proposer who has a quorum's promises may look at them as they are: no message has to carry
-them.  This is the form in which agreement is proved for every number of acceptors, values and
-ballots.  `paxos.py` has the messages.
+An acceptor that joins a ballot never again votes in a lower one. Its votes in lower ballots are
+therefore final, and a proposer with promises from a quorum can read them directly instead of from
+messages. In this form agreement is proved for any number of acceptors, values and ballots.
+`paxos.py` models the messages.
 
 Source: L. Lamport, "The part-time parliament", ACM TOCS 16(2), 1998; the relations are those of
 O. Padon, G. Losa, M. Sagiv and S. Shoham, "Paxos made EPR", OOPSLA 2017.
@@ -37,7 +37,7 @@ class Acceptor(Symmetric, size=3):
 
 
 class Value(Symmetric, size=2):
-    """Something to choose."""
+    """A value that can be chosen."""
 
 
 class Ballot(Ordered, size=2):
@@ -45,11 +45,11 @@ class Ballot(Ordered, size=2):
 
 
 QUORUM: Final[int] = 2
-"""So many acceptors are enough."""
+"""The size of a quorum."""
 
 
 class PaxosOfVotes(Spec):
-    """Whatever a quorum votes for in some ballot is the only value that any quorum votes for."""
+    """At most one value receives the votes of a quorum, across all ballots."""
 
     joined: dict[Ballot, set[Acceptor]]
     proposed: dict[Ballot, Value | None]
@@ -57,33 +57,33 @@ class PaxosOfVotes(Spec):
 
     @init
     def start(self) -> None:
-        """Nobody has joined a ballot."""
+        """No acceptor has joined a ballot."""
         self.joined = {b: set() for b in Ballot}
         self.proposed = {b: None for b in Ballot}
         self.voted = {b: set() for b in Ballot}
 
     @action
     def join(self, a: Acceptor, b: Ballot) -> None:
-        """An acceptor promises not to vote in lower ballots any more."""
+        """An acceptor promises not to vote in lower ballots."""
         require(a not in self.joined[b])
         self.joined[b].add(a)
 
     @action
     def propose(self, b: Ballot, v: Value) -> None:
-        """A value is proposed that the votes of a quorum in lower ballots allow."""
+        """A value is proposed that is safe given a quorum's votes in lower ballots."""
         require(self.proposed[b] is None)
         quorum = oneof(subsets(self.joined[b]))
         require(len(quorum) >= QUORUM)
         require(self.is_allowed(b, v, {c for c in Ballot if c < b and self.voted[c] & quorum}))
         self.proposed[b] = v
 
-    def is_allowed(self, b: Ballot, v: Value, earlier: set[Ballot]) -> bool:  # b: for twins
-        """Whether a value is that of the highest ballot in which one of the quorum has voted."""
+    def is_allowed(self, b: Ballot, v: Value, earlier: set[Ballot]) -> bool:  # b: for variants
+        """Whether `v` is the value of the highest ballot in which a quorum member voted."""
         return len(earlier) == 0 or self.proposed[max(earlier)] == v
 
     @action
     def vote(self, a: Acceptor, b: Ballot) -> None:
-        """An acceptor votes for what is proposed, if it has not promised otherwise."""
+        """An acceptor votes for the proposal, unless it has joined a higher ballot."""
         require(self.proposed[b] is not None and a not in self.voted[b])
         require(self.may_vote(a, b))
         self.voted[b].add(a)
@@ -98,17 +98,17 @@ class PaxosOfVotes(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nobody has anything to do but to join, if anything was proposed in the last ballot."""
+        """The last ballot has a proposal, so the protocol may terminate."""
         return self.proposed[max(Ballot)] is not None
 
     @assume
     def quorums_meet(self) -> bool:
-        """Any two quorums have an acceptor in common."""
+        """Any two quorums intersect."""
         return len(Acceptor) < 2 * QUORUM
 
     @assume
     def somebody_votes(self) -> bool:
-        """Nothing is chosen without a vote."""
+        """A quorum is not empty."""
         return QUORUM >= 1
 
     @invariant
@@ -120,12 +120,12 @@ class PaxosOfVotes(Spec):
 
     @invariant
     def votes_for_proposals(self, b: Ballot) -> bool:
-        """Nobody votes where nothing is proposed."""
+        """A ballot without a proposal has no votes."""
         return self.proposed[b] is not None or len(self.voted[b]) == 0
 
     @invariant(lemma=True)
     def lower_ballots_are_closed(self, b: Ballot, c: Ballot) -> bool:
-        """Where a higher ballot has another value, a quorum has not voted, and never will."""
+        """If a higher ballot proposes another value, a quorum can never vote in this one."""
         out = {a for a in Acceptor if a not in self.voted[b] and not self.may_vote(a, b)}
         return (
             b >= c
@@ -141,7 +141,7 @@ class PaxosOfVotes(Spec):
 
     @cover
     def proposed_by_few(self, b: Ballot) -> bool:
-        """A value is proposed when no more than a quorum has joined."""
+        """A value is proposed when exactly a quorum has joined."""
         return self.proposed[b] is not None and len(self.joined[b]) == QUORUM
 
     @cover
@@ -152,7 +152,7 @@ class PaxosOfVotes(Spec):
 
 @variant(breaks="agreement")
 class OwnValues(PaxosOfVotes):
-    """A proposer proposes what it likes, whatever others have voted for."""
+    """A proposer ignores earlier votes and proposes any value."""
 
     def is_allowed(self, b: Ballot, v: Value, earlier: set[Ballot]) -> bool:  # not used
         """Allow any value."""
@@ -163,6 +163,6 @@ class OwnValues(PaxosOfVotes):
 class WithoutPromises(PaxosOfVotes):
     """An acceptor forgets which ballots it has joined."""
 
-    def may_vote(self, a: Acceptor, b: Ballot) -> bool:  # no look at the promise
+    def may_vote(self, a: Acceptor, b: Ballot) -> bool:  # ignores the promise
         """Vote in any ballot."""
         return True

@@ -1,8 +1,8 @@
-"""Leader election on a ring of any size: a number goes round as long as it meets smaller ones.
+"""Chang-Roberts leader election on a ring of any size.
 
-The processes sit on the ring in their order, the first after the last, and each has a number.
-Equal numbers stop each other, so that nothing has to be assumed of them: where the largest is
-there twice, nobody is elected.  `chang_roberts.py` has the second round, in which all hear of it.
+Processes are arranged on the ring in sort order. Each has a number, which is forwarded while it
+meets smaller ones. Numbers need not be unique: if the largest occurs twice, no process is elected.
+`chang_roberts.py` adds the second round, which announces the leader.
 
 Source: E. Chang and R. Roberts, "An improved algorithm for decentralized extrema-finding in
 circular configurations of processes", Communications of the ACM 22(5), 1979.
@@ -29,15 +29,15 @@ from modelcheck.lang import (
 
 
 class Process(Ordered, size=3):
-    """Sits on the ring after the one before it."""
+    """A process; its position on the ring is its position in the sort."""
 
 
 class Number(Ordered, size=3):
-    """What processes are compared by."""
+    """The identifier by which processes are compared."""
 
 
 class RingElection(Spec):
-    """Whoever is elected has a larger number than all others."""
+    """An elected process has a larger number than all others."""
 
     number: dict[Process, Number]
     arrived: dict[Process, set[Process]]
@@ -45,19 +45,19 @@ class RingElection(Spec):
 
     @init
     def start(self) -> None:
-        """Each process has some number, and nothing is sent."""
+        """Each process has an arbitrary number, and no message has been sent."""
         self.number = {p: oneof(Number) for p in Process}
         self.arrived = {p: set() for p in Process}
         self.elected = set()
 
     @action
     def stand(self, p: Process) -> None:
-        """A process sends its number to the next one."""
+        """A process sends its number to its successor."""
         self.arrived[self.after(p)].add(p)
 
     @action
     def compare(self, q: Process, p: Process) -> None:
-        """The number of `p` has come to `q`, who passes it on, or stops it, or is elected."""
+        """`q` receives the number of `p` and forwards it, discards it, or is elected."""
         require(p in self.arrived[q])
         self.arrived[q].remove(p)
         if p == q:
@@ -70,22 +70,22 @@ class RingElection(Spec):
         return self.number[p] > self.number[q]
 
     def after(self, p: Process) -> Process:
-        """Give the next process on the ring."""
+        """Return the successor of `p` on the ring."""
         return min((q for q in Process if q > p), default=min(Process))
 
     @final
     def quiet(self) -> bool:
-        """The ring may rest at any time."""
+        """The protocol may stop in any state."""
         return True
 
     @invariant
     def largest_leads(self, p: Process, q: Process) -> bool:
-        """Whoever is elected has a larger number than any other process."""
+        """An elected process has a larger number than any other process."""
         return p not in self.elected or p == q or self.number[q] < self.number[p]
 
     @step_invariant
     def no_number_is_lost(self, p: Process, q: Process) -> bool:
-        """A number that leaves a process is passed on, or was not the larger one, or wins."""
+        """A received number is forwarded, unless it is not the larger one or it wins."""
         return (
             p not in old(self).arrived[q]
             or p in self.arrived[q]
@@ -95,14 +95,14 @@ class RingElection(Spec):
 
     @step_invariant
     def passed_on_once(self, p: Process, q: Process) -> bool:
-        """A number that is passed on is not kept."""
+        """A forwarded number is removed from the forwarder's inbox."""
         after = self.after(q)
         is_new = p in self.arrived[after] and p not in old(self).arrived[after]
         return p == q or not is_new or p not in self.arrived[q]
 
     @invariant(lemma=True)
     def passed_smaller_ones(self, p: Process, q: Process, r: Process) -> bool:
-        """A number that has come from `p` to `q` is larger than those on its way."""
+        """A number that has travelled from `p` to `q` exceeds all numbers in between."""
         on_its_way = (p < r < q) if p < q else (r > p or r < q)
         return p not in self.arrived[q] or not on_its_way or self.number[r] < self.number[p]
 
@@ -114,8 +114,8 @@ class RingElection(Spec):
 
 @variant(breaks="largest_leads")
 class PassingOnEverything(RingElection):
-    """A process passes on smaller numbers, too: each comes back to its process."""
+    """Processes also forward smaller numbers, so every number returns to its owner."""
 
     def passes_on(self, p: Process, q: Process) -> bool:
-        """Pass on all."""
+        """Forward every number."""
         return True

@@ -1,9 +1,9 @@
-"""Srikanth-Toueg echo broadcast, counted: how many correct processes are where, and not which.
+"""Counter abstraction of Srikanth-Toueg echo broadcast.
 
-All that a process of `srikanth_toueg_broadcast.py` looks at is how many others have sent an echo,
-and all that is claimed is about none, some or all of them.  So it is enough to count: a state
-here is an orbit there, and there are as many.  This is the form in which the protocol is proved for
-every number of processes, with the lemmas.
+The guards of `srikanth_toueg_broadcast.py` depend only on how many processes have echoed, and its
+claims only distinguish none, some and all, so counters suffice. The states of this model correspond
+one to one to the orbits of that one. In this form the lemmas prove the protocol for any number of
+processes.
 
 Source: T. K. Srikanth and S. Toueg, "Simulating authenticated broadcasts to derive simple
 fault-tolerant algorithms", Distributed Computing 2(2), 1987.
@@ -33,20 +33,20 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 4
-"""How many processes there are, faulty ones included."""
+"""The number of processes, including faulty ones."""
 
 T: Final[int] = 1
-"""How many faulty processes the protocol is built for."""
+"""The number of faulty processes that the protocol is configured to tolerate."""
 
 F: Final[int] = 1
-"""How many processes are faulty."""
+"""The actual number of faulty processes."""
 
 Count: TypeAlias = Annotated[int, Interval(ge=0, le=N - F)]
 """A number of correct processes."""
 
 
 class Place(Enum):
-    """How far a process is."""
+    """The local state of a process."""
 
     WITHOUT = "without"
     WITH = "with"
@@ -55,14 +55,14 @@ class Place(Enum):
 
 
 class SrikanthTouegCounters(Spec):
-    """All correct processes accept, or none; all of them if all begin, none if none does."""
+    """All correct processes accept or none does: all if all initiate, none if none does."""
 
     processes: dict[Place, Count]
     initiators: Ghost[Count]
 
     @init
     def start(self) -> None:
-        """Any number of processes have the message."""
+        """Any number of processes initially have the message."""
         initiators = oneof(range(N - F + 1))
         self.initiators = initiators
         self.processes = {
@@ -80,83 +80,83 @@ class SrikanthTouegCounters(Spec):
 
     @action(fair="weak")
     def echo_after_others(self) -> None:
-        """A process that has heard enough correct ones sends an echo."""
+        """A process echoes after receiving enough echoes from correct processes."""
         require(self.must_echo_after_others())
         self.move(Place.WITHOUT, Place.ECHOED)
 
     @action(fault=True)
     def echo_with_faulty_help(self) -> None:
-        """A process sends an echo after it has heard faulty processes among others."""
+        """A process echoes after reaching the threshold only with faulty processes."""
         require(self.processes[Place.WITHOUT] > 0 and not self.must_echo_after_others())
         require(self.echoes() + F >= self.echo_threshold())
         self.move(Place.WITHOUT, Place.ECHOED)
 
     @action(fair="weak")
     def accept(self) -> None:
-        """A process that has heard enough correct ones accepts."""
+        """A process accepts after receiving enough echoes from correct processes."""
         require(self.must_accept())
         self.move(Place.ECHOED, Place.ACCEPTED)
 
     @action(fault=True)
     def accept_with_faulty_help(self) -> None:
-        """A process accepts after it has heard faulty processes among others."""
+        """A process accepts after reaching the threshold only with faulty processes."""
         require(self.processes[Place.ECHOED] > 0 and not self.must_accept())
         require(self.echoes() + F >= self.accept_threshold())
         self.move(Place.ECHOED, Place.ACCEPTED)
 
     def move(self, source: Place, target: Place) -> None:
-        """Let one process go from one place to another."""
+        """Move one process from local state `source` to `target`."""
         self.processes[source] -= 1
         self.processes[target] += 1
 
     def must_echo_after_others(self) -> bool:
-        """Whether those without the message are to send an echo, without faulty help."""
+        """Whether correct echoes alone oblige a process without the message to echo."""
         return self.processes[Place.WITHOUT] > 0 and self.echoes() >= self.echo_threshold()
 
     def must_accept(self) -> bool:
-        """Whether those that have sent an echo are to accept, without faulty help."""
+        """Whether correct echoes alone oblige a process that has echoed to accept."""
         return self.processes[Place.ECHOED] > 0 and self.echoes() >= self.accept_threshold()
 
     def echo_threshold(self) -> int:
-        """So many echoes that a correct process has sent one."""
+        """Enough echoes to include one from a correct process."""
         return T + 1
 
     def accept_threshold(self) -> int:
-        """As many echoes as all correct processes send."""
+        """The number of echoes that the correct processes can supply alone."""
         return N - T
 
     def echoes(self) -> int:
-        """How many correct processes have sent an echo."""
+        """Return the number of correct processes that have echoed."""
         return self.processes[Place.ECHOED] + self.processes[Place.ACCEPTED]
 
     @assume
     def enough_processes(self) -> bool:
-        """More than two thirds of the processes are correct."""
+        """The resilience condition: fewer than a third of the processes may be faulty."""
         return N > 3 * T
 
     @assume
     def no_more_faults_than_tolerated(self) -> bool:
-        """The protocol is built for as many faulty processes as there are."""
+        """There are no more faulty processes than the protocol tolerates."""
         return F <= T
 
     @assume
     def some_process(self) -> bool:
-        """There is a process at all."""
+        """There is at least one process."""
         return N >= 1
 
     @assume
     def no_negative_number_of_faults(self) -> bool:
-        """At least no process is faulty."""
+        """The number of faulty processes is not negative."""
         return F >= 0
 
     @assume
     def no_more_faults_than_processes(self) -> bool:
-        """Those that are faulty are among the processes."""
+        """There are no more faulty processes than processes."""
         return F <= N
 
     @final
     def quiet(self) -> bool:
-        """No process is to do anything, unless a faulty one helps."""
+        """Quiescence: no action is enabled without messages from faulty processes."""
         return (
             self.processes[Place.WITH] == 0
             and not self.must_echo_after_others()
@@ -165,22 +165,22 @@ class SrikanthTouegCounters(Spec):
 
     @invariant
     def unforgeability(self) -> bool:
-        """If no correct process has the message to begin with then none accepts it."""
+        """If no correct process initially has the message, none accepts it."""
         return self.initiators > 0 or self.processes[Place.ACCEPTED] == 0
 
     @invariant
     def correctness_when_quiet(self) -> bool:
-        """If all correct processes have the message to begin with then all accept it in the end."""
+        """At quiescence, if all correct processes initially had the message, all accept."""
         return not self.quiet() or self.initiators < N - F or self.all_accept()
 
     @invariant
     def relay_when_quiet(self) -> bool:
-        """In the end, if one correct process has accepted then all have."""
+        """At quiescence, if one correct process has accepted, all have."""
         return not self.quiet() or self.processes[Place.ACCEPTED] == 0 or self.all_accept()
 
     @invariant(lemma=True)
     def every_process_is_somewhere(self) -> bool:
-        """Each correct process is in one place, and those that begin with the message are some."""
+        """The counters partition the correct processes, and `initiators` is in range."""
         return (
             all(self.processes[place] >= 0 for place in Place)
             and sum(self.processes.values()) == N - F
@@ -189,17 +189,17 @@ class SrikanthTouegCounters(Spec):
 
     @invariant(lemma=True)
     def silent_without_initiators(self) -> bool:
-        """Where nobody begins with the message, nobody comes by it."""
+        """Without initiators, no process has the message or echoes it."""
         return self.initiators > 0 or (self.processes[Place.WITH] == 0 and self.echoes() == 0)
 
     @invariant(lemma=True)
     def nobody_is_without(self) -> bool:
-        """Where everybody begins with the message, nobody loses it."""
+        """If all processes are initiators, none is ever without the message."""
         return self.initiators < N - F or self.processes[Place.WITHOUT] == 0
 
     @invariant(lemma=True)
     def accepted_after_enough_echoes(self) -> bool:
-        """Where a process has accepted, there are enough echoes."""
+        """A process accepts only after enough echoes."""
         return self.processes[Place.ACCEPTED] == 0 or self.echoes() + F >= self.accept_threshold()
 
     @cover
@@ -209,12 +209,12 @@ class SrikanthTouegCounters(Spec):
 
     @cover
     def accepted_without_having_it(self) -> bool:
-        """A process accepts although not all have had the message to begin with."""
+        """A process accepts although not all processes initially had the message."""
         return self.processes[Place.ACCEPTED] > 0 and self.initiators < N - F
 
     @cover
     def echoed_by_faulty_help(self) -> bool:
-        """A process sends an echo although too few correct ones have had the message."""
+        """A process echoes although too few correct processes had the message."""
         others = N - F - self.initiators
         return self.initiators < self.echo_threshold() and self.processes[Place.WITHOUT] < others
 
@@ -226,7 +226,7 @@ class SrikanthTouegCounters(Spec):
 
 @variant(breaks="unforgeability")
 class EchoOfOne(SrikanthTouegCounters):
-    """Send an echo on hearing a single one: a faulty process makes up a message."""
+    """Echo after a single echo: a faulty process can forge a message."""
 
     def echo_threshold(self) -> int:
         """As many echoes as a faulty process can send."""
@@ -235,20 +235,20 @@ class EchoOfOne(SrikanthTouegCounters):
 
 @variant(breaks="relay_when_quiet")
 class AcceptanceOfTwo(SrikanthTouegCounters):
-    """Accept on hearing two: one accepts on a faulty echo that the others never hear."""
+    """Accept after two echoes: one process accepts on a faulty echo that others never get."""
 
     def accept_threshold(self) -> int:
-        """Fewer echoes than all correct processes send."""
+        """Too low: fewer echoes than there are correct processes."""
         return 2
 
 
 @variant(breaks="relay_when_quiet", parameters={"N": 3})
 class ThreeProcesses(SrikanthTouegCounters):
-    """Tolerate a fault among three, N = 3 T: the faulty one helps one to accept, and no other."""
+    """One fault among three, N = 3 T: the faulty process makes only one process accept."""
 
 
 @variant(
     breaks=("unforgeability", "correctness_when_quiet", "relay_when_quiet"), parameters={"F": 2}
 )
 class MoreFaultsThanTolerated(SrikanthTouegCounters):
-    """Let two of four processes be faulty, where the protocol is built for one."""
+    """Two of four processes are faulty, but the protocol tolerates only one."""

@@ -1,15 +1,21 @@
-"""The table of protocols in README.md says what the specs and their manifests do.
+"""The table in docs/protocols.md matches the specs and their manifests.
 
-`python benchmarks/protocols.py --write` writes it anew, with the seconds, which are not compared.
+`python benchmarks/protocols.py --write` regenerates it.  Timings are not compared.
 """
 
 from __future__ import annotations
 
-from protocols import README, known, replaced, table
+from protocols import PAGE, format_table, parse_timings, replace_table
 from support.spec_library import main, spec_of
 
 
 def test_the_table_of_protocols_is_up_to_date() -> None:
-    text = README.read_text(encoding="utf-8")
-    made = table(known(text), lambda path: spec_of(path, main(path)).module)
-    assert replaced(text, made) == text, "python benchmarks/protocols.py --write"
+    text = PAGE.read_text(encoding="utf-8")
+    table = format_table(parse_timings(text), lambda path: spec_of(path, main(path)).module)
+    assert replace_table(text, table) == text, "python benchmarks/protocols.py --write"
+
+
+def test_the_states_column_is_the_count_with_symmetry_reduction() -> None:
+    rows = PAGE.read_text(encoding="utf-8").splitlines()
+    (row,) = (row for row in rows if "[`two_phase_commit`]" in row)
+    assert row.split(" | ")[3] == "80"
