@@ -221,7 +221,7 @@ def test_a_claim_that_says_nothing_is_a_warning(
         (
             "quick",
             "rom.py: Lamp=3",
-            "`rom.py` matches no spec file; did you mean `type_bounds.py`?",
+            "`rom.py` matches no spec file; did you mean `room.py`?",
         ),
         ("quick", "room: Lamp=3", "`room` matches no spec file"),
         ("quick", "./room.py: Lamp=3", "`./room.py` matches no spec file"),

@@ -138,7 +138,7 @@ def test_pages_of_a_released_version_are_replaced(capsys) -> None:
         (
             "doc . -o .",
             "room.md",
-            "# Room\n\nThe spec is `type_bounds.py`, from which this page is made by `mc doc`.\n",
+            "# Room\n\nThe spec is `room.py`, from which this page is made by `mc doc`.\n",
             "# Room\n\nThe other pages are made by `mc doc`.\n",
         ),
         (

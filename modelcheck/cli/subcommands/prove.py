@@ -26,7 +26,6 @@ from modelcheck.cli.report_writer import ReportWriter
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.runner import SpecResult
 from modelcheck.commands.proofs.certificates import serialize_certificate
-from modelcheck.commands.proofs.recheck import recheck
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal.layout import RenderOptions
@@ -75,6 +74,8 @@ def run_recheck(args: RecheckArgs, context: click.Context) -> int:
         if is_set and name not in _RECHECK_OPTIONS:
             reason = "the certificate determines the claims and the parameters"
             raise ConfigError(ExclusiveOptions(max(each.opts, key=len), "--recheck", reason))
+    from modelcheck.commands.proofs.recheck import recheck  # loads z3
+
     result = recheck(args.path, args.spec, args.seconds)
     emit(recheck_report(result, args.page, brief=args.is_brief))
     return ExitCode.HOLDS if result.open is None else ExitCode.INCONCLUSIVE

@@ -55,8 +55,8 @@ def test_a_claim_is_proved(tmp_path: Path) -> None:
 def test_a_file_that_does_not_end_is_refused(tmp_path: Path) -> None:
     path = write_room(tmp_path, "while True:\n    pass\n")
     opening = (
-        "import pathlib; from modelcheck.frontend.loader.loader import open_spec;"
-        f"open_spec(pathlib.Path({str(path)!r}), {{}}, limit_s=0.2)"
+        "import pathlib; from modelcheck.frontend.loader.loader import load_spec_file;"
+        f"load_spec_file(pathlib.Path({str(path)!r}), {{}}, limit_s=0.2)"
     )
     code, _, said = python("-c", opening, cache=tmp_path)
     assert (code, "longer than 0.2 seconds" in said) == (1, True)

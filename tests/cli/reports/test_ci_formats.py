@@ -167,8 +167,7 @@ def test_junit_has_a_case_for_each_claim(capsys: pytest.CaptureFixture[str]) -> 
 def test_markdown_has_a_line_for_what_is_well(capsys: pytest.CaptureFixture[str]) -> None:
     Path("room.py").write_text(ROOM.replace("<= 1", "<= 2"), encoding="utf-8")
     assert (
-        report(capsys, "room.py", "--report", "markdown")
-        == "- `type_bounds.py::Room`: holds, 3 states\n"
+        report(capsys, "room.py", "--report", "markdown") == "- `room.py::Room`: holds, 3 states\n"
     )
 
 

@@ -116,10 +116,10 @@ def test_a_gate_without_a_result_is_red_in_every_form(form: str) -> None:
 @pytest.mark.parametrize(
     ("call", "inside"),
     [
-        ("check room.py", "modelcheck.commands.check.explored"),
-        ("simulate room.py", "modelcheck.commands.simulate.simulated"),
-        ("bmc room.py", "modelcheck.commands.bmc.check_by"),
-        ("prove room.py", "modelcheck.commands.proofs.prove.examine"),
+        ("check room.py", "modelcheck.commands.check.explore"),
+        ("simulate room.py", "modelcheck.commands.simulate.run_simulation"),
+        ("bmc room.py", "modelcheck.commands.bmc.check_with"),
+        ("prove room.py", "modelcheck.commands.proofs.prove.run_engine"),
         ("sweep room.py -p Lamp=1..2", "modelcheck.commands.sweep.check"),
         ("gate room.py --workers 1 --fresh", "modelcheck.gate.runner.run_job"),
     ],
@@ -154,7 +154,7 @@ def test_ctrl_c_before_there_is_anything_is_reported(monkeypatch: pytest.MonkeyP
     def interrupt(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("modelcheck.gate.runner.plan", interrupt)
+    monkeypatch.setattr("modelcheck.gate.runner.collect_jobs", interrupt)
     assert run(["gate", "room.py", "--report", "json", "-o", "report"]) == 20
     (report,) = objects(Path("report").read_text(encoding="utf-8"))
     assert (report["reason"], report["exit_code"], report["as_declared"]) == (
@@ -200,7 +200,7 @@ def test_a_report_replaces_nothing_that_somebody_has_written(
     def work(*_: object) -> None:
         pytest.fail("the work has begun")
 
-    monkeypatch.setattr("modelcheck.commands.common.loader.open_spec", work)
+    monkeypatch.setattr("modelcheck.commands.common.loader.load_spec_file", work)
     for name in ("switches.py", "ROOM2.PY", "proof"):
         Path(name).write_text("N = 1\n", encoding="utf-8")
     Path("soft").symlink_to("room.py")

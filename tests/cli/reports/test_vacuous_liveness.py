@@ -302,7 +302,7 @@ def test_a_fair_cycle_is_a_witness_and_no_lasso_is_built_for_it(
         "modelcheck.explicit.liveness.automata.emptiness",
         "modelcheck.explicit.liveness.native.emptiness",
     ):
-        monkeypatch.setattr(f"{module}.run_in", None)
+        monkeypatch.setattr(f"{module}.lasso_in_scc", None)
     found = report(changed(ROUND, "self.done)", "self.n == 0)"), *command)
     assert (found["verdict"], found.get("untested")) == ("holds within", None)
 

@@ -74,7 +74,7 @@ def compare_sparse(made: MadeUp, folder: Path, number: int) -> Counter[str]:
     Of every other spec, only of those that may have some members.
     """
     most = (0, 2, 1, 4)[number % 4]
-    sparse = "modelcheck.explicit.codegen.sparse_set.LARGEST"
+    sparse = "modelcheck.explicit.codegen.sparse_set.MAX_COLLECTION_BITS"
     with patch(f"{__name__}.natively", _sparsely), patch(sparse, most):
         return compare(made, folder, number)
 

@@ -219,7 +219,7 @@ def test_without_time_for_formulas_the_explorer_finds_the_run(
     def late(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.theory_of", late)
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.encode_spec", late)
     verdicts = proved(written(tmp_path, RING))
     assert isinstance(verdicts["never_at_seven"], Violated)
     assert verdicts["together"] == Inconclusive(Reason.TIME)
@@ -231,7 +231,7 @@ def test_a_certificate_that_there_is_no_time_for_is_not_passed_over(
     def late(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.certified", late)
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.build_certificate", late)
     spec = written(tmp_path, STARTS.format(guard="True"))
     (found,) = prove_all(ProveRequest(spec, certified=True))
     assert isinstance(found, Outcome)
@@ -286,6 +286,6 @@ def test_ctrl_c_as_z3_is_called_is_ctrl_c_wherever_proofs_begin(
     def interrupted(*_: object) -> None:
         raise ArgumentError(_AS_CTYPES_SAYS_IT)
 
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.theory_of", interrupted)
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.encode_spec", interrupted)
     with pytest.raises(KeyboardInterrupt):
         proved(str(ALL_N / "majority_vote.py"))

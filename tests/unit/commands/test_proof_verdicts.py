@@ -164,7 +164,7 @@ FALSE_FROM_3: Final = SEEN.format(least=1, claim="len(self.seen) < 3")
 
 
 @pytest.mark.usefixtures("_explorer_finds_nothing")
-@pytest.mark.parametrize("solver_call", ["without_start", "prove"])
+@pytest.mark.parametrize("solver_call", ["find_size_without_init", "prove"])
 def test_a_timeout_at_one_size_is_not_a_proof_at_that_size(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, solver_call: str
 ) -> None:
@@ -372,7 +372,7 @@ def test_assumptions_that_a_limit_left_unexamined_are_reported_as_unknown(
     def stopped(*_: object) -> None:
         raise stop
 
-    monkeypatch.setattr("modelcheck.commands.proofs.verdicts.needs", stopped)
+    monkeypatch.setattr("modelcheck.commands.proofs.verdicts.required_assumptions", stopped)
     outcome = prove(tmp_path, COUNTER.format(starts=True, least=0, bound="N"), "N")
     (needs,) = (each.needs for each in outcome.result.proofs if each.name == "bounded")
     assert [(each.assumption, each.is_needed) for each in needs] == [("enough", None)]

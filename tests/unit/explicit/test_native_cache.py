@@ -124,7 +124,7 @@ def test_somebody_without_a_home_keeps_nothing(monkeypatch) -> None:
 
     for name in (CACHE_DIR_ENV, "XDG_CACHE_HOME", "HOME"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setattr("platformdirs.user_cache_path", unknown)
+    monkeypatch.setattr("modelcheck.explicit.jit.cache.user_cache_path", unknown)
     assert default_cache() == Cache(None)
 
 

@@ -136,7 +136,7 @@ def test_a_constant_from_a_file_is_shown_and_what_follows_a_parameter_is_not(
     path = tmp_path / "both.py"
     constants = (
         "from pathlib import Path\n"
-        "MOST: Final[int] = int((Path(__file__).parents[1] / 'most.txt').read_text('utf-8'))\n"
+        "MOST: Final[int] = int((Path(__file__).parent / 'most.txt').read_text('utf-8'))\n"
         "TWICE: Final[int] = 2 * N\n"
     )
     text = HEAD.replace("class Both", f"{constants}class Both") + ALWAYS + STEP

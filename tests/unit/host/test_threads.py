@@ -20,8 +20,8 @@ from _thread import start_new_thread
 from pathlib import Path
 from threading import Lock
 
-from modelcheck.explicit.search.thread_pool import Crew
-from modelcheck.host.watchdog import watched
+from modelcheck.explicit.search.thread_pool import ThreadPool
+from modelcheck.host.watchdog import run_with_watchdog
 
 def pages():
     return int(Path("/proc/self/statm").read_text().split()[0])
@@ -45,9 +45,9 @@ resource.setrlimit(resource.RLIMIT_AS, before)  # the C library needs some to en
 @pytest.mark.parametrize(
     ("work", "says"),
     [
-        ("print(watched(sum_up, lambda: None))", "45\n"),
+        ("print(run_with_watchdog(sum_up, lambda: None))", "45\n"),
         (
-            "try:\n    Crew(1).call(print, sum_up)\nexcept MemoryError:\n    print(0)",
+            "try:\n    ThreadPool(1).call(print, sum_up)\nexcept MemoryError:\n    print(0)",
             "0\n",
         ),
     ],

@@ -111,7 +111,7 @@ def test_nothing_is_raised_after_the_work_and_signals_are_as_before(
 
 TRACED = """
 import sys
-from modelcheck.host.watchdog import watched
+from modelcheck.host.watchdog import run_with_watchdog
 
 class Over(BaseException):
     pass
@@ -121,7 +121,7 @@ def endless():
         pass
 
 try:
-    watched(endless, lambda: Over)
+    run_with_watchdog(endless, lambda: Over)
 except Over:
     sys.setprofile(lambda *_: None)
     (lambda: print("traced"))()
@@ -141,7 +141,7 @@ def test_without_memory_for_a_thread_the_work_does_not_begin(
         message = "can't start new thread"
         raise RuntimeError(message)
 
-    monkeypatch.setattr("modelcheck.host.watchdog.aside", no_thread)
+    monkeypatch.setattr("modelcheck.host.watchdog.start_daemon_thread", no_thread)
     begun: list[bool] = []
     with pytest.raises(MemoryError):
         run_with_watchdog(lambda: begun.append(True), lambda: None)

@@ -138,7 +138,7 @@ print(with_value(frozenset(Atom("Side", name, at) for at, name in enumerate(name
 
 def test_every_process_gives_the_same_digest() -> None:
     # Sets are iterated in another order in each.
-    path = f"import sys; sys.path.insert(0, {str(Path(__file__).parents[1])!r})"
+    path = f"import sys; sys.path.insert(0, {str(Path(__file__).parent)!r})"
     found = {
         subprocess.run(
             [sys.executable, "-c", path + SCRIPT],

@@ -133,7 +133,7 @@ def test_a_sound_module_has_no_faults() -> None:
         (Not(n), "Not of 0..4"),
         (And((done, n)), "And of 0..4"),
         (Or((done,)), "Or of 1 operands"),
-        (n, "Read is 0..4 where bool is wanted"),
+        (n, "FieldRead is 0..4 where bool is wanted"),
         (Compare(Relation.EQ, n, p), "0..4 == P"),
         (less(local("p", OTHER), local("p", OTHER)), "Q has no order for <"),
         (within(p, n), "Membership of 0..4"),
@@ -151,7 +151,7 @@ def test_a_sound_module_has_no_faults() -> None:
         (Conditional(n, done, done, BOOL), "Conditional of 0..4"),
         (Conditional(done, done, n, BOOL), "a branch is 0..4, not bool"),
         (some(n, over("q", every())), "Quantified of 0..4"),
-        (some(done, over("q", every(), n)), "Read is 0..4 where bool is wanted"),
+        (some(done, over("q", every(), n)), "FieldRead is 0..4 where bool is wanted"),
         (some(done, over("q", n)), "nothing iterates over 0..4"),
         (
             Quantified(Quantifier.ANY, done, (Generator(("a", "b"), True, log, ()),)),
@@ -165,7 +165,7 @@ def test_a_sound_module_has_no_faults() -> None:
         (Let("k", n, done, BOOL), "Let is made by passes, but stands in a body as written"),
         (
             less(TupleItem(MakeTuple((n, n), PAIR), 0, INT), n),
-            "Component is made by passes, but stands in a body as written",
+            "TupleItem is made by passes, but stands in a body as written",
         ),
     ],
 )
@@ -179,7 +179,7 @@ def test_a_fault_of_an_expression_is_found(test: Expr, fault: str) -> None:
         (Break(), "Break outside of a loop"),
         (Continue(), "Continue outside of a loop"),
         (Return(n), "a return where nothing is wanted"),
-        (to_field("n", done), "Read is bool where 0..4 is wanted"),
+        (to_field("n", done), "FieldRead is bool where 0..4 is wanted"),
         (Assign(FieldPlace("lost", INT), n), "there is no field lost"),
         (
             Assign(KeyPlace(FieldPlace("seen", FIELDS["seen"]), p, BOOL), done),
@@ -203,8 +203,8 @@ def test_a_fault_of_a_statement_is_found(statement: Stmt, fault: str) -> None:
     ("clause", "fault"),
     [
         (Guard(less(OneOf(log, INT), n)), "a choice outside of a bind"),
-        (Guard(n), "Read is 0..4 where bool is wanted"),
-        (FailIf(n, "why"), "Read is 0..4 where bool is wanted"),
+        (Guard(n), "FieldRead is 0..4 where bool is wanted"),
+        (FailIf(n, "why"), "FieldRead is 0..4 where bool is wanted"),
         (Guard(less(call(helper, p), n)), "lead is not unfolded"),
         (Bind("p", n), "p is bound twice"),
         (Bind("n", n), "n is bound twice"),
@@ -233,7 +233,7 @@ def test_a_name_is_bound_for_later_clauses_only() -> None:
 def test_updates_are_of_fields_once_each_and_of_their_types() -> None:
     assert in_step(updates=(("lost", n),)) == ["there is no field lost"]
     assert "n is updated twice" in in_step(updates=(("n", n), ("n", n)))
-    assert in_step(updates=(("n", done),)) == ["Read is bool where 0..4 is wanted"]
+    assert in_step(updates=(("n", done),)) == ["FieldRead is bool where 0..4 is wanted"]
 
 
 def test_a_parameter_is_bounded_by_what_exists() -> None:

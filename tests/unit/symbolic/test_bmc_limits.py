@@ -73,5 +73,5 @@ def test_ctrl_c_that_z3_has_lost_is_noted(
     def noted(_: object) -> bool:
         return True
 
-    monkeypatch.setattr("modelcheck.host.interrupts.Interrupts.are_noted", noted)
+    monkeypatch.setattr("modelcheck.host.interrupts.InterruptLatch.are_noted", noted)
     assert run_bmc(counter, Options(Limits(depth=10))).stopped is Reason.INTERRUPTED

@@ -76,7 +76,7 @@ def test_no_world_is_found_only_where_there_is_none() -> None:
             assert not any(has_world([*there, known], many) for many in (1, 2, 3))
 
     look()
-    assert min(answers["Unsatisfiable"], answers["Satisfied"]) > FEW
+    assert min(answers["Unsat"], answers["Sat"]) > FEW
 
 
 @seed(1)
